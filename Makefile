@@ -82,7 +82,7 @@ bench-language: $(VENV)/.test
 
 # bench/memory_data.py says of which repositories LOCOMO and BEAM are clones; what is not given is left out.
 bench-memory: $(VENV)/.test
-	$(BIN)/python bench/memory.py --locomo '$(LOCOMO)' --beam '$(BEAM)'
+	$(BIN)/python bench/memory.py --locomo '$(LOCOMO)' --beam '$(BEAM)' --kit '$(KIT)'
 
 bench-simulator: $(VENV)/.test
 	$(BIN)/python bench/simulator.py

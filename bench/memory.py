@@ -1,6 +1,7 @@
 """How well memories are found again, without any model, and what that costs.
 
     make bench-memory LOCOMO=<clone of snap-research/LoCoMo> BEAM=<clone of mohammadtavakoli78/BEAM>
+        KIT=<checkout of neo4j-labs/agent-memory-tck>
 
 Of every question: the share of the messages that answer it among the first ten found, and in the first 500 words of
 what is returned; plain BM25 over whole messages is the reference. ``fit`` is asked to tell a conversation's own
@@ -11,14 +12,20 @@ from __future__ import annotations
 
 import argparse
 import math
+import os
 import random
 import re
 import statistics
+import subprocess
+import sys
+import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from itertools import chain
+from pathlib import Path
 
+from memory_clients import start_costs, takeovers
 from memory_data import Conversation, Message, beam, locomo
 from report import Row, calibration, publish
 
@@ -139,7 +146,7 @@ def costs(memories: int) -> list[Row]:
     """What one ``store`` and one ``recall`` take in a store of so many memories."""
     chance = random.Random(7)
     texts = sentences(chance, memories + 200, 30)
-    with memoradb.open(None) as database:
+    with tempfile.TemporaryDirectory() as folder, memoradb.open(folder) as database:
         for start in range(0, memories, 1_000):
             items = [{"content": text, "session": str(start)} for text in texts[start : min(start + 1_000, memories)]]
             database.memory.storeAll(items)
@@ -155,11 +162,21 @@ def costs(memories: int) -> list[Row]:
     ]
 
 
+def kit_scenarios(clone: str) -> Row:
+    """Run the agent-memory kit, and count the scenarios that pass."""
+    command = [sys.executable, "-m", "pytest", "-q", Path(__file__).parents[1] / "tests/memory/kit"]
+    ran = subprocess.run(command, env={**os.environ, "AGENT_MEMORY_KIT": clone}, capture_output=True, text=True)
+    counts = {outcome: int(count) for count, outcome in re.findall(r"(\d+) ([a-z]+)", ran.stdout.splitlines()[-1])}
+    return Row("agent-memory kit: scenarios passed", counts.get("passed", 0), sum(counts.values()), "all", "")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--locomo", help="a clone of snap-research/LoCoMo")
     parser.add_argument("--beam", help="a clone of mohammadtavakoli78/BEAM")
     parser.add_argument("--memories", type=int, default=10_000, help="in the store whose costs are measured")
+    parser.add_argument("--kit", help="a checkout of neo4j-labs/agent-memory-tck")
+    parser.add_argument("--kills", type=int, default=100, help="how often the holder of a shared store is killed")
     given = parser.parse_args()
     rows = costs(given.memories)
     for name, clone, read in (("LoCoMo", given.locomo, locomo), ("BEAM", given.beam, beam)):
@@ -171,7 +188,15 @@ def main() -> None:
         for what, ours, reference in zip(("first ten", "first 500 words"), measured, plain, strict=True):
             rows.append(Row(f"{name}: evidence in the {what}", ours, reference, "BM25 over messages", "%"))
         rows.append(Row(f"{name}: area under the curve of fit", area_under_curve(conversations), 0.5, "chance", ""))
-    whole = bool(given.locomo and given.beam) and given.memories == parser.get_default("memories")
+    if sys.platform == "linux":
+        rows += [*start_costs(), *takeovers(20, given.kills)]
+    else:
+        print("The MCP processes are left out: their processor time is read from /proc.")
+    if given.kit:
+        rows.append(kit_scenarios(given.kit))
+    else:
+        print("The agent-memory kit is left out: --kit says where a checkout of it is.")
+    whole = bool(given.locomo and given.beam and given.kit) and given.memories == parser.get_default("memories")
     publish("memory", "Finding memories again, without a model", rows, write=whole)
 
 
