@@ -90,17 +90,17 @@ bench-simulator: $(VENV)/.test
 # Each rewrite rule, physical alternative and kernel off: the whole kit; alone off and alone on: 2,000 generated queries
 # against the reference interpreter. About an hour.
 sweep: $(VENV)/.test
-	$(BIN)/python tests/kit/sweep.py
+	$(BIN)/python -m tests.kit.sweep
 	MEMORADB_EACH_RULE_SECONDS=600 $(BIN)/python -m pytest -q -n $(WORKERS) tests/memql/rewrite
 
 # Every fault of the disk at every place, and 500 processes killed under load: long, and prints how many images it saw.
 sweep-storage: $(VENV)/.test
-	$(BIN)/python tests/storage/disk_sweep.py $(SWEEP)
-	$(BIN)/python tests/storage/process_killer.py $(KILL)
+	$(BIN)/python -m tests.storage.disk_sweep $(SWEEP)
+	$(BIN)/python -m tests.storage.process_killer $(KILL)
 
 # Twenty processes on one store, whose holder is killed a hundred times under load: some minutes.
 sweep-sharing: $(VENV)/.test
-	$(BIN)/python tests/sharing/holder_killer.py $(KILL)
+	$(BIN)/python -m tests.sharing.holder_killer $(KILL)
 
 $(VENV)/.made:
 	@$(PYTHON) -c 'import sys; sys.exit(0 if sys.version_info >= (3, 11) else \

@@ -1,13 +1,8 @@
-"""The modules beside these tests can be imported by name."""
-
-import sys
-from pathlib import Path
+"""An empty database for each test."""
 
 import pytest
 
 import memoradb
-
-sys.path.insert(0, str(Path(__file__).parent))
 
 
 @pytest.fixture

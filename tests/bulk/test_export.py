@@ -4,10 +4,10 @@ import csv
 import os
 
 import pytest
-from graph_content import content
 
 import memoradb
 from memoradb.core.errors import ArgumentError, ConfigurationError, ForeignDirectory
+from tests.bulk.graph_content import content
 
 
 @pytest.fixture

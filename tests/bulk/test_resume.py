@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from graph_content import content
 
 import memoradb
 from memoradb.bulk import blocks, graphml, tables
 from memoradb.core.errors import ArgumentError, ConfigurationError, TooManyBadRows
 from memoradb.storage.check import check
+from tests.bulk.graph_content import content
 
 ROWS = 40
 

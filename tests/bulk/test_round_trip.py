@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from graph_content import content
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -18,6 +17,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant
 from memoradb.core.vectors import Vector
+from tests.bulk.graph_content import content
 
 FORMS = {
     "csv": ("export_csv", "import_csv"),

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from command import memoradb
 
 import memoradb as package
 from memoradb.cli.main import commands
 from memoradb.core.errors import CorruptionError, DatabaseLocked, MemQLSyntaxError
+from tests.cli.command import memoradb
 
 
 @pytest.fixture

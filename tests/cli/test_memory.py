@@ -3,7 +3,7 @@
 import json
 from pathlib import Path
 
-from command import memoradb
+from tests.cli.command import memoradb
 
 
 def test_what_one_command_stores_another_one_lists(tmp_path: Path) -> None:

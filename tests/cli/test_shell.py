@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from command import memoradb
+from tests.cli.command import memoradb
 
 
 def shell(data: Path, script: str, status: int = 0) -> tuple[str, str]:

@@ -5,10 +5,10 @@ import sys
 from pathlib import Path
 
 import pytest
-from command import memoradb
 
 import memoradb as package
 from memoradb.bulk import blocks
+from tests.cli.command import memoradb
 
 
 @pytest.fixture

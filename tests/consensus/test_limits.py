@@ -3,12 +3,12 @@
 from collections.abc import Sequence
 
 import pytest
-from cores import Group, Server, learner
 
 from memoradb.consensus.raft.log import ENTRY_BYTES
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.consensus.raft.messages import AppendEntries, Entry
 from memoradb.core.errors import ProposalDropped
+from tests.consensus.cores import Group, Server, learner
 
 
 def propose_until_refused(server: Server, command: str = "x" * 10) -> int:

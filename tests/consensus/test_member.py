@@ -1,7 +1,6 @@
 """What a member does in which order: what the disk hears first, and what may be said before it has answered."""
 
 import pytest
-from cores import Group, append, learner, leased_group, removed, voter
 
 from memoradb.consensus.log_store import HARD_STATE, MemoryLogStore
 from memoradb.consensus.raft.membership import Change
@@ -16,6 +15,7 @@ from memoradb.consensus.raft.messages import (
     VoteReply,
 )
 from memoradb.core.errors import MembershipRefused, NotLeader
+from tests.consensus.cores import Group, append, learner, leased_group, removed, voter
 
 
 class Noted(MemoryLogStore):

@@ -3,7 +3,6 @@
 import random
 
 import pytest
-from cores import Server
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -12,6 +11,7 @@ from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.consensus.raft.messages import AppendReply, InstallSnapshot, Snapshot
 from memoradb.consensus.transfer import Ask, Download, Piece
+from tests.consensus.cores import Server
 
 MEMBERS = Configuration((1, 2, 3))
 STATE = Snapshot(9, 1, MEMBERS, b"\x90")

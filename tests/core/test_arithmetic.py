@@ -1,8 +1,6 @@
 """Arithmetic: 64 bits without silent wrapping, IEEE floats, the other types that `+` takes."""
 
 import math
-import sys
-from pathlib import Path
 
 import pytest
 from hypothesis import given
@@ -22,9 +20,7 @@ from memoradb.core.arithmetic import (
 from memoradb.core.errors import ArithmeticOverflow, DivisionByZero, TypeMismatch
 from memoradb.core.temporal import Date, DateTime, Duration, LocalTime
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
-
-sys.path.insert(0, str(Path(__file__).parent))
-from core_values import floats, integers, numbers, values
+from tests.core.core_values import floats, integers, numbers, values
 
 BINARY = (add, subtract, multiply, divide, modulo, power, concatenate)
 

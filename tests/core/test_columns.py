@@ -1,8 +1,5 @@
 """Every form of column against the plain list that it stands for."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given
@@ -24,9 +21,7 @@ from memoradb.core.columns import (
     take_or_null,
 )
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef
-
-sys.path.insert(0, str(Path(__file__).parent))
-from core_values import dates, datetimes, integers, scalars
+from tests.core.core_values import dates, datetimes, integers, scalars
 
 
 class Words:

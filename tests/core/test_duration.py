@@ -1,8 +1,6 @@
 """Durations of four parts: arithmetic, components, text."""
 
-import sys
 from fractions import Fraction
-from pathlib import Path
 
 import pytest
 from hypothesis import given
@@ -11,9 +9,7 @@ from hypothesis import strategies as st
 from memoradb.core.duration import Duration, duration_from_map, fraction, parse_duration
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, TypeMismatch
 from memoradb.core.values import INTEGER_MAX
-
-sys.path.insert(0, str(Path(__file__).parent))
-from core_values import durations
+from tests.core.core_values import durations
 
 
 @given(durations)

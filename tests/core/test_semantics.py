@@ -2,8 +2,6 @@
 
 import itertools
 import math
-import sys
-from pathlib import Path
 
 import pytest
 from hypothesis import given
@@ -32,9 +30,7 @@ from memoradb.core.semantics import (
 )
 from memoradb.core.temporal import Date, Duration
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef
-
-sys.path.insert(0, str(Path(__file__).parent))
-from core_values import alike, numbers, points, storable, temporals, values
+from tests.core.core_values import alike, numbers, points, storable, temporals, values
 
 NAN = float("nan")
 TRUTHS = (True, False, None)

@@ -2,8 +2,6 @@
 
 import contextlib
 import math
-import sys
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -17,9 +15,7 @@ from memoradb.core.semantics import equivalence_key
 from memoradb.core.serde import decode, decode_column, decode_from, encode, encode_column
 from memoradb.core.temporal import Date
 from memoradb.core.values import INTEGER_MAX, NodeRef
-
-sys.path.insert(0, str(Path(__file__).parent))
-from core_values import (
+from tests.core.core_values import (
     dates,
     datetimes,
     durations,

@@ -1,8 +1,6 @@
 """Points and distances."""
 
 import math
-import sys
-from pathlib import Path
 
 import pytest
 from hypothesis import given
@@ -19,9 +17,7 @@ from memoradb.core.spatial import (
     point_from_map,
     within_box,
 )
-
-sys.path.insert(0, str(Path(__file__).parent))
-from core_values import points
+from tests.core.core_values import points
 
 
 @pytest.mark.parametrize(

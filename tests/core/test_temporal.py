@@ -1,9 +1,7 @@
 """Temporal values: text, components, order, arithmetic, zones, Python's own types."""
 
 import datetime
-import sys
 import zoneinfo
-from pathlib import Path
 
 import pytest
 from hypothesis import assume, given
@@ -32,9 +30,7 @@ from memoradb.core.temporal_parse import (
     parse_local_time,
     parse_time,
 )
-
-sys.path.insert(0, str(Path(__file__).parent))
-from core_values import (
+from tests.core.core_values import (
     ZONES,
     dates,
     datetimes,

@@ -1,8 +1,5 @@
 """Durations between temporal values."""
 
-import sys
-from pathlib import Path
-
 import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
@@ -17,9 +14,7 @@ from memoradb.core.temporal_between import (
     duration_in_seconds,
 )
 from memoradb.core.temporal_parse import parse_date, parse_datetime, parse_local_datetime
-
-sys.path.insert(0, str(Path(__file__).parent))
-from core_values import datetimes, local_datetimes, local_times, temporals, times
+from tests.core.core_values import datetimes, local_datetimes, local_times, temporals, times
 
 ALL = (duration_between, duration_in_months, duration_in_days, duration_in_seconds)
 

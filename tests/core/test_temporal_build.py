@@ -1,8 +1,5 @@
 """Temporal values from maps and from each other."""
 
-import sys
-from pathlib import Path
-
 import pytest
 from hypothesis import given
 
@@ -10,9 +7,7 @@ from memoradb.core import temporal_build as build
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.temporal_parse import parse_datetime, parse_local_datetime, parse_local_time, parse_time
-
-sys.path.insert(0, str(Path(__file__).parent))
-from core_values import dates, datetimes, local_datetimes, local_times, times
+from tests.core.core_values import dates, datetimes, local_datetimes, local_times, times
 
 NOW = parse_datetime("2020-02-29T23:30:15.123456789Z", 0)
 DAY = Date(16_637)  # 2015-07-21

@@ -1,8 +1,5 @@
 """Typed columns of dates and times against the values they stand for: exact, ordered and equal as the law says."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given
@@ -24,9 +21,7 @@ from memoradb.core.temporal_columns import (
     value_of,
 )
 from memoradb.core.zones import ZoneDictionary
-
-sys.path.insert(0, str(Path(__file__).parent))
-from temporal_values import columns_of, kinds, lists_of_one_kind, moments, names, offsets, one_kind
+from tests.core.temporal_values import columns_of, kinds, lists_of_one_kind, moments, names, offsets, one_kind
 
 
 def same(column, items):

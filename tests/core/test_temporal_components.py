@@ -1,8 +1,5 @@
 """Components of whole columns against those of single values."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given
@@ -14,9 +11,7 @@ from memoradb.core.columns import ConstantColumn, TypedColumn, lift
 from memoradb.core.temporal import Date, at_instant
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.temporal_components import civil_from_days, component_column
-
-sys.path.insert(0, str(Path(__file__).parent))
-from temporal_values import lists_of_one_kind
+from tests.core.temporal_values import lists_of_one_kind
 
 KEYS = (
     "year month day quarter week weekYear dayOfWeek weekDay ordinalDay dayOfYear dayOfQuarter "

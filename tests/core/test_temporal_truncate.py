@@ -1,8 +1,5 @@
 """Truncation to units, with overrides."""
 
-import sys
-from pathlib import Path
-
 import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
@@ -11,9 +8,7 @@ from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.temporal import Date, LocalTime, Time
 from memoradb.core.temporal_parse import parse_datetime, parse_local_datetime
 from memoradb.core.temporal_truncate import truncate
-
-sys.path.insert(0, str(Path(__file__).parent))
-from core_values import datetimes, local_datetimes
+from tests.core.core_values import datetimes, local_datetimes
 
 NOW = parse_datetime("2020-01-01T00:00Z", 0)
 MOMENT = parse_local_datetime("1984-10-11T12:31:14.645876123")

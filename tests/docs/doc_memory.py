@@ -10,14 +10,13 @@ from contextlib import contextmanager
 from typing import Any, get_args
 from unittest.mock import patch
 
-from doc_rendering import result_text
-from doc_runner import steady_database
-
 from memoradb.memory.call import Call
 from memoradb.memory.fields import described, json_schema, plain, record_of
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation import Operation, Written
 from memoradb.memory.selection import Selection
+from tests.docs.doc_rendering import result_text
+from tests.docs.doc_runner import steady_database
 
 EXAMPLES = {
     "store": """\

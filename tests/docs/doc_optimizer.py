@@ -13,8 +13,6 @@ from functools import cache
 from inspect import cleandoc
 from pathlib import Path
 
-from doc_runner import ROOT
-
 import memoradb
 from memoradb.memql.cost import constants
 from memoradb.memql.explain.wording import alternative_in_words, duration
@@ -24,9 +22,7 @@ from memoradb.memql.plan.explain import logical_lines, physical_lines
 from memoradb.memql.rewrite.driver import RULES
 from memoradb.memql.rewrite.rule import Rule
 from memoradb.memql.rewrite.switches import ALTERNATIVES
-
-sys.path.insert(0, str(ROOT / "tests"))
-from golden import DIRECTORY, Case, GoldenFile
+from tests.golden import DIRECTORY, Case, GoldenFile
 
 NO_CACHE = ("",)
 """Names to disable, of which there is none: plans from the cache show no literals."""
@@ -142,7 +138,7 @@ def optimizer_page(note: str) -> str:
 
 
 def _constants() -> Iterator[tuple[str, float, str]]:
-    from doc_reference import documented_constants
+    from tests.docs.doc_reference import documented_constants
 
     for name, value, text in documented_constants(constants):
         if name.endswith("_NS"):

@@ -12,18 +12,17 @@ import inspect
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from doc_blocks import read_page
-from doc_function_examples import EXAMPLES
-from doc_memory import memory_page
-from doc_optimizer import optimizer_page
-from doc_rendering import result_text
-from doc_runner import PEOPLE, ROOT, steady_database
-
 from memoradb import Database
 from memoradb.core import errors, limits
 from memoradb.core.error_table import FAULTS
 from memoradb.memql.functions.registry import FunctionDefinition
 from memoradb.memql.syntax.tokens import RESERVED
+from tests.docs.doc_blocks import read_page
+from tests.docs.doc_function_examples import EXAMPLES
+from tests.docs.doc_memory import memory_page
+from tests.docs.doc_optimizer import optimizer_page
+from tests.docs.doc_rendering import result_text
+from tests.docs.doc_runner import PEOPLE, ROOT, steady_database
 
 NOTE = "<!-- Made from the code's declarations by `pytest --rewrite-golden tests/docs`: do not edit. -->"
 

@@ -37,15 +37,14 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
-from doc_blocks import Block, Page, read_page
-from doc_rendering import json_text, result_text
-
 import memoradb
 from memoradb import Database, Result
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.rng import SeededRandom
 from memoradb.memql.syntax.parser import split_statements
+from tests.docs.doc_blocks import Block, Page, read_page
+from tests.docs.doc_rendering import json_text, result_text
 
 ROOT = Path(__file__).parents[2]
 PEOPLE = ROOT / "docs" / "memql" / "people.md"

@@ -5,10 +5,11 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-from doc_blocks import Block, Page, parse_page, read_page
-from doc_reference import NOTE
-from doc_rendering import agrees
-from doc_runner import ROOT, ExampleError, PageRun
+
+from tests.docs.doc_blocks import Block, Page, parse_page, read_page
+from tests.docs.doc_reference import NOTE
+from tests.docs.doc_rendering import agrees
+from tests.docs.doc_runner import ROOT, ExampleError, PageRun
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 NOT_RUN_MAX = 10

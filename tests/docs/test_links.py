@@ -4,7 +4,8 @@ import re
 from pathlib import Path
 
 import pytest
-from doc_runner import ROOT
+
+from tests.docs.doc_runner import ROOT
 
 NAMES = ("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md")
 PAGES = [ROOT / name for name in NAMES] + sorted((ROOT / "docs").rglob("*.md"))

@@ -2,10 +2,9 @@
 
 import re
 
-from doc_blocks import read_page
-from doc_runner import ROOT
-
 from memoradb.sample.queries import QUESTIONS
+from tests.docs.doc_blocks import read_page
+from tests.docs.doc_runner import ROOT
 
 README = ROOT / "README.md"
 

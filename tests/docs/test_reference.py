@@ -4,11 +4,11 @@ import os
 from pathlib import Path
 
 import pytest
-from doc_function_examples import EXAMPLES
-from doc_reference import FAMILIES, family_of, functions, pages
-from doc_runner import ROOT, steady_database
 
 from memoradb.memql.notifications import NotificationKind
+from tests.docs.doc_function_examples import EXAMPLES
+from tests.docs.doc_reference import FAMILIES, family_of, functions, pages
+from tests.docs.doc_runner import ROOT, steady_database
 
 PAGES = pages()
 

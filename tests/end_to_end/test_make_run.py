@@ -13,10 +13,10 @@ import sys
 from pathlib import Path
 
 import pytest
-from checkout import clean_environment, copy_checkout
-from processes import READY, Ports, Process, running
 
 import memoradb
+from tests.end_to_end.checkout import clean_environment, copy_checkout
+from tests.end_to_end.processes import READY, Ports, Process, running
 
 pytestmark = pytest.mark.timeout(600)  # a loaded machine and an empty cache of pip
 

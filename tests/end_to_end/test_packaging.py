@@ -11,9 +11,9 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from checkout import ROOT, copy_checkout, run
 
 import memoradb
+from tests.end_to_end.checkout import ROOT, copy_checkout, run
 
 pytestmark = pytest.mark.timeout(600)  # a loaded machine and an empty cache of pip
 

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from processes import READY, Ports, environment, memoradb_command, running, served
 
 import memoradb
 from memoradb.storage.check import check
+from tests.end_to_end.processes import READY, Ports, environment, memoradb_command, running, served
 
 LONG = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN count(*) AS n"
 

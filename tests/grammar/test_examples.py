@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -14,9 +12,7 @@ from memoradb.memql.syntax.printer import print_statement
 from memoradb.memql.syntax.retag import retag
 from memoradb.memql.syntax.tables import grammar_text, load
 from memoradb.memql.syntax.tokens import tokenize
-
-sys.path.insert(0, str(Path(__file__).parent))
-from grammar_examples import Example, examples  # pyright: ignore[reportMissingImports]
+from tests.grammar.grammar_examples import Example, examples  # pyright: ignore[reportMissingImports]
 
 GOOD = [x for x in examples("*.mql") if not x.file.endswith(".bad.mql")]
 BAD = examples("*.bad.mql")

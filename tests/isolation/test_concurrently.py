@@ -3,7 +3,6 @@
 import itertools
 import os
 import random
-import sys
 import threading
 from functools import partial
 from pathlib import Path
@@ -18,10 +17,7 @@ from memoradb.database import Transaction
 from memoradb.fuzz import histories
 from memoradb.fuzz.histories import Append, Read, check_transactions
 from memoradb.storage.view import Direction
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from together import together
+from tests.isolation.together import together
 
 SCALE = int(os.environ.get("MEMORADB_ISOLATION_SCALE", "1"))
 """How much longer to run than in every day's tests."""

@@ -7,10 +7,8 @@ statements are those of ``test_read_validation``, each alone sound: here they me
 
 import os
 import random
-import sys
 from collections import defaultdict
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any, TypeAlias
 
 import pytest
@@ -18,10 +16,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import ConstraintError, MemoraDBError, WriteConflict
 from memoradb.database import Transaction
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from test_read_validation import GRAPH, QUERIES, SCHEMA, WRITES
+from tests.isolation.test_read_validation import GRAPH, QUERIES, SCHEMA, WRITES
 
 DATA_WRITES = [write for write in WRITES if "INDEX" not in write]
 GRAPH_QUERIES = [

@@ -2,7 +2,6 @@
 
 import itertools
 import random
-import sys
 import threading
 from pathlib import Path
 
@@ -11,10 +10,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import MemoraDBError
 from memoradb.fuzz.histories import Operation, Register, check_linearizable
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from together import together
+from tests.isolation.together import together
 
 
 @pytest.mark.parametrize("path", [None, "graph"])

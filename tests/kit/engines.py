@@ -10,6 +10,7 @@ from typing import Any
 
 from memoradb.memql.rewrite.switches import KERNEL, switches
 from memoradb.memql.session import Options
+from tests.memql.optimize.scrambled import scramble
 
 CONFIGURATIONS: dict[str, Options] = {
     "plain": Options(),
@@ -37,11 +38,7 @@ def configured(options: Options) -> Any:
 
 def scrambled() -> Any:
     """Plans made with statistics that are all wrong."""
-    import sys
-    from pathlib import Path
-
-    sys.path.insert(0, str(Path(__file__).parents[1] / "memql" / "optimize"))
-    import_module("scrambled").scramble("kit")
+    scramble("kit")
     return configured(Options())
 
 

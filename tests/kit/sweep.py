@@ -8,10 +8,8 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).parent))
-from test_kit import RUNNER, run_kit
-
 from memoradb.memql.rewrite.switches import switches
+from tests.kit.test_kit import RUNNER, run_kit
 
 
 def main() -> int:

@@ -22,8 +22,8 @@ pytestmark = pytest.mark.skipif(not RUNNER.exists(), reason=f"the kit is not the
 
 def run_kit(configuration: str, out: Path) -> dict:
     """The runner's report."""
-    command = [sys.executable, str(RUNNER), "--adapter", f"engines:{configuration}", "--jobs", str(JOBS)]
-    path = os.pathsep.join([str(ROOT / "src"), str(HERE), str(RUNNER.parent)])
+    command = [sys.executable, str(RUNNER), "--adapter", f"tests.kit.engines:{configuration}", "--jobs", str(JOBS)]
+    path = os.pathsep.join([str(ROOT / "src"), str(ROOT), str(RUNNER.parent)])
     ended = subprocess.run(
         [*command, "--timeout", "30", "--show", "0", "--json", str(out)],
         cwd=HERE,

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import sys
 from collections import Counter
-from pathlib import Path
 
 from msgspec import Struct
 
@@ -12,9 +10,7 @@ import memoradb
 from memoradb.memql.plan.explain import logical_lines, physical_lines
 from memoradb.memql.rewrite.switches import all_but
 from memoradb.memql.session import Options
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-from golden import Case
+from tests.golden import Case
 
 BOUNDS = (1, 2, 3, None)
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 import os
 import random
 import re
-import sys
 import time
 from pathlib import Path
 
@@ -17,9 +16,8 @@ import memoradb
 from memoradb.core.errors import MemoraDBError, MemQLSyntaxError
 
 TESTS = Path(__file__).parents[1]
-sys.path[:0] = [str(TESTS / "kit"), str(TESTS / "grammar")]
-from grammar_examples import examples  # noqa: E402  # pyright: ignore[reportMissingImports]
-from kit_queries import kit_queries  # noqa: E402  # pyright: ignore[reportMissingImports]
+from tests.grammar.grammar_examples import examples  # noqa: E402  # pyright: ignore[reportMissingImports]
+from tests.kit.kit_queries import kit_queries  # noqa: E402  # pyright: ignore[reportMissingImports]
 
 BUDGET_S = float(os.environ.get("MEMORADB_CAMPAIGN_SECONDS", "10"))
 SEED = int(os.environ.get("MEMORADB_CAMPAIGN_SEED", "1"))

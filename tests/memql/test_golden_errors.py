@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -11,9 +10,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import MemoraDBError
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-from golden import DIRECTORY, Case, check  # pyright: ignore[reportMissingImports]
+from tests.golden import DIRECTORY, Case, check  # pyright: ignore[reportMissingImports]
 
 ERRORS = sorted((DIRECTORY / "errors").glob("*.txt"))
 GIVEN: dict[str, Any] = {"name": "Ada", "n": -1}

@@ -1,13 +1,10 @@
 """One server for the tests of a module, where they do not need one of their own."""
 
-import sys
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
-sys.path.insert(0, str(Path(__file__).parent))
-from served import Served, serve
+from tests.server.served import Served, serve
 
 
 @pytest.fixture(scope="module")

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 import pytest
-from served import LONG, eventually, free_port, serve
 
 import memoradb
 from memoradb.core.errors import ConfigurationError, ProtocolError
 from memoradb.server.app import listening_socket, running
 from memoradb.server.config import ServerConfig
+from tests.server.served import LONG, eventually, free_port, serve
 
 
 @pytest.fixture

@@ -3,10 +3,10 @@
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from replicas import PATH, Replicas, adding, values
 
 from memoradb.core.errors import CorruptionError, OutcomeUnknown, ReadOnlyDatabase
 from memoradb.storage.vfs_memory import Crashed
+from tests.server.replicas import PATH, Replicas, adding, values
 
 
 def test_what_the_leader_writes_all_have() -> None:

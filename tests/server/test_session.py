@@ -5,7 +5,6 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from served import LONG
 
 import memoradb
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemQLError, TransactionClosed
@@ -13,6 +12,7 @@ from memoradb.memql.exec.context import Cancellation
 from memoradb.memql.result import StatementResult
 from memoradb.server.config import ServerConfig
 from memoradb.server.session import SessionCore
+from tests.server.served import LONG
 
 Work = Callable[[SessionCore], Any]
 

@@ -7,9 +7,7 @@ restarts, abandoned transactions. What an operation does depends on the seed and
 from __future__ import annotations
 
 import random
-import sys
 from collections.abc import Callable, Iterator
-from pathlib import Path
 from typing import Final
 
 import numpy as np
@@ -20,10 +18,7 @@ from memoradb.core.values import Value
 from memoradb.storage.engine import Engine
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, GraphWriter, IndexKind
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import PATH, UUID, index
+from tests.storage.workload import PATH, UUID, index
 
 LENGTH: Final = 200
 LABELS: Final = ("A", "B", "Note")

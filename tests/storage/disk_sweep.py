@@ -23,18 +23,14 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import TypeAlias
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from disk_script import PATH, Script, open_engine, states
-from workload import commit
 
 from memoradb.core.errors import CorruptionError, ForeignDirectory, ReadOnlyDatabase, StorageError
 from memoradb.storage.check import check
 from memoradb.storage.engine import Engine
 from memoradb.storage.vfs_memory import Fault, MemoryVfs
+from tests.storage.disk_script import PATH, Script, open_engine, states
+from tests.storage.workload import commit
 
 SHARES = 16
 """Parts of the places of one script, each a process's work."""

@@ -1,8 +1,5 @@
 """Applying changesets: indexes follow every change of values and labels."""
 
-import sys
-from pathlib import Path
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -15,10 +12,7 @@ from memoradb.storage.apply import check
 from memoradb.storage.changeset import Changeset, NewRelationships
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, IndexKind
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import commit, index, open_engine, slots
+from tests.storage.workload import commit, index, open_engine, slots
 
 
 @pytest.mark.parametrize(

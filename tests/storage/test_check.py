@@ -1,8 +1,5 @@
 """``check``: a sound database is found sound, and what is wrong is named."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from pyroaring import BitMap
@@ -15,10 +12,7 @@ from memoradb.core.values import Value
 from memoradb.storage.check import check
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import PATH, commit, open_engine, run_until_failure, states
+from tests.storage.workload import PATH, commit, open_engine, run_until_failure, states
 
 
 def test_a_sound_database_is_described() -> None:

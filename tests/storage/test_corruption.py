@@ -1,9 +1,7 @@
 """Bytes change behind the database's back: an error that names the place, or no harm, and never a wrong answer."""
 
 import random
-import sys
 from collections.abc import Iterator
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -14,10 +12,7 @@ from memoradb.storage.check import check
 from memoradb.storage.engine import Engine
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Direction, Element, RangeBound
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import PATH, UUID, commit, open_engine, run_until_failure
+from tests.storage.workload import PATH, UUID, commit, open_engine, run_until_failure
 
 POSITIONS = 500
 """Bytes that the sweep damages, spread over all files."""

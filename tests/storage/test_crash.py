@@ -1,8 +1,5 @@
 """Power is lost at every operation that changes the disk: what was acknowledged is there, and nothing else."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 from memoradb.core.columns import lift
@@ -10,10 +7,7 @@ from memoradb.core.errors import DiskFull, ReadOnlyDatabase, StorageError
 from memoradb.storage.check import check
 from memoradb.storage.engine import Engine
 from memoradb.storage.vfs_memory import Crashed, Fault, MemoryVfs
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import PATH, STEPS, commit, open_engine, run_until_failure, states
+from tests.storage.workload import PATH, STEPS, commit, open_engine, run_until_failure, states
 
 
 @pytest.fixture(autouse=True)

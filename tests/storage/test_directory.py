@@ -18,10 +18,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.salvage import salvage
 from memoradb.storage.vfs import Lock, translate
 from memoradb.storage.vfs_memory import Crashed, MemoryVfs
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import PATH, UUID, commit, open_engine, run_until_failure
+from tests.storage.workload import PATH, UUID, commit, open_engine, run_until_failure
 
 
 def tree(path: Path) -> dict[str, bytes]:

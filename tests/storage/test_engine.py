@@ -1,6 +1,5 @@
 """Commits: group commit, visibility, conflicts, checkpoints, metrics."""
 
-import sys
 import threading
 from pathlib import Path
 
@@ -24,10 +23,7 @@ from memoradb.storage.store import GraphStore
 from memoradb.storage.undo import RECORD_BYTES
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, IndexKind
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import commit, index, open_engine, slots
+from tests.storage.workload import commit, index, open_engine, slots
 
 
 class GatedVfs(MemoryVfs):

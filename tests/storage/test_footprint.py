@@ -3,7 +3,6 @@
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -19,11 +18,8 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.footprint import array_bytes, value_bytes
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from reachable import reachable_bytes
-from workload import PATH, UUID, commit, open_engine, slots
+from tests.storage.reachable import reachable_bytes
+from tests.storage.workload import PATH, UUID, commit, open_engine, slots
 
 maps_files = pytest.mark.skipif(sys.platform == "win32", reason="files cannot stand in for memory there")
 

@@ -1,6 +1,5 @@
 """What happens when nothing happens, driven by a clock in hand."""
 
-import sys
 import threading
 from pathlib import Path
 
@@ -17,10 +16,7 @@ from memoradb.storage.log.superblock import read_superblock
 from memoradb.storage.log.writer import LogWriter
 from memoradb.storage.vfs import RealVfs
 from memoradb.storage.vfs_memory import MemoryVfs
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import PATH, UUID, commit, open_engine
+from tests.storage.workload import PATH, UUID, commit, open_engine
 
 
 def an_engine(vfs: MemoryVfs, clock: ManualClock, durability: str = "strict") -> Engine:

@@ -12,10 +12,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import StorageError
 from memoradb.storage.check import check
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from process_killer import ROOT, Killer
+from tests.storage.process_killer import ROOT, Killer
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="signals and limits of Unix")
 

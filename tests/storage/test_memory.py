@@ -1,8 +1,5 @@
 """Memory: what is accounted is about what is taken, and a write that does not fit changes nothing."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 
@@ -13,10 +10,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.memory import column_bytes, parse_limit
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import PATH, UUID, commit
+from tests.storage.workload import PATH, UUID, commit
 
 MIB = 1 << 20
 

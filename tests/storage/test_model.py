@@ -1,15 +1,10 @@
 """Random transactions against plain dictionaries: snapshots on the way never change, reopening changes nothing."""
 
-import sys
-from pathlib import Path
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-sys.path.insert(0, str(Path(__file__).parent))
-
-from world import World
+from tests.storage.world import World
 
 
 def run(seed: int, length: int) -> None:

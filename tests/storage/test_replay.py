@@ -27,19 +27,15 @@ from memoradb.storage.snapshot import Snapshot
 from memoradb.storage.store import GraphStore
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Direction, Element, IndexKind
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-import workload
-from changesets import histories
+from tests.storage import workload
+from tests.storage.changesets import histories
 
 SCRIPT = """
 import sys
-sys.path.insert(0, sys.argv[2])
-import workload
+from tests.storage import workload
 from memoradb.core.clock import ManualClock
 from memoradb.storage.engine import Engine
-if sys.argv[3] == "write":
+if sys.argv[2] == "write":
     engine = Engine.open(sys.argv[1], new_uuid=lambda: workload.UUID, clock=ManualClock(), background=False)
     for step in workload.STEPS:
         if callable(step):
@@ -53,16 +49,16 @@ print(engine.store.state_hash().hex())
 print(view.labels(), view.relationship_types(), [d.name for d in view.indexes()])
 print([list(view.properties(Element.NODE, slot)) for slot in view.nodes()])
 print([view.node_labels(slot) for slot in view.nodes()])
-if sys.argv[3] == "read":
+if sys.argv[2] == "read":
     engine.close()
 """
 
 
 def run(path: Path, mode: str, seed: int) -> str:
-    here = Path(__file__).parent
-    environment = {**os.environ, "PYTHONPATH": str(here.parents[1] / "src"), "PYTHONHASHSEED": str(seed)}
-    command = [sys.executable, "-c", SCRIPT, str(path), str(here), mode]
-    return subprocess.run(command, capture_output=True, text=True, env=environment, check=True).stdout
+    root = Path(__file__).parents[2]
+    environment = {**os.environ, "PYTHONPATH": str(root / "src"), "PYTHONHASHSEED": str(seed)}
+    command = [sys.executable, "-c", SCRIPT, str(path), mode]
+    return subprocess.run(command, capture_output=True, text=True, env=environment, cwd=root, check=True).stdout
 
 
 def test_the_state_is_the_same_in_every_process_with_every_hash_seed(tmp_path: Path) -> None:

@@ -1,6 +1,5 @@
 """Salvage: what can be proven good goes into another directory, and what was lost is said exactly."""
 
-import sys
 from pathlib import Path
 
 import pytest
@@ -15,10 +14,7 @@ from memoradb.storage.log.segment import HEADER_BYTES
 from memoradb.storage.salvage import salvage
 from memoradb.storage.vfs import RealVfs
 from memoradb.storage.vfs_memory import MemoryVfs
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import PATH, commit, open_engine, run_until_failure, states
+from tests.storage.workload import PATH, commit, open_engine, run_until_failure, states
 
 TARGET = "/saved"
 

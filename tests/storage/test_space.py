@@ -1,8 +1,5 @@
 """Low disk: no writes while there is still room, deletes from the reserve, and writes again by themselves."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 
@@ -13,10 +10,7 @@ from memoradb.storage.changeset import Changeset, NewNodes, SetLabels, SetProper
 from memoradb.storage.space import DiskSpace, only_deletes
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import commit, open_engine
+from tests.storage.workload import commit, open_engine
 
 MIB = 1 << 20
 ONE = np.array([1], np.int64)

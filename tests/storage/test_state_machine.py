@@ -5,8 +5,6 @@ what it would have been after; and whatever was committed can still be read as o
 """
 
 import random
-import sys
-from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -17,12 +15,9 @@ from memoradb.core.errors import ReadOnlyDatabase, StorageError
 from memoradb.storage.check import check as check_files
 from memoradb.storage.integrity import inconsistencies
 from memoradb.storage.vfs_memory import Crashed, Fault
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from graph_model import check
-from workload import PATH, open_engine
-from world import World
+from tests.storage.graph_model import check
+from tests.storage.workload import PATH, open_engine
+from tests.storage.world import World
 
 SEEDS = st.integers(0, 1 << 32)
 

@@ -1,6 +1,5 @@
 """Counts and summaries for the planner against counting."""
 
-import sys
 from collections import Counter
 from pathlib import Path
 from typing import Any
@@ -17,10 +16,7 @@ from memoradb.storage.statistics import Measured, SnapshotStatistics, ViewStatis
 from memoradb.storage.summary import distinct_of_sample, places_of, summary_of, summary_of_degrees
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Direction, Element, Follows, RangeBound
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import commit, open_engine
+from tests.storage.workload import commit, open_engine
 
 NODES = 8
 edges = st.lists(st.tuples(st.integers(0, NODES - 1), st.integers(0, NODES - 1)), max_size=20)

@@ -1,8 +1,5 @@
 """The state hash: equal for equal graphs, whatever their layout, and different for different ones."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 from memoradb.core.columns import ListColumn, lift
@@ -10,10 +7,7 @@ from memoradb.core.values import Value
 from memoradb.storage.engine import Engine
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, IndexKind
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import Step, commit, index, open_engine, slots
+from tests.storage.workload import Step, commit, index, open_engine, slots
 
 
 def an_engine(*steps: Step) -> Engine:

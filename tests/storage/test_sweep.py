@@ -1,17 +1,11 @@
 """The sweep of all faults with a stride, so that it takes seconds; ``make sweep-storage`` visits every place."""
 
-import sys
-from pathlib import Path
-
 import pytest
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from disk_script import LENGTH, PATH, open_engine
-from disk_sweep import Sweep
 
 from memoradb.storage.check import check
 from memoradb.storage.vfs_memory import MemoryVfs
+from tests.storage.disk_script import LENGTH, PATH, open_engine
+from tests.storage.disk_sweep import Sweep
 
 
 @pytest.fixture(autouse=True)

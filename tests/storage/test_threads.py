@@ -10,7 +10,6 @@ import sys
 import threading
 from collections.abc import Callable
 from functools import partial
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -35,10 +34,7 @@ from memoradb.storage.undo import UndoLog
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Direction, Element, GraphView, GraphWriter, IndexDefinition, IndexKind, RangeBound
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import commit, index, open_engine, slots
+from tests.storage.workload import commit, index, open_engine, slots
 
 
 def everything(view: GraphView) -> tuple[object, ...]:

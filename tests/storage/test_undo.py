@@ -1,8 +1,6 @@
 """Undo is kept while a snapshot may ask for it, and no longer; a budget bounds what old readers can hold."""
 
 import gc
-import sys
-from pathlib import Path
 
 import pytest
 
@@ -12,10 +10,7 @@ from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.undo import RECORD_BYTES, UndoLog
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from workload import commit, open_engine, slots
+from tests.storage.workload import commit, open_engine, slots
 
 
 def test_pruning_drops_what_the_oldest_snapshot_cannot_see() -> None:

@@ -5,8 +5,6 @@ from __future__ import annotations
 import random
 
 import numpy as np
-from graph_model import KEYS, LABELS, TYPES, Model, Node, Relationship, check
-from workload import index, open_engine
 
 from memoradb.core.columns import lift
 from memoradb.core.temporal import Date
@@ -15,6 +13,8 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.snapshot import Snapshot
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, GraphWriter, IndexKind
+from tests.storage.graph_model import KEYS, LABELS, TYPES, Model, Node, Relationship, check
+from tests.storage.workload import index, open_engine
 
 VALUES: tuple[Value, ...] = (0, 1, 1.0, 2.5, -3, "a", "ab", "b", True, None, [1], Date(5), float("nan"), 1 << 40)
 

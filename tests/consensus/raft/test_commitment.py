@@ -1,12 +1,12 @@
 """When an entry stays for ever (paper 5.3 and 5.4; section 8)."""
 
 import pytest
-from cores import PAPER, Group, append
 from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.consensus.raft.messages import AppendEntries, AppendReply, EntryKind, RequestVote, VoteReply
 from memoradb.consensus.raft.quorum import agreed
+from tests.consensus.cores import PAPER, Group, append
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,6 @@
 """Elections, as the paper (5.1, 5.2, 5.4.1) and the dissertation (4.2.3, 6.2, 9.6) tell of them."""
 
 import pytest
-from cores import PAPER, Group, append
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -17,6 +16,7 @@ from memoradb.consensus.raft.messages import (
     VoteReply,
 )
 from memoradb.consensus.raft.ready import Role
+from tests.consensus.cores import PAPER, Group, append
 
 LATER: list[Message] = [
     RequestVote(2, 1, 7, 0, 0),

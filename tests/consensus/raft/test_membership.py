@@ -7,7 +7,6 @@ to be taken back where the entry is lost, and one who has a change to apply does
 from itertools import combinations
 
 import pytest
-from cores import Group, learner, removed, voter
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -15,6 +14,7 @@ from memoradb.consensus.raft.membership import Change, Configuration, MemberStep
 from memoradb.consensus.raft.messages import AppendEntries, AppendReply, RequestVote
 from memoradb.consensus.raft.quorum import Vote, joint_outcome
 from memoradb.core.errors import MembershipRefused
+from tests.consensus.cores import Group, learner, removed, voter
 
 EXPLICIT = Transition.EXPLICIT
 

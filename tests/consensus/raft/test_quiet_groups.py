@@ -1,10 +1,9 @@
 """Groups that have nothing to say, and say nothing: no heartbeats, and no elections because there are none."""
 
-from cores import Group
-
 from memoradb.consensus.codec import decode, encode
 from memoradb.consensus.raft.core import NEVER
 from memoradb.consensus.raft.messages import FORMAT, Heartbeat, HeartbeatReply, RequestVote
+from tests.consensus.cores import Group
 
 
 def quiet_group(size: int = 3) -> Group:

@@ -1,8 +1,7 @@
 """Reads that need no entry in the log (paper, section 8; dissertation 6.4)."""
 
-from cores import Group, leased_group
-
 from memoradb.consensus.raft.messages import AppendEntries, AppendReply, Heartbeat, HeartbeatReply, ReadRequest
+from tests.consensus.cores import Group, leased_group
 
 
 def test_a_read_sees_what_was_acknowledged_before_it() -> None:

@@ -1,12 +1,12 @@
 """How the leader's log becomes everybody's (paper 5.3 and 5.5; dissertation 10.2)."""
 
 import pytest
-from cores import PAPER, Group, append, entries
 from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.consensus.raft.messages import AppendEntries, AppendReply, Heartbeat
 from memoradb.consensus.raft.progress import Flow
+from tests.consensus.cores import PAPER, Group, append, entries
 
 FIGURE_7 = "1114455666"
 """The log of the leader for term 8."""

@@ -1,11 +1,11 @@
 """What clients were promised, while leaders come and go: published failures of other databases."""
 
 import pytest
-from cores import Group
-from simulation import RUNS, ambush, fault, simulate
 
 from memoradb.consensus.raft.events import Event
 from memoradb.consensus.raft.ready import Role
+from tests.consensus.cores import Group
+from tests.consensus.simulation import RUNS, ambush, fault, simulate
 
 
 def test_of_two_sides_of_a_partition_one_takes_writes_and_none_is_merged() -> None:

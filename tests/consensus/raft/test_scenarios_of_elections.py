@@ -3,12 +3,12 @@
 import random
 
 import pytest
-from cores import PAPER, Group, learner, removed, voter
-from simulation import RUNS, fault, simulate
 
 from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.membership import Transition
 from memoradb.consensus.raft.messages import RequestVote, VoteReply
+from tests.consensus.cores import PAPER, Group, learner, removed, voter
+from tests.consensus.simulation import RUNS, fault, simulate
 
 TIMEOUT = Config().election_ticks * 2
 

@@ -1,8 +1,6 @@
 """What disks, late messages and snapshots can do to a log. Figure 8 is in ``test_commitment``."""
 
 import pytest
-from cores import PAPER, Group, append, entries
-from simulation import RUNS, fault, simulate
 
 from memoradb.consensus.raft.messages import (
     AppendEntries,
@@ -14,6 +12,8 @@ from memoradb.consensus.raft.messages import (
     Snapshot,
 )
 from memoradb.consensus.raft.progress import Flow
+from tests.consensus.cores import PAPER, Group, append, entries
+from tests.consensus.simulation import RUNS, fault, simulate
 
 # --- disks
 

@@ -1,8 +1,6 @@
 """Changes of the members that meet crashes, partitions and each other."""
 
 import pytest
-from cores import Group, learner, removed, voter
-from simulation import RUNS, ambush, fault, simulate, voters
 
 from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.events import Event
@@ -12,6 +10,8 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ForeignDirectory
 from memoradb.server.replica import Replica
 from memoradb.storage.vfs_memory import MemoryVfs
+from tests.consensus.cores import Group, learner, removed, voter
+from tests.consensus.simulation import RUNS, ambush, fault, simulate, voters
 
 GRAPH = "6d656d6f-7261-4000-8000-000000000001"
 

@@ -1,13 +1,13 @@
 """Reads that could miss something: late answers, wrong clocks, restarts."""
 
 import pytest
-from cores import Group, leased_group
 from hypothesis import example, given
 from hypothesis import strategies as st
-from simulation import RUNS, fault, simulate
 
 from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.messages import Heartbeat, HeartbeatReply, ReadReply
+from tests.consensus.cores import Group, leased_group
+from tests.consensus.simulation import RUNS, fault, simulate
 
 
 def test_two_reads_of_one_name_wait_for_a_round_each() -> None:

@@ -3,13 +3,13 @@
 from typing import Any
 
 import pytest
-from cores import Group, entries, removed, voter
 
 from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.log import RaftLog
 from memoradb.consensus.raft.messages import AppendEntries, Proposal, VoteReply
 from memoradb.consensus.raft.progress import Flow
 from memoradb.core.errors import ConfigurationError, NotLeader
+from tests.consensus.cores import Group, entries, removed, voter
 
 
 @pytest.mark.parametrize(

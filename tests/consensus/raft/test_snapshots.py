@@ -1,9 +1,8 @@
 """Snapshots in the place of the log (paper, section 7; dissertation 5)."""
 
-from cores import Group, append, learner
-
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.consensus.raft.messages import AppendEntries, AppendReply, InstallSnapshot, Snapshot
+from tests.consensus.cores import Group, append, learner
 
 
 def group_with_snapshot() -> Group:

@@ -7,16 +7,13 @@ lines that are logged on the way (the protocol), and with them (every byte).
 from __future__ import annotations
 
 import re
-import sys
 from pathlib import Path
 
 import pytest
 
-sys.path.insert(0, str(Path(__file__).parent))
-
-from trace_cluster import TraceCluster
-from trace_files import TRACES, Directive, directives
-from trace_pure import MembershipTrace, quorum_output
+from tests.consensus.raft.trace_cluster import TraceCluster
+from tests.consensus.raft.trace_files import TRACES, Directive, directives
+from tests.consensus.raft.trace_pure import MembershipTrace, quorum_output
 
 _LOGGED = re.compile(r"^\s*(DEBUG|INFO|WARN|ERROR) ")
 

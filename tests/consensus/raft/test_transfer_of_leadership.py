@@ -1,10 +1,10 @@
 """A leader hands over (dissertation 3.10)."""
 
 import pytest
-from cores import Group, learner
 
 from memoradb.consensus.raft.messages import AppendEntries, TimeoutNow, TransferRequest
 from memoradb.core.errors import ProposalDropped
+from tests.consensus.cores import Group, learner
 
 
 def test_another_leads_without_waiting_for_a_timeout() -> None:

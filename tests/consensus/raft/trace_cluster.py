@@ -6,9 +6,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-import trace_wording as wording
-from trace_files import Directive
-
 from memoradb.consensus.raft.config import UNLIMITED, Config
 from memoradb.consensus.raft.core import RaftCore
 from memoradb.consensus.raft.events import Event
@@ -17,6 +14,8 @@ from memoradb.consensus.raft.membership import Change, Configuration, MemberStep
 from memoradb.consensus.raft.messages import NOBODY, Entry, EntryKind, InstallSnapshot, Message, Snapshot
 from memoradb.consensus.raft.ready import HardState, Ready, Write
 from memoradb.core.errors import ConsensusError
+from tests.consensus.raft import trace_wording as wording
+from tests.consensus.raft.trace_files import Directive
 
 DROPPED = "raft proposal dropped"
 """What is said of every proposal that is not taken."""

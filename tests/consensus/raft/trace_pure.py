@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-import trace_wording as wording
-from trace_cluster import member_steps
-from trace_files import Directive
-
 from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.core import RaftCore
 from memoradb.consensus.raft.log import RaftLog
@@ -14,6 +10,9 @@ from memoradb.consensus.raft.proposal import configure
 from memoradb.consensus.raft.quorum import EVERYTHING, joint_outcome, jointly_agreed
 from memoradb.consensus.raft.ready import HardState
 from memoradb.core.errors import MembershipRefused
+from tests.consensus.raft import trace_wording as wording
+from tests.consensus.raft.trace_cluster import member_steps
+from tests.consensus.raft.trace_files import Directive
 
 
 class MembershipTrace:

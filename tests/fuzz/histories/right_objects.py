@@ -6,19 +6,13 @@ Run as a program it tells what judging such histories costs.
 from __future__ import annotations
 
 import random
-import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
-from pathlib import Path
 from typing import Any, Literal, TypeVar
 
 from msgspec.structs import replace
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-import brute_force
 
 from memoradb.fuzz.histories import (
     Append,
@@ -33,6 +27,7 @@ from memoradb.fuzz.histories import (
     check_transactions,
 )
 from memoradb.fuzz.histories.models import Model
+from tests.fuzz.histories import brute_force
 
 Record = TypeVar("Record", Operation, Transaction)
 Kind = Literal["read", "write", "cas", "add", "append"]

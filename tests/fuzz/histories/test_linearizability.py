@@ -1,16 +1,16 @@
 import random
 
 import pytest
-from brute_force import is_linearizable
 from hypothesis import given
 from hypothesis import strategies as st
-from known import cases
 from msgspec.structs import replace
-from right_objects import OBJECTS, Load, damaged, run
 
 from memoradb.core.errors import ArgumentError
 from memoradb.fuzz.histories import Operation, Register, check_linearizable
 from memoradb.fuzz.histories.text import parse_text
+from tests.fuzz.histories.brute_force import is_linearizable
+from tests.fuzz.histories.known import cases
+from tests.fuzz.histories.right_objects import OBJECTS, Load, damaged, run
 
 FILES = {"registers": "register", "counters": "counter", "sets": "set", "logs": "log"}
 

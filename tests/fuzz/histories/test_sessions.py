@@ -1,8 +1,8 @@
 import pytest
-from known import cases
 
 from memoradb.fuzz.histories import Operation, check_monotonic_reads, check_read_your_writes
 from memoradb.fuzz.histories.text import parse_text
+from tests.fuzz.histories.known import cases
 
 
 @pytest.mark.parametrize(("file", "text", "expected"), cases("sessions"))

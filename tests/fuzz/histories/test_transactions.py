@@ -2,11 +2,8 @@ import random
 
 import msgspec
 import pytest
-from brute_force import is_serializable
 from hypothesis import given
 from hypothesis import strategies as st
-from known import cases
-from right_objects import OBJECTS, Load, damaged, run, run_transactions
 
 from memoradb.core.errors import ArgumentError
 from memoradb.fuzz.histories import Append, Read, Transaction, check_linearizable, check_transactions
@@ -14,6 +11,9 @@ from memoradb.fuzz.histories.cycles import ORDERS
 from memoradb.fuzz.histories.text import parse_text
 from memoradb.fuzz.histories.transactions import dependencies_of
 from memoradb.fuzz.histories.versions import Versions
+from tests.fuzz.histories.brute_force import is_serializable
+from tests.fuzz.histories.known import cases
+from tests.fuzz.histories.right_objects import OBJECTS, Load, damaged, run, run_transactions
 
 
 @pytest.mark.parametrize(("file", "text", "expected"), cases("transactions"))

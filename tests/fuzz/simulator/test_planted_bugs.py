@@ -4,10 +4,10 @@ import itertools
 import time
 
 import pytest
-from planted_bugs import BUGS, planted
 
 from memoradb.fuzz.simulator.campaign import run
 from memoradb.fuzz.simulator.scenario import scenario
+from tests.fuzz.simulator.planted_bugs import BUGS, planted
 
 CPU_SECONDS = 60
 KNOWN = {

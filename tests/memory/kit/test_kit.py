@@ -15,9 +15,7 @@ from pathlib import Path
 import pytest
 
 import memoradb
-
-sys.path.insert(0, str(Path(__file__).parent))
-from adapter import MemoryAdapter
+from tests.memory.kit.adapter import MemoryAdapter
 
 NAMED = os.environ.get("AGENT_MEMORY_KIT")
 KIT = Path(NAMED or Path(__file__).parents[4] / "agent-memory-tck").resolve()

@@ -1,8 +1,5 @@
 """Who stops at the first rows lets sources give few at a time: the same rows, and far fewer neighbours looked at."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given
@@ -22,9 +19,7 @@ from memoradb.memql.plan.expr import Call, Literal, Property, Subquery, Variable
 from memoradb.memql.plan.nodes import ApplyKind
 from memoradb.memql.syntax.ast_expr import SubqueryKind
 from memoradb.storage.view import Direction, part_of
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import BOUNDS, SimpleGraph, a_context, rows_of, run, same_at_every_bound
+from tests.memql.exec.simple_graph import BOUNDS, SimpleGraph, a_context, rows_of, run, same_at_every_bound
 
 NODES = 5
 edges = st.lists(st.tuples(st.sampled_from("TU"), st.integers(0, NODES - 1), st.integers(0, NODES - 1)), max_size=14)

@@ -1,8 +1,5 @@
 """Expansion against a walk over lists, on graphs with self-loops, parallel relationships and short cycles."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given
@@ -18,9 +15,7 @@ from memoradb.memql.exec.shortest_path import ShortestPath
 from memoradb.memql.exec.var_expand import VarLengthExpand
 from memoradb.memql.plan.expr import Literal
 from memoradb.storage.view import Direction
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import SimpleGraph, a_frame, run, same_at_every_bound
+from tests.memql.exec.simple_graph import SimpleGraph, a_frame, run, same_at_every_bound
 
 NODES = 5
 nodes = st.lists(st.sampled_from([(), ("A",), ("A", "B"), ("B",)]), min_size=NODES, max_size=NODES)

@@ -1,8 +1,6 @@
 """Folding counts exactly what expanding makes: on graphs with self-loops, parallel relationships and short cycles."""
 
-import sys
 from collections.abc import Iterator
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -19,9 +17,7 @@ from memoradb.memql.plan.explain import physical_lines
 from memoradb.memql.plan.expr import Call, Literal, Property, Variable
 from memoradb.memql.plan.fold import Branches, FoldEdge, FoldNode
 from memoradb.storage.view import Direction
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import SimpleGraph, same_at_every_bound
+from tests.memql.exec.simple_graph import SimpleGraph, same_at_every_bound
 
 NODES = 4
 labels = st.sampled_from([(), ("A",), ("A", "B"), ("B",)])

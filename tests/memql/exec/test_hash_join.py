@@ -1,10 +1,8 @@
 """Joining halves gives what nested loops over them give: on graphs with self-loops, parallel edges and short cycles."""
 
 import random
-import sys
 from collections import Counter
 from collections.abc import Iterator
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -29,9 +27,7 @@ from memoradb.memql.exec.var_expand import VarLengthExpand
 from memoradb.memql.plan.expr import Property, Variable
 from memoradb.memql.session import Options
 from memoradb.storage.view import Direction
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import SimpleGraph, a_context, a_frame, rows_of, run, same_at_every_bound
+from tests.memql.exec.simple_graph import SimpleGraph, a_context, a_frame, rows_of, run, same_at_every_bound
 
 NODES = 5
 nodes = st.lists(st.sampled_from([(), ("A",), ("A", "B"), ("B",)]), min_size=NODES, max_size=NODES)

@@ -1,8 +1,5 @@
 """Intersecting neighbours gives what following one relationship and testing the others gives."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given, settings
@@ -15,9 +12,7 @@ from memoradb.memql.exec.expand import Expand, ExpandInto
 from memoradb.memql.exec.intersect import Intersect, Leg
 from memoradb.memql.exec.scan import ArgumentScan, NodeScan
 from memoradb.storage.view import Direction
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import SimpleGraph, a_context, a_frame, same_at_every_bound
+from tests.memql.exec.simple_graph import SimpleGraph, a_context, a_frame, same_at_every_bound
 
 NODES = 5
 nodes = st.lists(st.sampled_from([(), ("A",), ("A", "B"), ("B",)]), min_size=NODES, max_size=NODES)

@@ -1,9 +1,7 @@
 """Columns that nothing reads are not carried on, and what is read stays what it was."""
 
-import sys
 from collections.abc import Iterator
 from dataclasses import field
-from pathlib import Path
 
 import numpy as np
 from hypothesis import given
@@ -16,9 +14,7 @@ from memoradb.memql.exec.context import Context
 from memoradb.memql.exec.filter import Filter
 from memoradb.memql.exec.operator import Frame, Operator
 from memoradb.memql.plan.expr import Call, Literal, Variable
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]
+from tests.memql.exec.simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]
 
 
 class Rows(Operator):

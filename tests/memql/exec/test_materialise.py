@@ -1,8 +1,5 @@
 """References become values at the end, and only those that are returned."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 
 import memoradb
@@ -17,9 +14,7 @@ from memoradb.memql.exec.sort import Sort
 from memoradb.memql.plan.expr import Call, Literal, Property, Variable
 from memoradb.memql.plan.nodes import SortKey
 from memoradb.storage.view import Direction
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import SimpleGraph, run
+from tests.memql.exec.simple_graph import SimpleGraph, run
 
 
 class Watched(SimpleGraph):

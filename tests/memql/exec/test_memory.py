@@ -1,8 +1,5 @@
 """A statement that holds more than its limit fails alone, with an error that says so, and gives back what it held."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 import memoradb
@@ -15,9 +12,7 @@ from memoradb.memql.exec.unwind import Unwind
 from memoradb.memql.plan.expr import Variable
 from memoradb.memql.plan.nodes import ApplyKind
 from memoradb.memql.session import Options
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import SimpleGraph, a_context, a_frame
+from tests.memql.exec.simple_graph import SimpleGraph, a_context, a_frame
 
 TIGHT = Options(memory_bytes_max=20_000)
 

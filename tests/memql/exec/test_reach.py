@@ -1,8 +1,5 @@
 """Reachability against trails: the ends are the same set, on graphs with self-loops, parallels and short cycles."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given, settings
@@ -21,9 +18,7 @@ from memoradb.memql.exec.scan import ArgumentScan, NodeScan
 from memoradb.memql.exec.var_expand import VarLengthExpand
 from memoradb.memql.plan.expr import Call, Literal, Variable
 from memoradb.storage.view import Direction
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import SimpleGraph, a_context, a_frame, rows_of, run, same_at_every_bound
+from tests.memql.exec.simple_graph import SimpleGraph, a_context, a_frame, rows_of, run, same_at_every_bound
 
 few = settings(max_examples=40)
 NODES = 6

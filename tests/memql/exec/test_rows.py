@@ -1,8 +1,5 @@
 """Operators over rows: windows, sorts, groups, distinct rows and barriers, each per argument row."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given
@@ -30,9 +27,7 @@ from memoradb.memql.exec.union import Union
 from memoradb.memql.exec.unwind import Unwind
 from memoradb.memql.plan.expr import Call, LabelOperator, LabelTest, Literal, Variable
 from memoradb.memql.plan.nodes import Aggregate, ApplyKind, SortKey
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import BOUNDS, SimpleGraph, a_context, a_frame, rows_of, run, same_at_every_bound
+from tests.memql.exec.simple_graph import BOUNDS, SimpleGraph, a_context, a_frame, rows_of, run, same_at_every_bound
 
 EMPTY = SimpleGraph([])
 X = Variable("x")

@@ -5,7 +5,6 @@ from __future__ import annotations
 import gc
 import math
 import sys
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -41,10 +40,8 @@ from memoradb.memql.exec.union import Union
 from memoradb.memql.plan.expr import Literal, Variable
 from memoradb.memql.plan.nodes import Aggregate, SortKey
 from memoradb.memql.session import Options
-
-sys.path.insert(0, str(Path(__file__).parent))
-from simple_graph import SimpleGraph, a_context
-from spilling import MemoryFiles, Source
+from tests.memql.exec.simple_graph import SimpleGraph, a_context
+from tests.memql.exec.spilling import MemoryFiles, Source
 
 values = st.one_of(
     st.none(),

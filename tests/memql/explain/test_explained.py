@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -17,9 +16,7 @@ from memoradb.memql.explain.tree import NESTING_MAX
 from memoradb.memql.explain.wording import clean, rule_in_words, width_of, wrapped
 from memoradb.memql.rewrite.driver import RULES
 from memoradb.memql.rewrite.switches import ALTERNATIVES
-
-sys.path.insert(0, str(Path(__file__).parents[2]))
-from golden import DIRECTORY, Case, GoldenFile, check
+from tests.golden import DIRECTORY, Case, GoldenFile, check
 
 _MEASURED = re.compile(r"( +[\d.]+ [kMG]?B)? +\d+\.\d{3} +\d+\.\d{3}$|(?<=^Held in memory at most: ).*", re.MULTILINE)
 _JSON_MEASURED = re.compile(r'("(?:time_ms|total_ms|bytes_held)": )[0-9.e-]+')

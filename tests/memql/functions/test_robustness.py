@@ -1,8 +1,5 @@
 """No argument, of whatever type, brings a function down: it answers a value or raises one of our errors."""
 
-import sys
-from pathlib import Path
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -17,9 +14,7 @@ from memoradb.memql.bind.types import Type
 from memoradb.memql.exec.context import Context
 from memoradb.memql.functions.registry import all_functions
 from memoradb.memql.parameters import type_of
-
-sys.path.insert(0, str(Path(__file__).parents[2] / "core"))
-from core_values import storable, strings  # pyright: ignore[reportMissingImports]
+from tests.core.core_values import storable, strings  # pyright: ignore[reportMissingImports]
 
 DATABASE = memoradb.open(None)
 SCALAR = [f for f in all_functions() if not f.aggregate]

@@ -1,8 +1,5 @@
 """Grouping is equivalence, sorting orderability, whatever the form of the columns."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given
@@ -18,9 +15,7 @@ from memoradb.memql.kernels.grouping import (
     row_keys,
     sort_positions,
 )
-
-sys.path.insert(0, str(Path(__file__).parent))
-from test_kernels import columns
+from tests.memql.kernels.test_kernels import columns
 
 several = st.integers(1, 8).flatmap(
     lambda n: st.tuples(

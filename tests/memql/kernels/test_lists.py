@@ -1,8 +1,5 @@
 """Ragged columns of lists and paths against lists of Python values: the same answers, and no values made."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given
@@ -35,11 +32,8 @@ from memoradb.memql.plan.expr import (
 )
 from memoradb.memql.syntax.ast_expr import QuantifierKind
 from memoradb.storage.view import Direction
-
-sys.path.insert(0, str(Path(__file__).parent))
-sys.path.insert(0, str(Path(__file__).parents[1] / "exec"))
-from simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]
-from test_kernels import coded
+from tests.memql.exec.simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]
+from tests.memql.kernels.test_kernels import coded
 
 elements = st.one_of(st.none(), st.integers(-2, 3))
 lists = st.lists(st.one_of(st.none(), st.lists(elements, max_size=4)), min_size=1, max_size=8)

@@ -1,8 +1,5 @@
 """Later operands are evaluated on the rows that need them, and on no others; three truth values throughout."""
 
-import sys
-from pathlib import Path
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -14,9 +11,7 @@ from memoradb.core.errors import DivisionByZero, TypeMismatch
 from memoradb.memql.exec.context import KernelUse
 from memoradb.memql.kernels.compile import compile_count, compile_expression, compile_predicate
 from memoradb.memql.plan.expr import And, Call, Case, Coalesce, Expr, IsNull, Literal, Or, Variable
-
-sys.path.insert(0, str(Path(__file__).parents[1] / "exec"))
-from simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]
+from tests.memql.exec.simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]
 
 USES: tuple[KernelUse, ...] = ("auto", "always", "never")
 truths = st.sampled_from([True, False, None])

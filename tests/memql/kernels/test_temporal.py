@@ -1,8 +1,5 @@
 """Kernels over dates and times against the law: equality, order, IN, null tests, grouping, sorting, components."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given
@@ -20,17 +17,14 @@ from memoradb.memql.kernels.compile import apply_scalar, compile_expression
 from memoradb.memql.kernels.grouping import group_rows, ranks, row_keys, sort_positions
 from memoradb.memql.kernels.temporal import extreme_position
 from memoradb.memql.plan.expr import IsNull, Property, Variable
-
-sys.path.insert(0, str(Path(__file__).parents[1] / "exec"))
-sys.path.insert(0, str(Path(__file__).parents[2] / "core"))
-from simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]
-from temporal_values import (  # pyright: ignore[reportMissingImports]
+from tests.core.temporal_values import (  # pyright: ignore[reportMissingImports]
     STRATEGIES,
     columns_of,
     kinds,
     lists_of_one_kind,
     one_kind,
 )
+from tests.memql.exec.simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]
 
 BINARY = ["=", "<>", "<", "<=", ">", ">="]
 two_columns = st.tuples(kinds, st.integers(1, 8)).flatmap(lambda p: st.tuples(columns_of(*p), columns_of(*p)))

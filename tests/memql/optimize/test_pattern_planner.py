@@ -1,8 +1,6 @@
 """Every plan of a pattern finds the same matches: joined, intersected, expanded; against walking over lists."""
 
-import sys
 from collections import Counter
-from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -15,9 +13,7 @@ from memoradb.memql.optimize.subgraphs import connected_pairs
 from memoradb.memql.plan.explain import physical_lines
 from memoradb.memql.session import Options
 from memoradb.storage.view import Direction
-
-sys.path.insert(0, str(Path(__file__).parents[1] / "exec"))
-from simple_graph import SimpleGraph  # pyright: ignore[reportMissingImports]
+from tests.memql.exec.simple_graph import SimpleGraph  # pyright: ignore[reportMissingImports]
 
 NODES = 4
 labels = st.sampled_from([(), ("A",), ("A", "B"), ("B",)])

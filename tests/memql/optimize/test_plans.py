@@ -1,14 +1,9 @@
 """Physical plans by golden files: access paths, order and direction of expansion, barriers, folding."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
-sys.path.insert(0, str(Path(__file__).parents[1]))
-sys.path.insert(0, str(Path(__file__).parents[2]))
-from golden import DIRECTORY, check
-from plan_cases import PlanCases
+from tests.golden import DIRECTORY, check
+from tests.memql.plan_cases import PlanCases
 
 
 @pytest.mark.parametrize(

@@ -7,8 +7,6 @@ such statistics too (``tests/kit``).
 from __future__ import annotations
 
 import os
-import sys
-from pathlib import Path
 
 import pytest
 
@@ -19,9 +17,7 @@ from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_graph
 from memoradb.fuzz.strategies.queries import generate_query
 from memoradb.memql.session import Options
-
-sys.path.insert(0, str(Path(__file__).parent))
-from scrambled import ScrambledStatistics, scramble
+from tests.memql.optimize.scrambled import ScrambledStatistics, scramble
 
 QUERIES = int(os.environ.get("MEMORADB_SCRAMBLED_QUERIES", "60"))
 SCHEMA = ("CREATE INDEX FOR (n:A) ON (n.x)", "CREATE INDEX FOR (n:B) ON (n.y)", "CREATE INDEX FOR ()-[r:R]-() ON (r.x)")

@@ -10,11 +10,9 @@ from __future__ import annotations
 
 import math
 import os
-import sys
 import time
 from collections.abc import Iterator
 from functools import lru_cache
-from pathlib import Path
 
 import pytest
 
@@ -34,9 +32,7 @@ from memoradb.memql.optimize import outer_join
 from memoradb.memql.rewrite.switches import KERNEL, all_but
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import parser
-
-sys.path.insert(0, str(Path(__file__).parent))
-from biased import BIASED, SCHEMA, Pieces
+from tests.memql.rewrite.biased import BIASED, SCHEMA, Pieces
 
 QUERIES = int(os.environ.get("MEMORADB_EACH_RULE_QUERIES", "2000"))
 SECONDS = float(os.environ.get("MEMORADB_EACH_RULE_SECONDS", "12"))

@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
-
 import pytest
 
 from memoradb.memql.rewrite.switches import KERNEL, switches
-
-sys.path.insert(0, str(Path(__file__).parent))
-from each_switch import SECONDS, check_switch
+from tests.memql.rewrite.each_switch import SECONDS, check_switch
 
 
 @pytest.mark.timeout(SECONDS + 60)

@@ -2,16 +2,11 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
-
 import pytest
 
 from memoradb.memql.rewrite.switches import KERNEL, switches
-
-sys.path.insert(0, str(Path(__file__).parent))
-from biased import BIASED
-from each_switch import SECONDS, check_switch
+from tests.memql.rewrite.biased import BIASED
+from tests.memql.rewrite.each_switch import SECONDS, check_switch
 
 
 def test_every_switch_has_queries_that_make_it_fire() -> None:

@@ -1,16 +1,12 @@
 """Every rewrite rule by its golden file: where it fires, and where it must not; its rows are the same without it."""
 
 import sys
-from pathlib import Path
 
 import pytest
 
 from memoradb.memql.rewrite.driver import RULES
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-sys.path.insert(0, str(Path(__file__).parents[2]))
-from golden import DIRECTORY, GoldenFile, check
-from plan_cases import PlanCases
+from tests.golden import DIRECTORY, GoldenFile, check
+from tests.memql.plan_cases import PlanCases
 
 NAMES = [rule.__name__ for rule in RULES]
 

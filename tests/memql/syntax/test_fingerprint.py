@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -14,9 +11,7 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.core.spans import Span
 from memoradb.memql.syntax.fingerprint import PREFIX, fingerprint, in_text
 from memoradb.memql.syntax.tokens import Token, tokenize
-
-sys.path.insert(0, str(Path(__file__).parents[2] / "kit"))
-from kit_queries import kit_queries  # pyright: ignore[reportMissingImports]
+from tests.kit.kit_queries import kit_queries  # pyright: ignore[reportMissingImports]
 
 
 @pytest.mark.parametrize(

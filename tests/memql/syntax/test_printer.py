@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -17,9 +16,8 @@ from memoradb.memql.syntax.parser import parse, parse_expression
 from memoradb.memql.syntax.printer import print_expression, print_statement
 
 HERE = Path(__file__).parent
-sys.path[:0] = [str(HERE), str(HERE.parents[1] / "kit")]
-from kit_queries import kit_queries  # noqa: E402  # pyright: ignore[reportMissingImports]
-from trees import expressions, statements, texts  # noqa: E402  # pyright: ignore[reportMissingImports]
+from tests.kit.kit_queries import kit_queries  # noqa: E402  # pyright: ignore[reportMissingImports]
+from tests.memql.syntax.trees import expressions, statements, texts  # noqa: E402  # pyright: ignore[reportMissingImports]
 
 
 def same(left: Any, right: Any) -> None:

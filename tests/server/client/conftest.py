@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 
 import pytest
-from served import Served
 
 import memoradb
 from memoradb.server.client import HttpClient, WireClient
+from tests.server.served import Served
 
 
 @pytest.fixture(params=["http", "wire"], scope="module")

@@ -1,10 +1,10 @@
 """``memoradb.connect``: which client an address gives, and what is said where none answers."""
 
 import pytest
-from served import Served, free_port, serve
 
 import memoradb
 from memoradb.core import errors
+from tests.server.served import Served, free_port, serve
 
 
 @pytest.mark.parametrize("url", ["ftp://127.0.0.1", "127.0.0.1:8080", "", "http://127.0.0.1:notaport"])

@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, given, settings
-from served import LONG, Served
-from values import same, storable
 
 from memoradb.core import errors
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.server.client import HttpClient, WireClient
+from tests.server.served import LONG, Served
+from tests.server.values import same, storable
 
 Remote = HttpClient | WireClient
 

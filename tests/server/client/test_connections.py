@@ -5,13 +5,13 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from served import free_port
 
 import memoradb
 from memoradb.core.errors import ProtocolError, TransactionLost
 from memoradb.server.app import running
 from memoradb.server.client import HttpClient, WireClient
 from memoradb.server.config import ServerConfig
+from tests.server.served import free_port
 
 
 @pytest.mark.parametrize("protocol", ["http", "wire"])

@@ -1,9 +1,8 @@
 """What only the client over HTTP has: the change feed."""
 
-from served import Served
-
 import memoradb
 from memoradb.server.client import HttpClient
+from tests.server.served import Served
 
 
 def test_the_feed_over_http_tells_each_transaction_once(served: Served) -> None:

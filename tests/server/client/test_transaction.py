@@ -1,11 +1,11 @@
 """Transactions of several statements on a server: the same over both protocols."""
 
 import pytest
-from served import Served
 
 import memoradb
 from memoradb.core import errors
 from memoradb.server.client import HttpClient, WireClient
+from tests.server.served import Served
 
 Remote = HttpClient | WireClient
 

@@ -3,10 +3,10 @@
 from typing import Any
 
 import pytest
-from served import LONG, Served, eventually
 
 import memoradb
 from memoradb.server.client import WireClient
+from tests.server.served import LONG, Served, eventually
 
 
 def test_ctrl_c_cancels_the_statement_and_keeps_the_connection(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -2,9 +2,8 @@
 
 from pathlib import Path
 
-from served import Served, serve
-
 import memoradb
+from tests.server.served import Served, serve
 
 
 def test_health_tells_state_cluster_and_size(served: Served) -> None:

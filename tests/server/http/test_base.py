@@ -3,9 +3,9 @@
 import http.client
 
 import pytest
-from served import Served, serve
 
 from memoradb.core.errors import MemoraDBError, NotLeader, OutcomeUnknown, ProposalDropped
+from tests.server.served import Served, serve
 
 
 def test_an_unknown_address_says_what_there_is(served: Served) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 
-from served import Served
+from tests.server.served import Served
 
 
 def page(served: Served, **query: int) -> dict:  # type: ignore[type-arg]

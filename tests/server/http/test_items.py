@@ -5,7 +5,8 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from served import Served, serve
+
+from tests.server.served import Served, serve
 
 PREFIX = "/api/v1"
 

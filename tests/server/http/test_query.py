@@ -4,7 +4,8 @@ import http.client
 import json
 
 import pytest
-from served import LONG, Served, eventually
+
+from tests.server.served import LONG, Served, eventually
 
 
 def test_rows_columns_and_summary_come_as_json(served: Served) -> None:

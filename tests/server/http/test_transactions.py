@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from served import LONG, Served, eventually, serve
+from tests.server.served import LONG, Served, eventually, serve
 
 
 def begin(served: Served, **settings: object) -> str:

@@ -5,14 +5,14 @@ from typing import Any
 
 import pytest
 from hypothesis import given
-from served import Served
-from values import storable
 
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, Duration
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.core.vectors import Vector
 from memoradb.server.http.values import MSGPACK, json_bytes, json_value
+from tests.server.served import Served
+from tests.server.values import storable
 
 NODE = Node(1, ("A",), {"on": Date(0)}, "n:1")
 EDGE = Relationship(2, "T", 1, 1, {}, "r:2")

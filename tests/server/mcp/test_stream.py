@@ -6,12 +6,11 @@ import asyncio
 import json
 from socket import socketpair
 
-from served import LONG
-
 import memoradb
 from memoradb.server.config import ServerConfig
 from memoradb.server.mcp.relay import Client
 from memoradb.server.session import SessionCore
+from tests.server.served import LONG
 
 META = {
     "io.modelcontextprotocol/protocolVersion": "2026-07-28",

@@ -5,7 +5,6 @@ import socket
 import time
 
 import pytest
-from served import LONG, Served, eventually, serve
 
 import memoradb
 from memoradb.core.errors import RemoteProtocolError
@@ -30,6 +29,7 @@ from memoradb.server.wire.messages import (
     from_frame,
     to_frame,
 )
+from tests.server.served import LONG, Served, eventually, serve
 
 
 class Talk:

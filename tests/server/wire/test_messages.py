@@ -5,7 +5,6 @@ import contextlib
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from values import same, values
 
 from memoradb.core.errors import RemoteProtocolError, TypeMismatch
 from memoradb.core.values import Value
@@ -26,6 +25,7 @@ from memoradb.server.wire.messages import (
     to_frame,
     to_wire,
 )
+from tests.server.values import same, values
 
 
 @given(st.lists(st.lists(values, min_size=3, max_size=3), min_size=1, max_size=3))

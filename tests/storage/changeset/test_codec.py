@@ -1,9 +1,7 @@
 """Changesets as bytes."""
 
 import contextlib
-import sys
 from collections.abc import Mapping
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -32,11 +30,8 @@ from memoradb.storage.changeset.batch import Batch
 from memoradb.storage.changeset.compact import shape_of
 from memoradb.storage.changeset.origin import split
 from memoradb.storage.view import Element, IndexKind
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-
-from changesets import histories
-from workload import index, slots
+from tests.storage.changesets import histories
+from tests.storage.workload import index, slots
 
 FULL = Changeset(
     ("old",),

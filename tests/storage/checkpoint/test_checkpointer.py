@@ -1,6 +1,5 @@
 """Checkpoints while everything goes on: what is written is the pinned state, what is read is what it was."""
 
-import sys
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -23,10 +22,7 @@ from memoradb.storage.retention import Retention
 from memoradb.storage.snapshot import Snapshot
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Direction, Element
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-
-from workload import PATH, STEPS, commit, open_engine, slots
+from tests.storage.workload import PATH, STEPS, commit, open_engine, slots
 
 
 @pytest.fixture

@@ -1,8 +1,5 @@
 """Compressed data files: a part is what it was, damage is noticed, and what nobody reads stays as it is."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 import zstandard
@@ -18,10 +15,7 @@ from memoradb.storage.checkpoint.packed import PackedBytes, cold_cache, pack
 from memoradb.storage.section import Section
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-
-from workload import PATH, commit, open_engine, slots
+from tests.storage.workload import PATH, commit, open_engine, slots
 
 
 @pytest.fixture(autouse=True)

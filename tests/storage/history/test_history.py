@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 import threading
 from collections.abc import Callable
 from pathlib import Path
@@ -22,11 +21,8 @@ from memoradb.storage.history.log_records import NEWEST_BYTES_MAX, LogRecords
 from memoradb.storage.history.memory_records import MemoryRecords
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, IndexKind
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-
-import workload
-from workload import commit, index, slots
+from tests.storage import workload
+from tests.storage.workload import commit, index, slots
 
 STEP_NS = 1_000_000
 

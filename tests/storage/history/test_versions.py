@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
-
 import pytest
 from hypothesis import given, settings
 
@@ -20,12 +17,9 @@ from memoradb.storage.history.versions import version_at, versions
 from memoradb.storage.store import GraphStore
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-
-import workload
-from changesets import histories
-from workload import commit, slots
+from tests.storage import workload
+from tests.storage.changesets import histories
+from tests.storage.workload import commit, slots
 
 
 def test_a_node_has_a_version_for_each_transaction_that_changed_it() -> None:

@@ -1,8 +1,5 @@
 """An index that cannot be made is ``FAILED``, wherever its definition comes from, and all else goes on."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 import memoradb
@@ -14,10 +11,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.salvage import salvage
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import IndexDefinition, IndexKind
-
-sys.path.insert(0, str(Path(__file__).parent.parent))
-
-from workload import PATH, UUID, commit, index, open_engine
+from tests.storage.workload import PATH, UUID, commit, index, open_engine
 
 UNMAKEABLE = [
     index("bad", IndexKind.FULLTEXT, "M", "w", analyzer="german"),

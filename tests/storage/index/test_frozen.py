@@ -1,8 +1,6 @@
 """Runs and what changes beside them, against a plain list of values; and indexes of databases that were opened."""
 
-import sys
 from itertools import pairwise
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -21,10 +19,7 @@ from memoradb.storage.index.range_index import RangeIndex
 from memoradb.storage.properties.dictionary import StringDictionary
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, RangeBound
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-
-from workload import commit, index, open_engine
+from tests.storage.workload import commit, index, open_engine
 
 DEFINITION = IndexDefinition("i", IndexKind.RANGE, Element.NODE, ("A",), ("x",))
 BIG = 1 << 53

@@ -1,8 +1,6 @@
 """A node that left an index is found no more, however long ago, and by a reader of the time before it is."""
 
-import sys
 from collections.abc import Callable
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -13,10 +11,7 @@ from memoradb.storage.index.condition import InBox, Keys, TextMatch
 from memoradb.storage.index.removals import Removals
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, GraphView, GraphWriter, IndexDefinition, IndexKind, RangeBound
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-
-from workload import commit, index, open_engine, slots
+from tests.storage.workload import commit, index, open_engine, slots
 
 CORNERS = Point(CARTESIAN, (0.0, 0.0)), Point(CARTESIAN, (1000.0, 1000.0))
 FIND: dict[str, Callable[[GraphView], np.ndarray]] = {

@@ -1,8 +1,6 @@
 """Any series of appends, cuts, syncs, upkeep, restarts and crashes, against a plain list of what was written."""
 
-import sys
 from dataclasses import dataclass, field
-from pathlib import Path
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -15,10 +13,7 @@ from memoradb.storage.log.record import RecordKind, payload_digest
 from memoradb.storage.log.superblock import read_superblock
 from memoradb.storage.log.writer import LogWriter
 from memoradb.storage.vfs_memory import Crashed, MemoryVfs
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import UUID, a_disk
+from tests.storage.log.log_disk import UUID, a_disk
 
 GROUPS: tuple[int, ...] = (0, 3)
 

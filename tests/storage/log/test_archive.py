@@ -1,9 +1,7 @@
 """Full segments: compressed, and removed when nobody needs them."""
 
 import contextlib
-import sys
 import threading
-from pathlib import Path
 
 import pytest
 
@@ -12,10 +10,18 @@ from memoradb.storage.log.archive import RECORDS_AT_ONCE, Archive
 from memoradb.storage.log.place import LogPlace, place_of, segments
 from memoradb.storage.log.segment import HEADER_BYTES, decode_header, segment_name, segment_numbers
 from memoradb.storage.vfs_memory import Crashed, Fault
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import FIRST, PAYLOADS, a_consensus_writer, a_disk, a_writer, a_writer_from, read, same, write, writer_end
+from tests.storage.log.log_disk import (
+    FIRST,
+    PAYLOADS,
+    a_consensus_writer,
+    a_disk,
+    a_writer,
+    a_writer_from,
+    read,
+    same,
+    write,
+    writer_end,
+)
 
 
 def test_full_segments_are_compressed_and_read_as_before() -> None:

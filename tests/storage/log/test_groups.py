@@ -1,8 +1,5 @@
 """The audit chain."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 from memoradb.core.errors import (
@@ -10,10 +7,7 @@ from memoradb.core.errors import (
 )
 from memoradb.storage.log.reader import LogReader
 from memoradb.storage.log.record import HEADER_BYTES as RECORD_HEADER_BYTES
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import FIRST, UUID, a_consensus_writer, a_disk, a_writer, audits, read, same, write
+from tests.storage.log.log_disk import FIRST, UUID, a_consensus_writer, a_disk, a_writer, audits, read, same, write
 
 
 def test_the_audit_covers_every_entry_and_is_the_same_for_the_same_history() -> None:

@@ -1,8 +1,6 @@
 """The newest segment and the one after it: room for records, full disks, growth."""
 
 import contextlib
-import sys
-from pathlib import Path
 
 import pytest
 
@@ -12,10 +10,7 @@ from memoradb.core.errors import (
 )
 from memoradb.storage.log.place import segments
 from memoradb.storage.log.record import RecordKind
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import a_disk, a_writer, read, write
+from tests.storage.log.log_disk import a_disk, a_writer, read, write
 
 
 def test_a_segment_s_room_is_set_aside_so_that_a_full_disk_is_noticed_between_records() -> None:

@@ -1,18 +1,12 @@
 """Places in the log, and the segments that lead to the newest without a gap."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 from memoradb.core.errors import CorruptionError
 from memoradb.storage.log.groups import AUDIT_START, GroupState
 from memoradb.storage.log.place import START, LogPlace, place_of, segments
 from memoradb.storage.log.segment import segment_name
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import PAYLOADS, a_disk, a_writer, read, same, write
+from tests.storage.log.log_disk import PAYLOADS, a_disk, a_writer, read, same, write
 
 
 def test_a_place_tells_where_group_0_stands_and_where_any_other_does() -> None:

@@ -1,8 +1,5 @@
 """Reading back: the torn tail told from corruption."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 from memoradb.core.errors import (
@@ -13,10 +10,7 @@ from memoradb.storage.log.reader import LogReader
 from memoradb.storage.log.record import HEADER_BYTES as RECORD_HEADER_BYTES
 from memoradb.storage.log.record import RecordKind, padded
 from memoradb.storage.log.segment import HEADER_BYTES, segment_name
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import (
+from tests.storage.log.log_disk import (
     FIRST,
     PAYLOADS,
     UUID,

@@ -1,8 +1,5 @@
 """Going on after a crash: what is behind the end is wiped, what is before it becomes durable."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 from memoradb.core.errors import StorageError
@@ -10,10 +7,7 @@ from memoradb.storage.log.reader import LogReader
 from memoradb.storage.log.resume import record_end, resume
 from memoradb.storage.log.segment import decode_header
 from memoradb.storage.vfs_memory import Fault, MemoryVfs
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import FIRST, PAYLOADS, UUID, a_disk, a_writer, read, write, written
+from tests.storage.log.log_disk import FIRST, PAYLOADS, UUID, a_disk, a_writer, read, write, written
 
 
 def test_a_record_s_end_is_found_by_the_lengths() -> None:

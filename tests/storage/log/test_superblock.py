@@ -1,8 +1,5 @@
 """The two superblocks."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 from memoradb.core.errors import (
@@ -11,10 +8,7 @@ from memoradb.core.errors import (
 )
 from memoradb.storage.log.groups import GroupState
 from memoradb.storage.log.superblock import NAMES, Superblock, read_superblock, read_superblocks, write_superblock
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import a_disk, a_writer, write
+from tests.storage.log.log_disk import a_disk, a_writer, write
 
 
 def test_the_superblock_is_read_as_written() -> None:

@@ -1,11 +1,6 @@
 """Segments ahead of need."""
 
-import sys
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import a_disk, a_writer, read, write
+from tests.storage.log.log_disk import a_disk, a_writer, read, write
 
 
 def test_the_next_segment_is_set_aside_in_time_and_beginning_it_makes_no_file() -> None:

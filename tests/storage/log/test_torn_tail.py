@@ -1,17 +1,11 @@
 """What stands behind the last good record, by its bytes alone."""
 
-import sys
-from pathlib import Path
-
 import pytest
 
 from memoradb.storage.log.record import HEADER_BYTES, padded
 from memoradb.storage.log.segment import decode_header
 from memoradb.storage.log.torn_tail import claims_durable, written_end
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import FIRST, a_disk, a_writer, write
+from tests.storage.log.log_disk import FIRST, a_disk, a_writer, write
 
 
 @pytest.mark.parametrize("at", [0, 1, 65_535, 65_536, 199_999])

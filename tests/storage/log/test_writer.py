@@ -1,8 +1,6 @@
 """What the writer does: full disks, cutting, groups that share a stream, durability."""
 
-import sys
 import threading
-from pathlib import Path
 
 import pytest
 
@@ -21,10 +19,18 @@ from memoradb.storage.log.record import RecordKind, padded
 from memoradb.storage.log.superblock import read_superblock
 from memoradb.storage.log.writer import LogWriter
 from memoradb.storage.vfs_memory import Crashed, Fault, MemoryFile
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-from log_disk import PAYLOADS, UUID, a_consensus_writer, a_disk, a_writer, audits, read, same, write, writer_end
+from tests.storage.log.log_disk import (
+    PAYLOADS,
+    UUID,
+    a_consensus_writer,
+    a_disk,
+    a_writer,
+    audits,
+    read,
+    same,
+    write,
+    writer_end,
+)
 
 
 def test_a_record_that_cannot_be_written_is_taken_back() -> None:

@@ -1,8 +1,5 @@
 """A list in files behaves as a list does, and decodes only what is asked for."""
 
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 from hypothesis import given
@@ -16,10 +13,7 @@ from memoradb.storage.properties.pieces import encoded_pieces
 from memoradb.storage.section import Section
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
-
-from workload import commit, open_engine, slots
+from tests.storage.workload import commit, open_engine, slots
 
 values = st.one_of(st.none(), st.integers(-5, 5), st.text("ab", max_size=3), st.lists(st.integers(0, 3), max_size=2))
 

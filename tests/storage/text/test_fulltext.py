@@ -1,8 +1,6 @@
 """Full text: BM25F against a naive computation from the texts, phrases, prefixes, visibility, dump and load."""
 
 import math
-import sys
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -19,10 +17,7 @@ from memoradb.storage.text.analyzer import origin_of_words
 from memoradb.storage.text.fulltext import K1, B, FulltextIndex
 from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
-
-sys.path.insert(0, str(Path(__file__).parent.parent))
-
-from workload import PATH, commit, index, open_engine
+from tests.storage.workload import PATH, commit, index, open_engine
 
 KEYS = ("title", "body")
 DEFINITION = IndexDefinition("t", IndexKind.FULLTEXT, Element.NODE, ("A",), KEYS, (("analyzer", "simple"),))
