@@ -30,7 +30,7 @@ from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spans import Span
 from memoradb.core.values import Value
 from memoradb.storage.overlay import Overlay
-from memoradb.storage.transaction import check_begin
+from memoradb.storage.transactions.transaction import check_begin
 from memoradb.storage.view import Counters, GraphView, GraphWriter
 
 from . import nested
@@ -60,7 +60,7 @@ from .syntax.text import statement_text
 
 if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
-    from memoradb.storage.transaction import Isolation, Transaction
+    from memoradb.storage.transactions.transaction import Isolation, Transaction
 
 
 _NOTHING_CHANGED: Final = Counters()

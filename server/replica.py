@@ -32,15 +32,15 @@ from memoradb.consensus.sessions import is_new
 from memoradb.core.clock import Clock
 from memoradb.core.errors import CorruptionError, OutcomeUnknown
 from memoradb.storage.checkpoint.manifest import Manifest
-from memoradb.storage.directory import open_directory
+from memoradb.storage.checkpoint.retention import Retention
+from memoradb.storage.disk.vfs import Vfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.log.groups import GroupState
 from memoradb.storage.log.record import Record
 from memoradb.storage.log.writer import LogWriter
-from memoradb.storage.replicated import adopt, missing_files, read_entries, recover, state_at
-from memoradb.storage.retention import Retention
-from memoradb.storage.store import GraphStore
-from memoradb.storage.vfs import Vfs
+from memoradb.storage.opening.directory import open_directory
+from memoradb.storage.opening.replicated import adopt, missing_files, read_entries, recover, state_at
+from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.view import GraphWriter
 
 _Answer = TypeVar("_Answer")

@@ -24,7 +24,7 @@ from memoradb.memql.exec.context import Cancellation
 from memoradb.memql.result import StatementResult
 from memoradb.memql.session import PLAIN_OPTIONS, Options
 from memoradb.storage.history import Answered
-from memoradb.storage.transaction import Committed, Transaction
+from memoradb.storage.transactions.transaction import Committed, Transaction
 
 from .config import ServerConfig
 from .transactions import OpenTransactions

@@ -21,7 +21,7 @@ from memoradb.core.errors import (
     TransactionError,
 )
 from memoradb.storage.engine import Engine
-from memoradb.storage.transaction import Isolation, Transaction
+from memoradb.storage.transactions.transaction import Isolation, Transaction
 
 IDLE_MS: Final = 60_000
 """Rolled back after so long without a statement, unless it was begun with another time."""

@@ -28,32 +28,32 @@ from memoradb.core.errors import (
 from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES
 from memoradb.core.origin import Origin
 
-from .apply import apply
 from .changeset import Changeset, encode
 from .checkpoint.checkpointer import Checkpointer
-from .directory import open_directory
+from .checkpoint.retention import Retention
+from .disk.vfs import Lock, RealVfs, Vfs
 from .history import Answered, History
 from .history.log_records import LogRecords
 from .history.memory_records import MemoryRecords
-from .idle import IdleWatch
-from .index.builder import IndexBuilder
 from .log.durability import check_durability
+from .log.maintenance import IdleWatch
 from .log.writer import LogWriter
-from .memory import MemoryPool
+from .memory_limit import MemoryPool
+from .opening.directory import open_directory
+from .opening.recovery import recover
 from .overlay import Overlay
-from .recovery import recover
-from .replay import Replay
-from .retention import Retention
-from .sequencer import LocalSequencer, MemorySequencer, Sequencer
-from .snapshot import Snapshot
-from .space import DiskSpace
-from .store import GraphStore
-from .transaction import Committed, ExplicitTransaction, Isolation, Transaction, check_begin
-from .turns import Turns
-from .validation import check_commit
-from .vfs import Lock, RealVfs, Vfs
+from .store.apply import apply
+from .store.graph_store import GraphStore
+from .store.index_builder import IndexBuilder
+from .store.replay import Replay
+from .store.snapshot import Snapshot
+from .transactions.disk_space import DiskSpace
+from .transactions.gil_handoff import Turns
+from .transactions.sequencer import LocalSequencer, MemorySequencer, Sequencer
+from .transactions.transaction import Committed, ExplicitTransaction, Isolation, Transaction, check_begin
+from .transactions.validation import check_commit
+from .transactions.writer_lock import WriterLock
 from .view import Statistics
-from .writer_lock import WriterLock
 
 
 class Engine:

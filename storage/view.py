@@ -25,7 +25,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.serde import encode
 from memoradb.core.values import Value
 
-from .summary import DegreeSummary, ValueSummary
+from .distributions import DegreeSummary, ValueSummary
 
 if TYPE_CHECKING:
     from .index.condition import Condition

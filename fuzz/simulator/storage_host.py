@@ -12,7 +12,7 @@ from memoradb.consensus.raft.membership import Configuration
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import lift
 from memoradb.server.replica import Replica
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, GraphWriter
 
 from .host import Command

@@ -24,7 +24,7 @@ from memoradb.memql.past import History
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.overlay.overlay import Overlay
 from memoradb.storage.overlay.recorder import Recorder
-from memoradb.storage.snapshot import Snapshot
+from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphView
 
 from ..embed.embedder import Embedder

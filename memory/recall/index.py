@@ -15,8 +15,8 @@ from msgspec import Struct
 from numpy.typing import NDArray
 
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.growth import grown
 from memoradb.core.temporal import DateTime
-from memoradb.storage.growth import grown
 
 from .passages import passages
 from .patterns import is_standing, names_time

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import FloatArray
-from memoradb.storage.growth import grown
+from memoradb.core.growth import grown
 
 
 class Vectors:

@@ -12,7 +12,7 @@ import orjson
 
 from memoradb.core.errors import MemoraDBError, ProtocolError, RemoteProtocolError
 from memoradb.result import Result
-from memoradb.storage.transaction import Isolation
+from memoradb.storage.transactions.transaction import Isolation
 
 from ..http.values import MSGPACK
 from ..wire.messages import encode_value

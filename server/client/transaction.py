@@ -11,7 +11,7 @@ from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.rng import SystemRandom
 from memoradb.memory.attribute import HasMemory
 from memoradb.result import Result
-from memoradb.storage.transaction import Isolation
+from memoradb.storage.transactions.transaction import Isolation
 
 T = TypeVar("T")
 

@@ -14,7 +14,7 @@ from memoradb.core.values import Value
 from memoradb.memql.parameters import normalise
 from memoradb.memql.result import StatementResult
 from memoradb.result import Result
-from memoradb.storage.transaction import Isolation
+from memoradb.storage.transactions.transaction import Isolation
 
 from ..wire.frames import FrameDecoder, encode_frame
 from ..wire.messages import (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, cast
 
 from memoradb.core.errors import RemoteProtocolError
-from memoradb.storage.transaction import Isolation
+from memoradb.storage.transactions.transaction import Isolation
 
 from .base import Handler
 

@@ -23,7 +23,7 @@ from memoradb.core.version import __version__
 from memoradb.memql.exec.context import Cancellation
 from memoradb.memql.result import StatementResult
 from memoradb.memql.session import Options
-from memoradb.storage.transaction import Isolation, Transaction
+from memoradb.storage.transactions.transaction import Isolation, Transaction
 
 from ..changes import page, wait_for_changes
 from ..http.values import msgpack_result

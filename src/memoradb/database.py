@@ -26,7 +26,7 @@ from memoradb.memory.functions import register_functions
 from memoradb.memql.nested import check_import
 from memoradb.memql.session import PLAIN_OPTIONS, Options, QueryEngine
 from memoradb.storage.engine import Engine
-from memoradb.storage.memory import DEFAULT_LIMIT, parse_limit
+from memoradb.storage.memory_limit import DEFAULT_LIMIT, parse_limit
 from memoradb.storage.view import GraphView
 
 from .bulk.exports import Exports
@@ -38,9 +38,9 @@ if TYPE_CHECKING:
     from memoradb.memql.changes import CommittedChanges
     from memoradb.memql.nested import NestedTransaction
     from memoradb.memql.procedures.registry import Procedure, ProcedureMode
-    from memoradb.storage.transaction import Isolation
-    from memoradb.storage.transaction import Transaction as StorageTransaction
-    from memoradb.storage.vfs import Lock
+    from memoradb.storage.disk.vfs import Lock
+    from memoradb.storage.transactions.transaction import Isolation
+    from memoradb.storage.transactions.transaction import Transaction as StorageTransaction
 
 T = TypeVar("T")
 

@@ -25,8 +25,7 @@ from memoradb.core.clock import Clock
 from memoradb.core.errors import SnapshotTooOld, StorageError
 from memoradb.core.heap import give_back_freed_memory
 
-from ..retention import HistoryPoint, Retention
-from ..vfs import Vfs
+from ..disk.vfs import Vfs
 from .contents import Pin, dump, installing
 from .manifest import (
     KEPT,
@@ -39,12 +38,13 @@ from .manifest import (
     readable_manifests,
     write_checkpoint,
 )
+from .retention import HistoryPoint, Retention
 
 if TYPE_CHECKING:
     from ..log.groups import GroupState
     from ..log.place import LogPlace
     from ..log.writer import LogWriter
-    from ..store import GraphStore
+    from ..store.graph_store import GraphStore
 
 STATE_HASH_ELEMENTS: Final = 100_000
 """Larger graphs get no state hash into their manifests: making it would take longer than writing what has changed."""

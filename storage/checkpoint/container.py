@@ -25,8 +25,8 @@ from memoradb.core.errors import CorruptionError, StorageError
 from memoradb.core.regions import PAGE_BYTES, is_region
 from memoradb.core.serde import decode, encode
 
-from ..file_format import other_format
-from ..section import DataFile, PlacedArrays, Section
+from ..disk.file_format import other_format
+from ..disk.section import DataFile, PlacedArrays, Section
 from .packed import PackedBytes
 
 MAGIC = b"MEMORSEC"

@@ -21,13 +21,13 @@ from pyroaring import BitMap
 from memoradb.core.errors import CorruptionError
 from memoradb.core.serde import decode, encode
 
+from ..disk.section import Section, chunks_of
 from ..graph.adjacency import Adjacency, fresh_section
 from ..graph.slots import RelationshipTable
 from ..index.rebuilt import RebuiltIndex
 from ..properties.column import PropertyColumn
-from ..section import Section, chunks_of
-from ..snapshot import Snapshot
-from ..store import GraphStore
+from ..store.graph_store import GraphStore
+from ..store.snapshot import Snapshot
 from ..text.fulltext import FulltextIndex
 from ..view import Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
 

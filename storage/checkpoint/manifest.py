@@ -18,11 +18,11 @@ from msgspec import Struct
 from memoradb.core.codec import crc32c, digest
 from memoradb.core.errors import CorruptionError, StorageError
 
-from ..file_format import other_format
+from ..disk.file_format import other_format
+from ..disk.section import DataFile, Section
+from ..disk.vfs import Vfs
 from ..log.groups import GroupState
 from ..log.place import LogPlace
-from ..section import DataFile, Section
-from ..vfs import Vfs
 from .container import Data, EncodedSection, MappedArrays, decode_section
 from .packed import ColdCache, PackedBytes, cold_cache, pack
 

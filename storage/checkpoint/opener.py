@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from ..store import GraphStore
-from ..vfs import Vfs
+from ..disk.vfs import Vfs
+from ..store.graph_store import GraphStore
 from .contents import load
 from .manifest import Manifest, open_checkpoint
 from .packed import ColdCache

@@ -19,7 +19,7 @@ from pyroaring import BitMap
 from memoradb.core.columns import IntArray
 from memoradb.core.limits import DELTA_EDGES_MAX
 
-from ..section import Section
+from ..disk.section import Section
 from .bitmaps import bitmap_of
 from .csr import EMPTY_CSR, Csr, fold_csr
 from .delta import Delta

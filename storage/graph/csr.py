@@ -13,8 +13,8 @@ from memoradb.core.arrays import ascending
 from memoradb.core.columns import IntArray
 from memoradb.core.regions import allocate
 
+from ..disk.section import ReadLater, unverified
 from ..footprint import array_bytes
-from ..section import ReadLater, unverified
 from .row_gather import gather_rows
 
 Int32Array = NDArray[np.int32]

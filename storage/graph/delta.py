@@ -11,9 +11,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import IntArray
+from memoradb.core.growth import grown
 
 from ..footprint import array_bytes
-from ..growth import grown
 
 Int32Array = NDArray[np.int32]
 

@@ -12,13 +12,13 @@ from memoradb.core.errors import ArgumentError, HistoryUnavailable
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 
 from ..changeset import Changeset
-from ..snapshot import Snapshot
-from ..store import GraphStore
-from ..vfs import Vfs
+from ..disk.vfs import Vfs
+from ..store.graph_store import GraphStore
+from ..store.snapshot import Snapshot
 from ..view import Element, schema_number
-from .line import Line
+from .change_index import TouchedBlocks
 from .records import Answered, Commit, Entry, Records
-from .touched import TouchedBlocks
+from .replay_cursor import Line
 from .versions import Version, version_at, versions
 
 

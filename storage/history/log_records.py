@@ -16,12 +16,12 @@ from memoradb.core.limits import HISTORY_MARK_RECORDS
 from ..checkpoint.manifest import Manifest, manifest_numbers, read_manifest
 from ..checkpoint.opener import open_store
 from ..checkpoint.packed import cold_cache
+from ..disk.vfs import Vfs
 from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader
 from ..log.record import RecordKind
 from ..log.segment import decode_header, segment_name, segment_numbers
-from ..store import GraphStore
-from ..vfs import Vfs
+from ..store.graph_store import GraphStore
 from .records import Entry, Mark
 
 NEWEST_BYTES_MAX: Final = 65_536

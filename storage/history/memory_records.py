@@ -16,7 +16,7 @@ from memoradb.core.limits import HISTORY_MEMORY_BYTES
 
 from ..changeset import Changeset, encode
 from ..changeset.origin import encode_origin
-from ..store import GraphStore
+from ..store.graph_store import GraphStore
 from .records import Entry, Mark
 
 ENCODED_ELEMENTS_MAX = 64

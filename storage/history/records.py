@@ -13,7 +13,7 @@ from memoradb.core.origin import Origin
 
 from ..changeset import Changeset, decode
 from ..changeset.origin import decode_origin, split
-from ..store import GraphStore
+from ..store.graph_store import GraphStore
 
 
 class Entry(msgspec.Struct, frozen=True, gc=False):

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 
 from ..properties.column import PropertyColumn
-from ..store import GraphStore
+from ..store.graph_store import GraphStore
 from ..view import Element
 
 OBJECT_BYTES = 64

@@ -9,11 +9,11 @@ from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.values import Value
 
-from ..section import Section
+from ..disk.section import Section
 from ..view import ONLINE, IndexDefinition, IndexState
 
 if TYPE_CHECKING:
-    from ..store import GraphStore
+    from ..store.graph_store import GraphStore
 
 
 def failed(definition: IndexDefinition, error: Exception) -> Declared:
@@ -49,7 +49,7 @@ class Declared:
     def verify(self, store: GraphStore) -> list[str]:
         if not self.definition.kind.is_constraint:
             return []
-        from ..constraints import violations
+        from ..store.constraints import violations
 
         return violations(store, self.definition)
 

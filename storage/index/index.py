@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any, Protocol
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.values import Value
 
-from ..section import Section
+from ..disk.section import Section
 from ..view import IndexDefinition, IndexState
 
 if TYPE_CHECKING:
-    from ..store import GraphStore
+    from ..store.graph_store import GraphStore
 
 
 class Index(Protocol):

@@ -15,13 +15,13 @@ from memoradb.core.arrays import slots_of
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.values import Value
 
-from ..section import Section
+from ..disk.section import Section
 from ..view import Element, IndexState
 from .index import Index
 
 if TYPE_CHECKING:
-    from ..snapshot import Snapshot
-    from ..store import GraphStore
+    from ..store.graph_store import GraphStore
+    from ..store.snapshot import Snapshot
 
 ROWS: Final = 4_096
 """Elements that are taken in at once: some milliseconds' work, after which others get their turn."""

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any
 
 from memoradb.core.columns import Column, IntArray
 
-from ..section import Section
+from ..disk.section import Section
 from ..view import ONLINE, IndexDefinition, IndexState
 from .condition import Condition
 from .removals import Removals
 
 if TYPE_CHECKING:
-    from ..store import GraphStore
+    from ..store.graph_store import GraphStore
 
 PROBLEMS_MAX = 10
 """Differences that are told of one index."""

@@ -23,7 +23,7 @@ from .populating import PopulatingIndex
 from .range_index import RangeIndex
 
 if TYPE_CHECKING:
-    from ..store import GraphStore
+    from ..store.graph_store import GraphStore
 
 TOGETHER_MIN: Final = 16
 """Elements whose values are read as columns."""

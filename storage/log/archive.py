@@ -13,7 +13,7 @@ from typing import Final
 
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
-from ..vfs import Vfs
+from ..disk.vfs import Vfs
 from .place import segments
 from .record import decode
 from .segment import SegmentHeader, compress, decode_header, segment_name, segment_numbers

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from memoradb.core.errors import StorageError
 from memoradb.core.limits import SEGMENT_BYTES, SEGMENT_BYTES_FIRST
 
-from ..vfs import File, Vfs
+from ..disk.vfs import File, Vfs
 from .groups import GroupState, states_of
 from .reader import LogReader
 from .record import padded

@@ -8,7 +8,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
-from ..vfs import Vfs
+from ..disk.vfs import Vfs
 from .groups import GroupState
 from .segment import SegmentHeader, decode_header, segment_name, segment_numbers
 

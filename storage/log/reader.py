@@ -12,7 +12,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
-from ..vfs import Vfs
+from ..disk.vfs import Vfs
 from .groups import AUDIT_BYTES, GroupLog, GroupState, states_of
 from .place import START, LogPlace
 from .record import Record, RecordKind, decode

@@ -6,7 +6,7 @@ import struct
 from collections.abc import Callable
 from typing import Final
 
-from ..vfs import File, Vfs
+from ..disk.vfs import File, Vfs
 from .reader import LogReader
 from .record import HEADER_BYTES, padded
 from .segment import SegmentHeader

@@ -24,7 +24,7 @@ from msgspec.structs import replace
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
-from ..file_format import other_format
+from ..disk.file_format import other_format
 from .groups import AUDIT_BYTES, GroupState
 from .record import padded
 

@@ -20,8 +20,8 @@ from msgspec.structs import replace
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import CorruptionError
 
-from ..file_format import other_format
-from ..vfs import Vfs
+from ..disk.file_format import other_format
+from ..disk.vfs import Vfs
 from .groups import GroupState
 
 FORMAT: Final = 1

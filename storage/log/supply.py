@@ -13,7 +13,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import StorageError
 
-from ..vfs import File, Vfs
+from ..disk.vfs import File, Vfs
 from .segment import segment_name
 
 

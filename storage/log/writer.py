@@ -15,7 +15,7 @@ from typing import Final
 from memoradb.core.errors import ConfigurationError, ReadOnlyDatabase, StorageError
 from memoradb.core.limits import RECORD_BYTES_MAX
 
-from ..vfs import File, Vfs
+from ..disk.vfs import File, Vfs
 from .archive import Archive
 from .durability import GROUP_WAIT_SECONDS, check_durability
 from .group_commit import GroupCommit

@@ -20,15 +20,15 @@ from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
 
 from ..changeset import Changeset
-from ..constraints import check_view
 from ..footprint import value_bytes
 from ..graph.bitmaps import bitmap_of
-from ..memory import NODE_BYTES, PATCH_BYTES, RELATIONSHIP_BYTES, VALUE_BYTES, MemoryShare
-from ..touches import Touches
+from ..memory_limit import NODE_BYTES, PATCH_BYTES, RELATIONSHIP_BYTES, VALUE_BYTES, MemoryShare
+from ..store.constraints import check_view
 from ..view import Direction, Element, IndexDefinition
 from .changes import NodeChunk, RelationshipChunk, Savepoint
 from .resolve import changeset_of, touches_of
 from .view import OverlayView
+from .write_set import Touches
 
 
 class Overlay(OverlayView):

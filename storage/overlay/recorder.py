@@ -20,10 +20,9 @@ from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.core.errors import ConstraintError
 from memoradb.core.values import Value
 
-from ..constraints import check_view
 from ..index.condition import Condition, between
-from ..reads import Reads
-from ..statistics import ViewStatistics
+from ..store.constraints import check_view
+from ..store.statistics import ViewStatistics
 from ..vector.vector_index import VectorIndex
 from ..view import (
     Counters,
@@ -38,6 +37,7 @@ from ..view import (
     Statistics,
 )
 from .overlay import Overlay
+from .read_set import Reads
 
 SCORE_MARGIN: Final = 1e-6
 """Scores of one vector differ by so much at most, with the others that it is scored together with."""

@@ -14,8 +14,8 @@ from memoradb.core.columns import IntArray, ListColumn, lift
 
 from ..changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProperties
 from ..graph.bitmaps import below, bitmap_of
-from ..touches import Touches
 from ..view import Element
+from .write_set import Touches
 
 if TYPE_CHECKING:
     from .view import OverlayView

@@ -14,8 +14,8 @@ from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of, contained
 from ..index.condition import Condition
-from ..snapshot import Snapshot
-from ..statistics import ViewStatistics
+from ..store.snapshot import Snapshot
+from ..store.statistics import ViewStatistics
 from ..view import (
     ONLINE,
     Counters,

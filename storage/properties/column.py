@@ -32,6 +32,7 @@ from memoradb.core.columns import (
     TypedColumn,
     lift,
 )
+from memoradb.core.growth import grown
 from memoradb.core.limits import MISFIT_FRACTION
 from memoradb.core.regions import CHUNK_ROWS, is_region
 from memoradb.core.temporal_columns import (
@@ -42,10 +43,8 @@ from memoradb.core.temporal_columns import (
 )
 from memoradb.core.values import Value
 
+from ..disk.section import ReadLater, Section, chunk_slice, chunks_of, place
 from ..footprint import ENTRY_BYTES, array_bytes, value_bytes, values_bytes
-from ..growth import grown
-from ..section import ReadLater, Section, chunk_slice, chunks_of, place
-from ..undo import UndoLog
 from .dictionary import StringDictionary
 from .forms import (
     EMPTY,
@@ -65,6 +64,7 @@ from .forms import (
 from .overwrites import Overwrites, replaced
 from .pieced import DecodedCache, PiecedList
 from .pieces import encoded, encoded_pieces
+from .undo import UndoLog
 
 STRING_MEAN_MAX = 200
 """Long strings are hardly ever repeated: beyond this mean length a column of them is a list."""

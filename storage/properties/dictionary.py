@@ -18,8 +18,8 @@ from numpy.typing import NDArray
 
 from memoradb.core.columns import IntArray
 
+from ..disk.section import Section
 from ..footprint import ENTRY_BYTES
-from ..section import Section
 
 PART: Final = 1 << 13
 """Strings in one file."""

@@ -25,7 +25,7 @@ from memoradb.core.temporal_columns import (
 from memoradb.core.values import Value
 from memoradb.core.zones import ZoneDictionary
 
-from ..section import Section, assembled, chunk_slice, place
+from ..disk.section import Section, assembled, chunk_slice, place
 from .dictionary import StringDictionary
 from .pieced import DecodedCache, PiecedList, decoded_cache
 from .pieces import decoded

@@ -18,7 +18,7 @@ from memoradb.core.columns import IntArray
 from memoradb.core.limits import DECODED_CACHE_BYTES
 from memoradb.core.values import Value
 
-from ..section import Section
+from ..disk.section import Section
 from .pieces import PIECE, decoded
 
 DecodedCache: TypeAlias = Cache[tuple[object, int], list[Value]]

@@ -16,19 +16,19 @@ from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.columns import Column, FloatArray, IntArray
+from memoradb.core.growth import grown
 from memoradb.core.values import Value
 
+from ..disk.section import Section
 from ..footprint import ENTRY_BYTES, array_bytes
-from ..growth import grown
 from ..index.rebuilt import Fill, differences
-from ..section import Section
 from ..view import ONLINE, IndexDefinition, IndexState, Scored
 from .analyzer import analyzer, origin_of_words
 from .postings import FieldPostings
 from .query_syntax import Group, Query, Term, parse
 
 if TYPE_CHECKING:
-    from ..store import GraphStore
+    from ..store.graph_store import GraphStore
 
 K1 = 1.2
 B = 0.75

@@ -20,19 +20,19 @@ from pyroaring import BitMap
 
 from memoradb.core.columns import Column, FloatArray, IntArray
 from memoradb.core.errors import ArgumentError
+from memoradb.core.growth import grown
 from memoradb.core.limits import HNSW_ROWS_MIN
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 
+from ..disk.section import Section
 from ..footprint import ENTRY_BYTES, array_bytes
-from ..growth import grown
 from ..index.rebuilt import differences
-from ..section import Section
 from ..view import ONLINE, IndexDefinition, IndexState, Scored
 from .hnsw import HnswGraph, available
 
 if TYPE_CHECKING:
-    from ..store import GraphStore
+    from ..store.graph_store import GraphStore
 
 ALIVE = np.iinfo(np.int64).max
 EXACT_CANDIDATES_MAX = 5_000

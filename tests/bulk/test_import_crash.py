@@ -14,9 +14,9 @@ from memoradb.bulk.bad_rows import BadRows
 from memoradb.bulk.csv import CsvGroup, CsvOptions, CsvSource
 from memoradb.bulk.graph_import import GraphImport, Report
 from memoradb.core.errors import StorageError
-from memoradb.storage.check import check
+from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.vfs_memory import Crashed, MemoryVfs
+from memoradb.storage.opening.check import check
 from memoradb.storage.view import Element
 
 ROWS = 12

@@ -15,7 +15,7 @@ import pytest
 import memoradb
 from memoradb.bulk import blocks, graphml, tables
 from memoradb.core.errors import ArgumentError, ConfigurationError, TooManyBadRows
-from memoradb.storage.check import check
+from memoradb.storage.opening.check import check
 from tests.bulk.graph_content import content
 
 ROWS = 40

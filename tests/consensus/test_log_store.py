@@ -16,8 +16,8 @@ from memoradb.consensus.log_store import (
 )
 from memoradb.consensus.raft.messages import EntryKind
 from memoradb.consensus.raft.ready import HardState
-from memoradb.storage.replicated import recover
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.disk.vfs_memory import MemoryVfs
+from memoradb.storage.opening.replicated import recover
 
 GRAPH = "6d656d6f-7261-4000-8000-000000000001"
 EMPTY = int(EntryKind.EMPTY)

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 import memoradb
-from memoradb.storage.check import check
+from memoradb.storage.opening.check import check
 from tests.end_to_end.processes import READY, Ports, environment, memoradb_command, running, served
 
 LONG = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN count(*) AS n"

@@ -11,8 +11,8 @@ from memoradb.core.clock import SystemClock
 from memoradb.core.errors import DiskFull, TypeMismatch, WriteConflict
 from memoradb.core.rng import SystemRandom
 from memoradb.database import Database
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.vfs_memory import MemoryVfs
 
 MIB = 1 << 20
 

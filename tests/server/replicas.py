@@ -12,8 +12,8 @@ from memoradb.core.arrays import slots_of
 from memoradb.core.clock import ManualClock
 from memoradb.core.columns import lift
 from memoradb.server.replica import Replica
-from memoradb.storage.snapshot import Snapshot
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.disk.vfs_memory import MemoryVfs
+from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphWriter
 
 PATH: Final = "/db"

@@ -5,7 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from memoradb.core.errors import CorruptionError, OutcomeUnknown, ReadOnlyDatabase
-from memoradb.storage.vfs_memory import Crashed
+from memoradb.storage.disk.vfs_memory import Crashed
 from tests.server.replicas import PATH, Replicas, adding, values
 
 

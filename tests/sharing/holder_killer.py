@@ -24,7 +24,7 @@ from typing import Any, Final, NoReturn
 import memoradb
 import memoradb.sharing.joined  # all that forked processes need, so that they start at once
 from memoradb.sharing.holder import holder_of
-from memoradb.storage.check import check
+from memoradb.storage.opening.check import check
 
 STUCK_SECONDS: Final = 60.0
 """A process that has no answer for so long is stuck."""

@@ -15,8 +15,8 @@ import numpy as np
 from memoradb.core.columns import ListColumn, lift
 from memoradb.core.temporal import Date
 from memoradb.core.values import Value
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, GraphWriter, IndexKind
 from tests.storage.workload import PATH, UUID, index
 

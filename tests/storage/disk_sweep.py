@@ -26,9 +26,9 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from memoradb.core.errors import CorruptionError, ForeignDirectory, ReadOnlyDatabase, StorageError
-from memoradb.storage.check import check
+from memoradb.storage.disk.vfs_memory import Fault, MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.vfs_memory import Fault, MemoryVfs
+from memoradb.storage.opening.check import check
 from tests.storage.disk_script import PATH, Script, open_engine, states
 from tests.storage.workload import commit
 

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Final
 
 import memoradb
-from memoradb.storage.check import check
+from memoradb.storage.opening.check import check
 
 ROOT: Final = Path(__file__).parents[2]
 

@@ -8,9 +8,9 @@ import pytest
 
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import CorruptionError, ForeignDirectory, StorageError
-from memoradb.storage.check import check
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.opening.check import check
 from memoradb.storage.view import Direction, Element, RangeBound
 from tests.storage.workload import PATH, UUID, commit, open_engine, run_until_failure
 

@@ -4,9 +4,9 @@ import pytest
 
 from memoradb.core.columns import lift
 from memoradb.core.errors import DiskFull, ReadOnlyDatabase, StorageError
-from memoradb.storage.check import check
+from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.vfs_memory import Crashed, Fault, MemoryVfs
+from memoradb.storage.opening.check import check
 from tests.storage.workload import PATH, STEPS, commit, open_engine, run_until_failure, states
 
 

@@ -16,12 +16,12 @@ from memoradb.core.errors import (
     UniqueViolation,
     WriteConflict,
 )
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.overlay import Overlay
-from memoradb.storage.sequencer import MemorySequencer
-from memoradb.storage.store import GraphStore
-from memoradb.storage.undo import RECORD_BYTES
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.properties.undo import RECORD_BYTES
+from memoradb.storage.store.graph_store import GraphStore
+from memoradb.storage.transactions.sequencer import MemorySequencer
 from memoradb.storage.view import Element, IndexKind
 from tests.storage.workload import commit, index, open_engine, slots
 

@@ -13,10 +13,10 @@ from memoradb.core.errors import MemoryLimitExceeded
 from memoradb.core.regions import CHUNK_ROWS, allocate
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
-from memoradb.storage.check import check
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.footprint import array_bytes, value_bytes
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.opening.check import check
 from memoradb.storage.view import Element
 from tests.storage.reachable import reachable_bytes
 from tests.storage.workload import PATH, UUID, commit, open_engine, slots
@@ -95,8 +95,8 @@ def calls() -> Iterator[list[int]]:
 
 
 def test_a_commit_costs_the_same_however_many_values_are_there(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.memory.MEASURE_BYTES_MIN", 0)  # the graph is asked at each commit
-    monkeypatch.setattr("memoradb.storage.memory.MEASURE_FRACTION", 0)
+    monkeypatch.setattr("memoradb.storage.memory_limit.MEASURE_BYTES_MIN", 0)  # the graph is asked at each commit
+    monkeypatch.setattr("memoradb.storage.memory_limit.MEASURE_FRACTION", 0)
     engine = Engine.open(None, background=False)
     rows = [[float(x) for x in range(i, i + 16)] for i in range(2_000)]
 

@@ -11,7 +11,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import StorageError
-from memoradb.storage.check import check
+from memoradb.storage.opening.check import check
 from tests.storage.process_killer import ROOT, Killer
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="signals and limits of Unix")

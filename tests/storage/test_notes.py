@@ -2,9 +2,9 @@
 
 import memoradb
 from memoradb.storage.changeset import Changeset, decode, encode
-from memoradb.storage.check import check
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.opening.check import check
 
 
 def note(engine: Engine, name: str, value: object) -> None:

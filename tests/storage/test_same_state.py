@@ -18,7 +18,7 @@ from memoradb.core.rng import SeededRandom
 from memoradb.memql.rewrite.driver import RULES
 from memoradb.memql.session import Options
 from memoradb.storage.engine import Engine
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.database import Database
 
 without_rules, batch_rows, kernels = json.loads(sys.argv[1])

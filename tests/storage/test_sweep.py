@@ -2,8 +2,8 @@
 
 import pytest
 
-from memoradb.storage.check import check
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.disk.vfs_memory import MemoryVfs
+from memoradb.storage.opening.check import check
 from tests.storage.disk_script import LENGTH, PATH, open_engine
 from tests.storage.disk_sweep import Sweep
 
@@ -68,7 +68,7 @@ def test_a_changed_byte_is_found_or_does_no_harm() -> None:
 
 def test_the_sweep_would_notice(monkeypatch: pytest.MonkeyPatch) -> None:
     """A log that says it is durable and is not: the sweep has eyes."""
-    monkeypatch.setattr("memoradb.storage.vfs_memory.MemoryFile.sync", lambda self: None)
+    monkeypatch.setattr("memoradb.storage.disk.vfs_memory.MemoryFile.sync", lambda self: None)
     sweep = Sweep(8, length=40)
     sweep.crashes(every=5, images=1)
     assert sweep.tally.failures

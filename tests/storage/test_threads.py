@@ -17,6 +17,7 @@ import pytest
 from memoradb.core.columns import ListColumn, lift
 from memoradb.core.spatial import CARTESIAN, Point
 from memoradb.core.values import Value
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.graph.delta import Chains
 from memoradb.storage.index.composite_index import CompositeIndex
@@ -27,12 +28,11 @@ from memoradb.storage.index.removals import Removals
 from memoradb.storage.index.text_index import TextIndex
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.properties.column import PropertyColumn
-from memoradb.storage.snapshot import Snapshot
-from memoradb.storage.store import GraphStore
+from memoradb.storage.properties.undo import UndoLog
+from memoradb.storage.store.graph_store import GraphStore
+from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.text.fulltext import FulltextIndex
-from memoradb.storage.undo import UndoLog
 from memoradb.storage.vector.vector_index import VectorIndex
-from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Direction, Element, GraphView, GraphWriter, IndexDefinition, IndexKind, RangeBound
 from tests.storage.workload import commit, index, open_engine, slots
 
@@ -201,7 +201,7 @@ def test_a_reader_that_meets_the_writer_in_the_middle_of_a_step_sees_its_snapsho
 
 
 def test_readers_and_a_writer_that_run_freely(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.store.PRUNE_CHANGES", 20)
+    monkeypatch.setattr("memoradb.storage.store.graph_store.PRUNE_CHANGES", 20)
     before = sys.getswitchinterval()
     sys.setswitchinterval(1e-5)
     engine = open_engine(MemoryVfs())

@@ -9,7 +9,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.columns import lift
 from memoradb.core.regions import CHUNK_ROWS
 from memoradb.storage.engine import Engine
-from memoradb.storage.state_hash import state_hash
+from memoradb.storage.store.state_hash import state_hash
 from memoradb.storage.view import Element
 
 COUNT = CHUNK_ROWS + 1_000
@@ -25,7 +25,7 @@ def test_a_graph_is_written_changed_and_read_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, off: tuple[str, ...]
 ) -> None:
     if "mapping" in off:
-        monkeypatch.setattr("memoradb.storage.vfs._mapped_over", lambda *_: 0)
+        monkeypatch.setattr("memoradb.storage.disk.vfs._mapped_over", lambda *_: 0)
     if "regions" in off:
         monkeypatch.setattr("memoradb.core.regions.sys.platform", "win32")
     engine = Engine.open(str(tmp_path / "db"), clock=ManualClock())

@@ -10,8 +10,8 @@ import numpy as np
 from memoradb.core.columns import ListColumn, lift
 from memoradb.core.errors import StorageError
 from memoradb.core.temporal import Date
+from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.vfs_memory import Crashed, MemoryVfs
 from memoradb.storage.view import Element, GraphWriter, IndexDefinition, IndexKind
 
 UUID = "0c6b5d5e-8f0a-4c55-9d4e-1f2a3b4c5d6e"

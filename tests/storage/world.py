@@ -9,9 +9,9 @@ import numpy as np
 from memoradb.core.columns import lift
 from memoradb.core.temporal import Date
 from memoradb.core.values import Value
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.snapshot import Snapshot
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphWriter, IndexKind
 from tests.storage.graph_model import KEYS, LABELS, TYPES, Model, Node, Relationship, check
 from tests.storage.workload import index, open_engine

@@ -143,7 +143,7 @@ class Exports:
 
     def _outside(self, target: PathLike) -> str:
         """Where to write, which is no place in the database's own directory."""
-        from memoradb.storage.directory import refuse_inside
+        from memoradb.storage.opening.directory import refuse_inside
 
         if self.storage.path is not None:
             refuse_inside(self.storage.path, os.fspath(target), named=self.path)

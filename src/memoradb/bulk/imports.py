@@ -331,7 +331,7 @@ class Imports:
         progress: Report,
         match: Match = None,
     ) -> Imported:
-        from memoradb.storage.directory import refuse_inside
+        from memoradb.storage.opening.directory import refuse_inside
 
         from .bad_rows import BadRows
         from .graph_import import GraphImport

@@ -19,7 +19,7 @@ from memoradb.core.errors import ArgumentError, EntityNotFound, TypeMismatch, Un
 from memoradb.core.semantics import check_storable, equivalence_key
 from memoradb.core.values import Value
 from memoradb.storage.engine import Engine
-from memoradb.storage.transaction import Transaction
+from memoradb.storage.transactions.transaction import Transaction
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from . import tables as parts

@@ -208,8 +208,8 @@ def check(data: str, as_json: bool, target: str | None) -> None:
     there, or one that is open).
     """
     from memoradb.core.errors import MemoraDBError
-    from memoradb.storage.check import check as check_database
-    from memoradb.storage.salvage import salvage
+    from memoradb.storage.opening.check import check as check_database
+    from memoradb.storage.opening.salvage import salvage
 
     try:
         report = check_database(data) if target is None else salvage(data, target)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.storage.vfs import Lock, RealVfs
+from memoradb.storage.disk.vfs import Lock, RealVfs
 
 from .door import Door
 

@@ -26,7 +26,7 @@ from memoradb.server.client.answers import result_of
 from memoradb.server.client.wire_client import WireClient, WireTransaction
 from memoradb.storage.engine import Engine
 from memoradb.storage.history import Answered
-from memoradb.storage.transaction import Isolation
+from memoradb.storage.transactions.transaction import Isolation
 
 from .attach import attach
 from .call import Unreachable, call

@@ -14,7 +14,7 @@ from memoradb.core.errors import ConfigurationError
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.database import Database
-from memoradb.storage.memory import DEFAULT_LIMIT
+from memoradb.storage.memory_limit import DEFAULT_LIMIT
 
 from .attach import attach
 from .claim import Claim

@@ -9,7 +9,7 @@ from memoradb.consensus.raft.messages import AppendEntries, AppendReply, Heartbe
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ForeignDirectory
 from memoradb.server.replica import Replica
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from tests.consensus.cores import Group, learner, removed, voter
 from tests.consensus.simulation import RUNS, ambush, fault, simulate, voters
 

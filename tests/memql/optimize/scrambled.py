@@ -10,7 +10,7 @@ from typing import Any
 from memoradb.core.semantics import order_key
 from memoradb.core.values import Value
 from memoradb.memql.optimize.planning import PlanningCatalog
-from memoradb.storage.summary import DegreeSummary, Histogram, ValueSummary
+from memoradb.storage.distributions import DegreeSummary, Histogram, ValueSummary
 from memoradb.storage.view import Direction, Element, Follows
 
 SIZES = (0, 1, 2, 10, 1_000, 10**6, 10**12)

@@ -10,7 +10,7 @@ import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.memql.cost.corrections import FACTOR_MAX, PARTS_MAX, Corrections
 from memoradb.memql.optimize import feedback
-from memoradb.storage.statistics import SnapshotStatistics
+from memoradb.storage.store.statistics import SnapshotStatistics
 
 
 @pytest.fixture

@@ -16,11 +16,11 @@ from memoradb.core.errors import DiskFull
 from memoradb.core.values import Value
 from memoradb.storage.checkpoint.contents import load
 from memoradb.storage.checkpoint.manifest import manifest_numbers, open_checkpoint, read_manifest, verify_checkpoint
+from memoradb.storage.checkpoint.retention import Retention
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.overlay import Overlay
-from memoradb.storage.retention import Retention
-from memoradb.storage.snapshot import Snapshot
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Direction, Element
 from tests.storage.workload import PATH, STEPS, commit, open_engine, slots
 

@@ -13,10 +13,10 @@ from memoradb.storage.checkpoint.manifest import (
     verify_checkpoint,
     write_checkpoint,
 )
+from memoradb.storage.disk.section import Section
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.log.groups import GroupState
 from memoradb.storage.log.place import LogPlace
-from memoradb.storage.section import Section
-from memoradb.storage.vfs_memory import MemoryVfs
 
 UUID = "0c6b5d5e-8f0a-4c55-9d4e-1f2a3b4c5d6e"
 

@@ -12,8 +12,8 @@ from memoradb.storage.checkpoint import packed
 from memoradb.storage.checkpoint.container import decode_section, encode_section
 from memoradb.storage.checkpoint.manifest import open_checkpoint, read_manifest
 from memoradb.storage.checkpoint.packed import PackedBytes, cold_cache, pack
-from memoradb.storage.section import Section
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.disk.section import Section
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element
 from tests.storage.workload import PATH, commit, open_engine, slots
 

@@ -6,8 +6,8 @@ from hypothesis import strategies as st
 from pyroaring import BitMap
 
 from memoradb.storage.checkpoint.container import decode_section, encode_section
+from memoradb.storage.disk.section import Section
 from memoradb.storage.graph.slots import ElementTable, RelationshipTable
-from memoradb.storage.section import Section
 
 
 @given(st.permutations(range(30)), st.lists(st.integers(1, 8), max_size=6))

@@ -14,12 +14,12 @@ from hypothesis import strategies as st
 from memoradb.core.clock import ManualClock
 from memoradb.core.columns import ListColumn, lift
 from memoradb.core.errors import ArgumentError, DatabaseClosed, HistoryUnavailable
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.history import History
-from memoradb.storage.history.line import Line
 from memoradb.storage.history.log_records import NEWEST_BYTES_MAX, LogRecords
 from memoradb.storage.history.memory_records import MemoryRecords
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.history.replay_cursor import Line
 from memoradb.storage.view import Element, IndexKind
 from tests.storage import workload
 from tests.storage.workload import commit, index, slots

@@ -7,15 +7,15 @@ from hypothesis import given, settings
 
 from memoradb.core.columns import ListColumn, lift
 from memoradb.core.semantics import equivalence_key
-from memoradb.storage.apply import apply
 from memoradb.storage.changeset import Changeset
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.history import Commit, History, Version
+from memoradb.storage.history.change_index import TouchedBlocks
 from memoradb.storage.history.memory_records import MemoryRecords
-from memoradb.storage.history.touched import TouchedBlocks
 from memoradb.storage.history.versions import version_at, versions
-from memoradb.storage.store import GraphStore
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.store.apply import apply
+from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.view import Element
 from tests.storage import workload
 from tests.storage.changesets import histories
@@ -91,16 +91,16 @@ def test_history_that_begins_at_a_horizon_begins_with_what_was_there() -> None:
 
 @pytest.fixture
 def small_blocks(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.history.touched.BLOCK", 8)
-    monkeypatch.setattr("memoradb.storage.history.touched.FILE_BLOCKS", 4)
+    monkeypatch.setattr("memoradb.storage.history.change_index.BLOCK", 8)
+    monkeypatch.setattr("memoradb.storage.history.change_index.FILE_BLOCKS", 4)
 
 
 @given(changesets=histories(most=40, schema=False))
 @settings(max_examples=40)
 def test_blocks_name_every_element_that_they_touch(changesets: list[Changeset]) -> None:
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("memoradb.storage.history.touched.BLOCK", 8)
-        patch.setattr("memoradb.storage.history.touched.FILE_BLOCKS", 2)
+        patch.setattr("memoradb.storage.history.change_index.BLOCK", 8)
+        patch.setattr("memoradb.storage.history.change_index.FILE_BLOCKS", 2)
         records = MemoryRecords(workload.UUID)
         for position, changeset in enumerate(changesets, 1):
             records.append(position, position, position, changeset)

@@ -6,10 +6,10 @@ import memoradb
 from memoradb.core.columns import lift
 from memoradb.core.errors import SchemaError
 from memoradb.storage.changeset import Changeset, NewNodes, encode
-from memoradb.storage.check import check
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.salvage import salvage
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.opening.check import check
+from memoradb.storage.opening.salvage import salvage
 from memoradb.storage.view import IndexDefinition, IndexKind
 from tests.storage.workload import PATH, UUID, commit, index, open_engine
 

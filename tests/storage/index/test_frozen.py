@@ -12,12 +12,12 @@ from memoradb.core.columns import ConstantColumn, ListColumn, lift
 from memoradb.core.semantics import equals
 from memoradb.core.temporal import Date, LocalDateTime, LocalTime
 from memoradb.core.values import Value
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.index import range_index
 from memoradb.storage.index.condition import Keys, between
 from memoradb.storage.index.frozen import Frozen, Run, run_of
 from memoradb.storage.index.range_index import RangeIndex
 from memoradb.storage.properties.dictionary import StringDictionary
-from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, RangeBound
 from tests.storage.workload import commit, index, open_engine
 

@@ -15,11 +15,11 @@ from memoradb.core.columns import ListColumn
 from memoradb.core.errors import ConstraintError, EntityNotFound
 from memoradb.core.spatial import CARTESIAN, WGS_84, Point
 from memoradb.core.values import Value
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.index.condition import Condition, InBox, Keys, Near, TextMatch
 from memoradb.storage.overlay import Overlay
-from memoradb.storage.snapshot import Snapshot
-from memoradb.storage.vfs_memory import MemoryVfs
+from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, RangeBound
 
 View = Snapshot | Overlay

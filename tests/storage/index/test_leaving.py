@@ -7,9 +7,9 @@ import pytest
 
 from memoradb.core.columns import ListColumn, lift
 from memoradb.core.spatial import CARTESIAN, Point
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.index.condition import InBox, Keys, TextMatch
 from memoradb.storage.index.removals import Removals
-from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element, GraphView, GraphWriter, IndexDefinition, IndexKind, RangeBound
 from tests.storage.workload import commit, index, open_engine, slots
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import memoradb
 from memoradb.core.clock import SystemClock
 from memoradb.core.rng import SystemRandom
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.vfs_memory import MemoryVfs
 
 WORDS = (
     "CALL db.index.fulltext.queryRelationships('words', $q) YIELD relationship RETURN relationship.n AS n ORDER BY n"

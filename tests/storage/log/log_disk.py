@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 from msgspec.structs import replace
 
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.log.groups import GroupState
 from memoradb.storage.log.place import START, LogPlace, place_of
 from memoradb.storage.log.reader import LogReader
@@ -11,7 +12,6 @@ from memoradb.storage.log.record import padded
 from memoradb.storage.log.segment import SegmentHeader, segment_name
 from memoradb.storage.log.superblock import read_superblock
 from memoradb.storage.log.writer import LogWriter
-from memoradb.storage.vfs_memory import MemoryVfs
 
 UUID = "0c6b5d5e-8f0a-4c55-9d4e-1f2a3b4c5d6e"
 FIRST = f"/log/{segment_name(1)}"

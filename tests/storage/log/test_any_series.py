@@ -5,14 +5,14 @@ from dataclasses import dataclass, field
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from memoradb.storage.disk_image import SECTORS
+from memoradb.storage.disk.disk_image import SECTORS
+from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
 from memoradb.storage.log.groups import AUDIT_START, next_audit
 from memoradb.storage.log.place import place_of, segments
 from memoradb.storage.log.reader import LogReader
 from memoradb.storage.log.record import RecordKind, payload_digest
 from memoradb.storage.log.superblock import read_superblock
 from memoradb.storage.log.writer import LogWriter
-from memoradb.storage.vfs_memory import Crashed, MemoryVfs
 from tests.storage.log.log_disk import UUID, a_disk
 
 GROUPS: tuple[int, ...] = (0, 3)

@@ -6,10 +6,10 @@ import threading
 import pytest
 
 from memoradb.core.errors import CorruptionError, DiskFull, ForeignDirectory
+from memoradb.storage.disk.vfs_memory import Crashed, Fault
 from memoradb.storage.log.archive import RECORDS_AT_ONCE, Archive
 from memoradb.storage.log.place import LogPlace, place_of, segments
 from memoradb.storage.log.segment import HEADER_BYTES, decode_header, segment_name, segment_numbers
-from memoradb.storage.vfs_memory import Crashed, Fault
 from tests.storage.log.log_disk import (
     FIRST,
     PAYLOADS,

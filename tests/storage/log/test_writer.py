@@ -10,6 +10,7 @@ from memoradb.core.errors import (
     ReadOnlyDatabase,
     StorageError,
 )
+from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryFile
 from memoradb.storage.log.durability import GROUP_WAIT_SECONDS
 from memoradb.storage.log.groups import AUDIT_START
 from memoradb.storage.log.place import place_of, segments
@@ -18,7 +19,6 @@ from memoradb.storage.log.record import HEADER_BYTES as RECORD_HEADER_BYTES
 from memoradb.storage.log.record import RecordKind, padded
 from memoradb.storage.log.superblock import read_superblock
 from memoradb.storage.log.writer import LogWriter
-from memoradb.storage.vfs_memory import Crashed, Fault, MemoryFile
 from tests.storage.log.log_disk import (
     PAYLOADS,
     UUID,

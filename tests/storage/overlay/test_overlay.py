@@ -12,7 +12,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.overlay.changes import Chunks, NodeChunk
 from memoradb.storage.overlay.overlay import default_index_name
-from memoradb.storage.touches import Touches
+from memoradb.storage.overlay.write_set import Touches
 from memoradb.storage.view import Counters, Direction, Element, IndexDefinition, IndexKind, RangeBound
 
 NODE, RELATIONSHIP = Element.NODE, Element.RELATIONSHIP

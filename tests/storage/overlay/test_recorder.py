@@ -21,7 +21,7 @@ def members(protocol: type) -> set[str]:
 
 def test_every_way_to_read_takes_a_note() -> None:
     reading = members(GraphView) - UNCHANGING - FOR_PLANS
-    assert reading <= vars(Recorder).keys(), "a new way to read: see storage/reads.py"
+    assert reading <= vars(Recorder).keys(), "a new way to read: see storage/overlay/read_set.py"
     for name in reading:
         source = inspect.getsource(vars(Recorder)[name])
         # What is computed from the recorder itself reads, and takes its notes, by the ways below.

@@ -5,8 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.storage.checkpoint.container import decode_section, encode_section
+from memoradb.storage.disk.section import Section
 from memoradb.storage.properties.dictionary import StringDictionary, pack, unpack
-from memoradb.storage.section import Section
 
 
 @given(st.lists(st.text(max_size=3)), st.lists(st.text(max_size=3)))

@@ -12,7 +12,7 @@ from memoradb.core.temporal import Date, at_instant
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
 from memoradb.storage.properties.column import PropertyColumn
-from memoradb.storage.undo import UndoLog
+from memoradb.storage.properties.undo import UndoLog
 
 ROWS = 100
 MAKERS: list[Callable[[int], Value]] = [

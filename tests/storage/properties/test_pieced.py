@@ -7,11 +7,11 @@ from hypothesis import strategies as st
 
 from memoradb.core.columns import lift
 from memoradb.core.values import Value
+from memoradb.storage.disk.section import Section
+from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.properties.forms import Form
 from memoradb.storage.properties.pieced import PiecedList, decoded_cache
 from memoradb.storage.properties.pieces import encoded_pieces
-from memoradb.storage.section import Section
-from memoradb.storage.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element
 from tests.storage.workload import commit, open_engine, slots
 

@@ -1,0 +1,1 @@
+"""The file system interface, its faulty test double, and file headers."""

@@ -1,0 +1,1 @@
+"""Opening, recovering, checking and salvaging a data directory."""

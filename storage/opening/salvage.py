@@ -1,0 +1,399 @@
+"""``memoradb check --salvage``: what can be proven good of a damaged database, in a directory of its own.
+
+The source is read and never written. A state can be proven by a whole checkpoint, or the beginning of the log, and an
+unbroken chain of records from there. Of all such beginnings the one that leads furthest is taken, and among equals the
+oldest, which keeps the most history; checkpoints on the way come along. Everything is copied as it is, so that
+identities, transaction numbers and times stay; only where the log before a checkpoint is lost or damaged in the very
+segment that goes on after it, the records are put in a new one. Records behind the damage are whole by themselves,
+perhaps, but build on what is missing: they are counted, and not taken.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
+
+import msgspec
+from msgspec import Struct, field
+from msgspec.structs import replace
+
+from memoradb.core.errors import CorruptionError, ForeignDirectory, MemoraDBError, StorageError
+from memoradb.core.limits import SEGMENT_BYTES_FIRST
+
+from ..checkpoint.manifest import (
+    FOLDERS,
+    PACKED,
+    Manifest,
+    manifest_numbers,
+    read_manifest,
+    verify_checkpoint,
+    write_manifest,
+)
+from ..checkpoint.opener import open_store
+from ..disk.vfs import RealVfs, Vfs
+from ..log.groups import states_of
+from ..log.place import START, LogPlace, place_of
+from ..log.reader import LogReader, SegmentEnd
+from ..log.record import encode
+from ..log.segment import SegmentHeader, decode_header, encode_header, segment_name, segment_numbers
+from ..log.superblock import Superblock, read_superblocks, write_superblock
+from .directory import FORMAT, IDENTITY, UNLOCKED, lock_to_read, read_identity, refuse_inside
+from .recovery import recover
+
+_PIECE_BYTES = 1 << 20
+
+
+class Salvaged(Struct):
+    """What was copied, and what was not."""
+
+    source: str
+    target: str
+    position: int = 0
+    """Newest position that was saved."""
+    transaction: int = 0
+    """Its transaction."""
+    horizon: int = 0
+    """Oldest position that can be read in the copy."""
+    checkpoints: int = 0
+    nodes: int = 0
+    relationships: int = 0
+    lost_known: int | None = None
+    """Records that were durable and are lost, where the superblock tells."""
+    behind: int = 0
+    """Records that are whole and stand behind the damage: they were not taken."""
+    behind_transactions: tuple[int, int] | None = None
+    """First and last transaction of these."""
+    is_locked: bool = True
+    """Whether nobody can have written to the source meanwhile."""
+    damage: list[str] = field(default_factory=list)
+    """What cannot be read, file by file."""
+
+    @property
+    def ok(self) -> bool:
+        """Whether nothing that is known of was lost of the newest state."""
+        return self.behind == 0 and not self.lost_known
+
+    def to_dict(self) -> dict[str, object]:
+        """For programs."""
+        return {
+            "source": self.source,
+            "target": self.target,
+            "position": self.position,
+            "transaction": self.transaction,
+            "horizon": self.horizon,
+            "checkpoints": self.checkpoints,
+            "nodes": self.nodes,
+            "relationships": self.relationships,
+            "ok": self.ok,
+            "records_lost": self.lost_known,
+            "records_behind_damage": self.behind,
+            "transactions_behind_damage": self.behind_transactions,
+            "locked": self.is_locked,
+            "damage": self.damage,
+        }
+
+    def text(self) -> str:
+        """For people."""
+        lines = [
+            f"{self.target}: {self.nodes:,} nodes and {self.relationships:,} relationships of {self.source}, "
+            f"as of transaction {self.transaction:,}",
+            f"  history from position {self.horizon:,} to {self.position:,}, {self.checkpoints} checkpoints",
+        ]
+        if not self.is_locked:
+            lines.append(f"  {UNLOCKED}")
+        if self.ok:
+            lines.append("  nothing of the newest state was lost")
+        if self.lost_known:
+            lines.append(f"  lost: {self.lost_known:,} records that were durable")
+        if self.behind and self.behind_transactions is not None:
+            first, last = self.behind_transactions
+            lines.append(
+                f"  not taken: {self.behind:,} records behind the damage, transactions {first:,} to {last:,}: they "
+                "build on what is missing"
+            )
+        return "\n".join([*lines, *(f"  ! {sentence}" for sentence in self.damage)])
+
+
+def salvage(source: str, target: str, vfs: Vfs | None = None) -> Salvaged:
+    """Copy what is good of the database at ``source`` to ``target``, which must be empty or not there.
+
+    Where it fails the target is as it was. Where the source cannot be locked the answer says so.
+
+    Raises:
+        DatabaseLocked: the source is open.
+        ForeignDirectory: the source is no database, or the target holds something or lies in the source.
+        CorruptionError: nothing can be proven.
+        DiskFull: no room for the copy.
+    """
+    vfs = vfs or RealVfs()
+    source, target = source.rstrip("/") or "/", target.rstrip("/") or "/"
+    if not vfs.list(f"{source}/log") and not vfs.list(f"{source}/metadata"):
+        raise ForeignDirectory(f"There is no database at {source}.")
+    refuse_inside(source, target, vfs)
+    if vfs.list(target):
+        raise ForeignDirectory(f"{target} is not empty.", hint="Give a directory that is, or a new one.")
+    is_new = not vfs.exists(target)
+    lock = lock_to_read(vfs, source)
+    try:
+        found = _Salvage(vfs, source, target).run()
+    except BaseException:
+        _remove_copy(vfs, target, is_new)
+        raise
+    finally:
+        if lock is not None:
+            lock.release()
+    found.is_locked = lock is not None
+    return found
+
+
+def _remove_copy(vfs: Vfs, target: str, is_new: bool) -> None:
+    """Take back what a copy that failed has written."""
+    folders = [f"{target}/{name}" for name in ("log", "metadata", *FOLDERS)]
+    with suppress(StorageError):  # the error before this one is the one to tell
+        for folder in (*folders, target):
+            for name in vfs.list(folder):
+                if f"{folder}/{name}" not in folders:
+                    vfs.remove(f"{folder}/{name}")
+    for folder in (*folders, *([target] if is_new else [])):
+        vfs.remove_directory(folder)
+
+
+class _Run(Struct, frozen=True):
+    """A beginning, and how far the log leads from there."""
+
+    base: Manifest | None
+    """None: the beginning of the log."""
+    reader: LogReader
+
+    @property
+    def first(self) -> int:
+        """The position where it begins."""
+        return 0 if self.base is None else self.base.position
+
+    @property
+    def last(self) -> int:
+        """The newest position that it leads to."""
+        return self.reader.group().index
+
+
+class _Salvage:
+    """One copy."""
+
+    def __init__(self, vfs: Vfs, source: str, target: str) -> None:
+        self._vfs = vfs
+        self._source = source
+        self._target = target
+        self._found = Salvaged(source, target)
+        self._superblock: Superblock | None = None
+        """What was durable; None where nothing tells."""
+
+    def run(self) -> Salvaged:
+        found = self._found
+        uuid = self._identity()
+        self._read_superblock()
+        durable = None if self._superblock is None else self._superblock.durable
+        manifests = self._whole_checkpoints(uuid)
+        run = self._furthest(uuid, manifests)
+        if run is None or (run.last == 0 and (found.damage or durable)):
+            raise CorruptionError(
+                f"Neither the first record of the log nor a whole checkpoint is left in {self._source}.",
+                file=f"{self._source}/metadata",
+            )
+        reader = run.reader
+        kept = [m for m in manifests if self._reaches(run, m)]
+        self._copy(uuid, run, kept)
+        store, copy, _ = recover(self._vfs, self._target, uuid)
+        found.nodes, found.relationships = store.statistics.nodes(), store.statistics.relationships()
+        found.position, found.transaction = copy.group().index, copy.group().transaction
+        found.horizon = run.first
+        found.checkpoints = len(kept)
+        found.lost_known = None if durable is None else max(0, durable - reader.sequence)
+        self._count_behind(uuid, reader)
+        return found
+
+    # --- what is whole
+
+    def _read_superblock(self) -> None:
+        blocks, damaged = read_superblocks(self._vfs, self._source)
+        for error in damaged:
+            self._damaged(error)
+        self._superblock = max(blocks, key=lambda block: block.generation, default=None)
+
+    def _identity(self) -> str:
+        """The database's uuid: where its own file is damaged, what the rest of the directory says."""
+        try:
+            return read_identity(self._vfs, self._source)
+        except StorageError as error:
+            self._damaged(error)
+        for uuid in self._claims():
+            return uuid
+        raise CorruptionError(f"Nothing in {self._source} says whose it is.", file=f"{self._source}/{IDENTITY}")
+
+    def _claims(self) -> Iterator[str]:
+        for number in reversed(manifest_numbers(self._vfs, self._source)):
+            try:
+                yield read_manifest(self._vfs, self._source, number).database
+            except StorageError:
+                continue  # reported with the checkpoints
+        for number in segment_numbers(self._vfs.list(f"{self._source}/log")):
+            path = f"{self._source}/log/{segment_name(number)}"
+            try:
+                yield decode_header(self._vfs.map(path), path).database
+            except StorageError:
+                continue  # reported with the log
+
+    def _whole_checkpoints(self, uuid: str) -> list[Manifest]:
+        """By position; those whose every file is what its manifest says."""
+        found: list[Manifest] = []
+        for number in manifest_numbers(self._vfs, self._source):
+            try:
+                manifest = read_manifest(self._vfs, self._source, number)
+                errors: list[CorruptionError] = verify_checkpoint(self._vfs, self._source, manifest)
+                if not errors and manifest.database == uuid:
+                    open_store(self._vfs, self._source, manifest)
+                    found.append(manifest)
+                for error in errors:
+                    self._damaged(error)
+            except MemoraDBError as error:
+                self._damaged(error)
+        return sorted(found, key=lambda manifest: manifest.position)
+
+    def _furthest(self, uuid: str, manifests: list[Manifest]) -> _Run | None:
+        """The beginning that leads furthest, the oldest of those; None where there is no beginning."""
+        segments = segment_numbers(self._vfs.list(f"{self._source}/log"))
+        first = min(segments, default=1)
+        best: _Run | None = None
+        for base in (None, *manifests):
+            if base is None and first != 1:
+                continue
+            place = START if base is None else base.place
+            run = _Run(base, self._follow(uuid, place))
+            if run.last < run.first:
+                # Reading begins before a checkpoint where others order the log, and this one does not lead up to it.
+                assert base is not None and base.at is not None
+                place = replace(place, groups=(base.at,))
+                run = _Run(base, LogReader(self._vfs, f"{self._source}/log", uuid, start=place))
+            if best is None or run.last > best.last:
+                best = run
+        return best
+
+    def _follow(self, uuid: str, place: LogPlace) -> LogReader:
+        """Read from a place on for as long as records follow each other."""
+        reader = LogReader(self._vfs, f"{self._source}/log", uuid, self._superblock, place, verify=True)
+        try:
+            for _ in reader.records():
+                pass
+        except StorageError as error:
+            self._damaged(error)
+        return reader
+
+    def _reaches(self, run: _Run, manifest: Manifest) -> bool:
+        """Whether a checkpoint lies on the way."""
+        return run.first <= manifest.position and manifest.place.sequence <= run.reader.sequence
+
+    def _damaged(self, error: MemoraDBError) -> None:
+        where = f"{error.file} at byte {error.offset_bytes}: " if isinstance(error, CorruptionError) else ""
+        sentence = f"{where}{error.message}"
+        if sentence not in self._found.damage:
+            self._found.damage.append(sentence)
+
+    # --- the copy
+
+    def _copy(self, uuid: str, run: _Run, kept: list[Manifest]) -> None:
+        vfs, target = self._vfs, self._target
+        vfs.make_directory(target)
+        vfs.make_directory(f"{target}/log")
+        vfs.make_directory(f"{target}/metadata")
+        for path in sorted({file.path for manifest in kept for file in manifest.files}):
+            vfs.make_directory(f"{target}/{path.rpartition('/')[0]}")
+            self._copy_file(path if vfs.exists(f"{self._source}/{path}") else path + PACKED)
+        base, end = run.base, run.reader.end
+        if base is not None and (end is None or base.place.segment == START.segment):
+            # A log with a first segment is taken to be whole from the beginning: this one is not.
+            kept = self._write_log(run.reader.place if end is None else base.place, run.reader.sequence, uuid, kept)
+        elif end is not None:
+            self._copy_log(START if base is None else base.place, end)
+        for manifest in kept:
+            write_manifest(vfs, target, manifest)
+        reader = run.reader
+        for log in reader.groups.values():
+            log.commit(log.index)
+        write_superblock(vfs, target, Superblock(1, reader.sequence, states_of(reader.groups)))
+        # Last: without it the directory is no database.
+        vfs.write_atomically(f"{target}/{IDENTITY}", msgspec.json.encode({"format": FORMAT, "uuid": uuid}))
+
+    def _copy_file(self, path: str, size: int | None = None, length: int = 0) -> None:
+        """A file, or its first ``size`` bytes and zeros up to ``length``."""
+        data = self._vfs.map(f"{self._source}/{path}")[:size]
+        self._vfs.write_parts(f"{self._target}/{path}", _pieces(data, length))
+
+    def _copy_log(self, start: LogPlace, end: SegmentEnd) -> None:
+        """The segments from the first that is needed to the last good record."""
+        for number in range(start.segment, end.header.number):
+            self._copy_file(f"log/{segment_name(number)}")
+        name = f"log/{segment_name(end.header.number)}"
+        if end.header.compressed:
+            self._copy_file(name)
+        else:
+            self._copy_file(name, end.size, end.header.bytes)
+
+    def _write_log(self, place: LogPlace, last: int, uuid: str, kept: list[Manifest]) -> list[Manifest]:
+        """The records after ``place`` up to the sequence ``last``, in a segment of their own.
+
+        Returns:
+            The checkpoints with their places in it.
+        """
+        header = SegmentHeader(place.segment + 1, uuid, place.sequence, place.crc, 0, place.groups)
+        groups = {manifest.place.sequence: manifest.place.groups for manifest in kept}
+        places = {place.sequence: place_of(header)}
+        file = self._vfs.open(f"{self._target}/log/{segment_name(header.number)}", create=True)
+        try:
+            offset, crc = header.size, place.crc
+            reader = LogReader(self._vfs, f"{self._source}/log", uuid, start=place, verify=True)
+            for r in islice(reader.stream(), last - place.sequence):
+                about = (r.kind, r.group, r.sequence, r.index, r.term, r.time_us, r.transaction, r.durable, r.committed)
+                raw, crc = encode(header.seed, r.payload, r.digest, *about, crc)
+                file.write_at(offset, raw)
+                offset += len(raw)
+                if r.sequence in groups:
+                    places[r.sequence] = LogPlace(header.number, offset, r.sequence, crc, groups[r.sequence])
+            size = max(offset, SEGMENT_BYTES_FIRST)
+            file.preallocate(size)
+            file.write_at(0, encode_header(replace(header, bytes=size)))
+            file.sync()
+        finally:
+            file.close()
+        self._vfs.sync_directory(f"{self._target}/log")
+        return [replace(manifest, place=places[manifest.place.sequence]) for manifest in kept]
+
+    # --- what is lost
+
+    def _count_behind(self, uuid: str, reader: LogReader) -> None:
+        last = reader.end.header.number if reader.end is not None else 0
+        transactions: list[int] = []
+        behind = [n for n in segment_numbers(self._vfs.list(f"{self._source}/log")) if n > last]
+        for number in behind:
+            path = f"{self._source}/log/{segment_name(number)}"
+            try:
+                place = place_of(decode_header(self._vfs.map(path), path))
+                if place.sequence < reader.sequence:
+                    continue
+                follower = LogReader(self._vfs, f"{self._source}/log", uuid, None, place, verify=True)
+                for record in follower.stream():
+                    self._found.behind += 1
+                    if record.is_entry:
+                        transactions.append(record.transaction)
+                break
+            except StorageError as error:
+                self._damaged(error)
+        if transactions:
+            self._found.behind_transactions = transactions[0], transactions[-1]
+
+
+def _pieces(data: memoryview, length: int) -> Iterator[bytes]:
+    """``data`` in parts, and zeros after it up to ``length``."""
+    for start in range(0, len(data), _PIECE_BYTES):
+        yield bytes(data[start : start + _PIECE_BYTES])
+    for start in range(len(data), length, _PIECE_BYTES):
+        yield bytes(min(_PIECE_BYTES, length - start))

@@ -1,0 +1,1 @@
+"""Transactions: locking, validation and commit order."""
