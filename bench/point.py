@@ -18,8 +18,8 @@ from pathlib import Path
 from report import Row, alternate, calibration, median_us, publish
 
 import memoradb
-from memoradb.memql.exec.materialise import materialise
-from memoradb.memql.exec.operator import Frame
+from memoradb.memql.exec.runtime.materialise import materialise
+from memoradb.memql.exec.runtime.operator import Frame
 from memoradb.memql.session import Options
 from memoradb.result import Result
 

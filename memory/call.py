@@ -9,7 +9,7 @@ from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
 if TYPE_CHECKING:
-    from memoradb.memql.exec.context import Context
+    from memoradb.memql.exec.runtime.context import Context
 
     from .layer import MemoryLayer
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.values import Value
-from memoradb.memql.bind.types import Type
 from memoradb.memql.functions.registry import FunctionDefinition, FunctionRegistry
+from memoradb.memql.types import Type
 
 
 def _embed(text: Value) -> Value:

@@ -15,7 +15,7 @@ from .fields import memql_type, to_value
 from .operation import OPTIONS, Operation, Parameter
 
 if TYPE_CHECKING:
-    from memoradb.memql.exec.context import Context
+    from memoradb.memql.exec.runtime.context import Context
 
     from .embed.embedder import Embedder
     from .recall.following import RecallIndexes

@@ -19,13 +19,13 @@ from memoradb.core.errors import MemQLError, SemanticError
 from memoradb.core.spans import Span, position_of
 from memoradb.core.values import Value
 
-from .bind.types import Type, require
+from .types import Type, require
 
 if TYPE_CHECKING:
     from memoradb.core.columns import Column
 
     from .bind.catalog import Catalog
-    from .exec.context import Context
+    from .exec.runtime.context import Context
     from .syntax import ast as a
     from .syntax import ast_expr as e
 

@@ -26,7 +26,7 @@ from memoradb.core.errors import MemQLError, TransactionClosed
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 
-from .exec.context import Cancellation, Context
+from .exec.runtime.context import Cancellation, Context
 from .options import PLAIN_OPTIONS, Options
 from .procedures.registry import UNDECLARED, Procedure
 from .result import StatementResult

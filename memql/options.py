@@ -10,7 +10,7 @@ from msgspec import Struct
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 
-from .exec.context import Cancellation, KernelUse
+from .exec.runtime.context import Cancellation, KernelUse
 from .result import StatementResult
 
 

@@ -11,7 +11,7 @@ from memoradb.core import limits
 from memoradb.core.errors import ArithmeticOverflow, LimitError, TypeMismatch
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
 
-from .bind.types import Type
+from .types import Type
 
 _TYPES: dict[type, Type] = {
     type(None): Type.NULL,

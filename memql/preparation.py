@@ -18,7 +18,6 @@ from memoradb.core.values import Value
 from memoradb.storage.view import GraphView
 
 from .as_of import Timed, take_apart
-from .bind.types import Type
 from .cost.corrections import Applied
 from .functions.registry import FunctionRegistry
 from .notifications import Notification, NotificationKind, Remark
@@ -30,6 +29,7 @@ from .procedures.registry import ProcedureRegistry
 from .syntax.ast import StatementMode
 from .syntax.fingerprint import fingerprint, places_in_text
 from .syntax.text import statement_text
+from .types import Type
 
 
 class Prepared(Struct, frozen=True):
@@ -147,7 +147,7 @@ class Preparation(Struct):
     ) -> PhysicalPlan:
         # Imported here: a database whose statements are all cached never loads the parser.
         from .bind.catalog import GraphCatalog
-        from .plan.build import plan_statement
+        from .bind.statement import plan_statement
         from .syntax.parser import parse
         from .syntax.walk import deepest
 

@@ -35,12 +35,12 @@ from memoradb.storage.view import Counters, GraphView, GraphWriter
 
 from . import nested
 from .as_of import is_timed
-from .exec.calls import Committed, OwnTransaction, Running
-from .exec.context import Cancellation, Context, batch_bytes, writer_of
-from .exec.materialise import shown
-from .exec.operator import Frame
-from .exec.profile import Profile
-from .exec.spill import SYSTEM_FILES, TemporaryFiles
+from .exec.runtime.calls import Committed, OwnTransaction, Running
+from .exec.runtime.context import Cancellation, Context, batch_bytes, writer_of
+from .exec.runtime.materialise import shown
+from .exec.runtime.operator import Frame
+from .exec.runtime.profile import Profile
+from .exec.runtime.spill import SYSTEM_FILES, TemporaryFiles
 from .functions.registry import FunctionRegistry
 from .nested import NestedTransaction
 from .notifications import Notification

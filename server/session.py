@@ -20,7 +20,7 @@ from msgspec import structs
 from memoradb.core.errors import DeadlineExceeded, MemoraDBError
 from memoradb.core.origin import Origin
 from memoradb.database import Database
-from memoradb.memql.exec.context import Cancellation
+from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.result import StatementResult
 from memoradb.memql.session import PLAIN_OPTIONS, Options
 from memoradb.storage.history import Answered

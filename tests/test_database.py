@@ -26,7 +26,7 @@ from memoradb.core.errors import (
 )
 from memoradb.core.temporal import Date
 from memoradb.core.values import Node, Path, Relationship
-from memoradb.memql.exec.context import Cancellation
+from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.session import Options
 
 

@@ -20,7 +20,7 @@ DETERMINISTIC: Final = (
     "storage/store/constraints.py",
     "storage/store/elements.py",
     "storage/store/facts.py",
-    "core/growth.py",
+    "storage/store/index_builder.py",
     "storage/opening/integrity.py",
     "storage/overlay/read_set.py",
     "storage/opening/recovery.py",

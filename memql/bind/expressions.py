@@ -14,13 +14,13 @@ from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
 from ..plan import expr as b
 from ..syntax import ast_expr as e
+from ..types import Type, literal_type, require
 from .aggregation import Aggregation, contains_aggregate
 from .catalog import Catalog
 from .functions import FunctionBinder
 from .iteration import IterationBinder, is_local
 from .labels import label_test
 from .scope import Names, Scope
-from .types import Type, literal_type, require
 
 if TYPE_CHECKING:
     from .patterns import PatternBinder

@@ -10,9 +10,9 @@ from ..plan import expr as b
 from ..plan.nodes import Aggregate
 from ..syntax import ast_expr as e
 from ..syntax.suggest import did_you_mean
+from ..types import Type, require
 from .aggregation import AGGREGATES, Aggregation, contains_aggregate
 from .scope import Scope
-from .types import Type, require
 
 if TYPE_CHECKING:
     from .expressions import Bound, ExpressionBinder

@@ -8,9 +8,9 @@ from memoradb.core.errors import SemanticError
 
 from ..plan import expr as b
 from ..syntax import ast_expr as e
+from ..types import Type, literal_type, require
 from .aggregation import Aggregation, contains_aggregate
 from .scope import BoundVariable, Scope
-from .types import Type, literal_type, require
 
 if TYPE_CHECKING:
     from .expressions import Bound, ExpressionBinder

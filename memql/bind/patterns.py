@@ -16,10 +16,10 @@ from ..plan.properties import argument_variables, output_columns
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
 from ..syntax.ast_expr import SubqueryKind
+from ..types import Type
 from .expressions import Bound, ExpressionBinder
 from .labels import plain_labels, plain_types
 from .scope import BoundVariable, Names, Scope, type_conflict
-from .types import Type
 
 
 def _check_size(patterns: tuple[p.PathPattern, ...], before: int) -> int:

@@ -10,7 +10,7 @@ from memoradb.core.errors import SemanticError, UndefinedVariable
 from memoradb.core.spans import Span
 
 from ..syntax.suggest import did_you_mean
-from .types import Type, type_text
+from ..types import Type, type_text
 
 
 class BoundVariable(Struct, frozen=True):

@@ -14,8 +14,8 @@ from typing import Final
 
 from memoradb.storage.view import Direction
 
-from ..plan.explain import show
 from ..plan.expr import Expr, Variable, map_children
+from ..plan.printer import show
 
 PARTS_MAX: Final = 4_096
 """Parts that are remembered; the ones that were corrected longest ago go first."""

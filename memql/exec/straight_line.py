@@ -18,14 +18,14 @@ from memoradb.core.values import Value
 from memoradb.storage.view import Element, GraphView
 
 from ..plan.expr import Call, Expr, Literal, MapOf, Parameter, Property, Variable
-from .expand import Expand
-from .index_scan import NodeById, NodeIndexSeek, ids_of
-from .materialise import materialise, node_value, value_of
-from .operator import Operator
-from .project import Project
-from .results import ProduceResults
-from .scan import ArgumentScan
-from .write import Create
+from .paths.expand import Expand
+from .rows.project import Project
+from .rows.results import ProduceResults
+from .runtime.materialise import materialise, node_value, value_of
+from .runtime.operator import Operator
+from .scans.index_scan import NodeById, NodeIndexSeek, ids_of
+from .scans.node_scan import ArgumentScan
+from .writes.update import Create
 
 ROWS_MAX: Final = 32
 """With more elements found by one value batches are faster."""

@@ -7,12 +7,12 @@ from typing import Final
 from msgspec import Struct
 
 from ..cost.constants import DEFAULTS, in_use
-from ..exec.profile import Profile
+from ..exec.runtime.profile import Profile
 from ..optimize.planner import PhysicalPlan
-from ..plan.explain import PlanLine, logical_lines, physical_lines
 from ..plan.nodes import LogicalNode
 from ..rewrite.driver import RULES, Firing
 from ..rewrite.switches import ALTERNATIVES
+from .lines import PlanLine, logical_lines, physical_lines
 from .wording import alternative_in_words, fact_in_words, rule_in_words, statistic_in_words
 
 WARNED_FROM: Final = 10.0

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from ..plan.explain import PlanLine
+from .lines import PlanLine
 from .report import WARNED_FROM, Report, numbered, times, why
 from .wording import SWITCHED_OFF_NS, amount, clean, duration, padded, rows_in_words, width_of, wrapped
 

@@ -10,7 +10,7 @@ from typing import Final
 
 from memoradb.core.values import Value
 
-from ..plan.explain import PlanLine
+from .lines import PlanLine
 from .report import Report, numbered, why
 from .wording import SWITCHED_OFF_NS, clean
 

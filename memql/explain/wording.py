@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from memoradb.storage.view import Direction, Element, EndsLabelled, Fact, Follows, LoopFree, NeverNull
 
-from ..optimize.asked import Asked
+from ..optimize.statistics_trace import Asked
 from ..rewrite.rule import Rule
 from ..rewrite.switches import ALTERNATIVES
 

@@ -9,7 +9,7 @@ from memoradb.core.errors import TypeMismatch
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
-from ..bind.types import Type
+from ..types import Type
 from .registry import function
 
 for _name, _convert, _result, _text in (

@@ -13,7 +13,7 @@ from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, Loca
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Element
 
-from ..bind.types import Type
+from ..types import Type
 from .registry import function
 
 _N, _R, _P = Type.NODE, Type.RELATIONSHIP, Type.PATH

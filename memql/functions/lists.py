@@ -8,7 +8,7 @@ from memoradb.core.semantics import equals, type_name
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 
-from ..bind.types import Type
+from ..types import Type
 from .registry import function
 
 _L, _I, _S = Type.LIST, Type.INTEGER, Type.STRING

@@ -23,7 +23,7 @@ from memoradb.core.rng import uuid4
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
-from ..bind.types import Type
+from ..types import Type
 from .registry import function
 
 _N, _F = Type.NUMBER, Type.FLOAT

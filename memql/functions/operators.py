@@ -5,7 +5,7 @@ from __future__ import annotations
 from memoradb.core import arithmetic, semantics
 from memoradb.core.values import Value
 
-from ..bind.types import Type
+from ..types import Type
 from .registry import declare_operator
 
 _ANY, _BOOLEAN, _LIST, _STRING = Type.ANY, Type.BOOLEAN, Type.LIST, Type.STRING

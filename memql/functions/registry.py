@@ -15,7 +15,7 @@ from msgspec import Struct
 
 from memoradb.core.values import Value
 
-from ..bind.types import Type
+from ..types import Type
 
 
 class FunctionDefinition(Struct, frozen=True):
@@ -95,7 +95,7 @@ def function(
 
 
 def declare_aggregate(name: str, parameters: tuple[Type, ...], result: Type, description: str) -> None:
-    """Declare an aggregate; what it computes is in ``functions.aggregate``."""
+    """Declare an aggregate; what it computes is in ``memql.aggregates``."""
 
     def refuse(*_: Any) -> Value:
         raise AssertionError(f"{name} is an aggregate")

@@ -12,7 +12,7 @@ from memoradb.core.temporal_parse import parse_zone
 from memoradb.core.temporal_truncate import truncate as truncated
 from memoradb.core.values import Value
 
-from ..bind.types import Type
+from ..types import Type
 from .registry import function
 
 _RESULTS = {

@@ -10,7 +10,7 @@ from memoradb.core.limits import STRING_LENGTH_MAX
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
-from ..bind.types import Type
+from ..types import Type
 from .registry import function
 
 _S, _I = Type.STRING, Type.INTEGER

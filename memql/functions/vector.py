@@ -9,7 +9,7 @@ from memoradb.core.spatial import Point
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 
-from ..bind.types import Type
+from ..types import Type
 from .registry import function
 
 _V = Type.LIST | Type.VECTOR

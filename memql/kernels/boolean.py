@@ -15,7 +15,7 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
 if TYPE_CHECKING:
-    from ..exec.context import Context
+    from ..exec.runtime.context import Context
 
 Evaluator = Callable[[Batch, "Context"], Column]
 

@@ -41,7 +41,7 @@ from .arithmetic import ARITHMETIC, arithmetic_kernel
 from .repeated import REPEATED, SHARED, key_of, repeated
 
 if TYPE_CHECKING:
-    from ..exec.context import Context
+    from ..exec.runtime.context import Context
 
 Evaluator: TypeAlias = Callable[[Batch, "Context"], Column]
 T = TypeVar("T")
@@ -116,7 +116,7 @@ def _compiled(expr: e.Expr) -> Evaluator:
         case e.PathOf(elements):
             return paths.path_of(elements)
         case e.Subquery():
-            from .subquery import compile_subquery
+            from ..exec.subqueries.expressions import compile_subquery
 
             return compile_subquery(expr)
         case _:

@@ -37,7 +37,7 @@ from .compare import equal, in_constant
 from .per_string import Memo
 
 if TYPE_CHECKING:
-    from ..exec.context import Context
+    from ..exec.runtime.context import Context
 
 
 def list_of(items: tuple[Evaluator, ...]) -> Evaluator:

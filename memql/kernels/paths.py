@@ -25,7 +25,7 @@ from memoradb.core.values import PathRef, Value
 from .boolean import Evaluator
 
 if TYPE_CHECKING:
-    from ..exec.context import Context
+    from ..exec.runtime.context import Context
 
 
 def path_of(elements: tuple[str, ...]) -> Evaluator:

@@ -20,18 +20,18 @@ from memoradb.storage.view import Direction
 
 from ..cost import constants
 from ..cost.cardinality import degree, label_rows, relationship_rows
-from ..exec.factorised import FactorisedAggregation, measures
-from ..exec.index_scan import NodeById, NodeIndexSeek
-from ..exec.messages import holds
-from ..exec.operator import Alternative, Estimate, Operator
-from ..exec.project import Project
+from ..exec.rows.project import Project
+from ..exec.runtime.operator import Alternative, Estimate, Operator
+from ..exec.scans.index_scan import NodeById, NodeIndexSeek
+from ..exec.trees.factorised import FactorisedAggregation, measures
+from ..exec.trees.messages import holds
 from ..plan import nodes
 from ..plan.expr import Expr, Property, Variable, conjunction, free_variables, rewrite_up, subqueries_in
 from ..plan.factors import FactorEdge, FactorNode, First, Guard
 from ..plan.failure import cannot_fail, is_safe
 from ..plan.pattern import PatternGraph, PatternRelationship
 from ..plan.properties import is_volatile
-from .planning import PlanningCatalog
+from .catalog import PlanningCatalog
 
 NAME: Final = "factorised_aggregation"
 

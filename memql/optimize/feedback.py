@@ -14,8 +14,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from ..cost.corrections import Corrections
-from ..exec.operator import Operator
-from ..exec.profile import Profile
+from ..exec.runtime.operator import Operator
+from ..exec.runtime.profile import Profile
 from .planner import PhysicalPlan
 
 FACTOR: Final = 8.0

@@ -35,8 +35,8 @@ from ..plan.expr import (
 )
 from ..plan.fold import Branches, FoldEdge, FoldNode
 from ..plan.pattern import PatternGraph, PatternRelationship
-from .planning import PlanningCatalog
-from .steps import Costed, Count, Test
+from .catalog import PlanningCatalog
+from .patterns.steps import Costed, Count, Test
 
 _COMPARISONS = frozenset(("=", "<>", "<", "<=", ">", ">="))
 

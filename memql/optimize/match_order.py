@@ -7,14 +7,14 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from ..exec.operator import Alternative
-from ..plan.explain import show_variable
+from ..exec.runtime.operator import Alternative
 from ..plan.failure import cannot_fail
 from ..plan.pattern import PatternGraph
+from ..plan.printer import show_variable
+from .catalog import PlanningCatalog
 from .folding import foldings, with_counts
-from .pattern_planner import ALTERNATIVES_KEPT, order_pattern
-from .planning import PlanningCatalog
-from .steps import Costed, Test
+from .patterns.planner import ALTERNATIVES_KEPT, order_pattern
+from .patterns.steps import Costed, Test
 
 FOLDED_MAX: Final = 40
 """Relationships of a pattern up to which parts of it may be folded: each way to do that is planned by itself."""

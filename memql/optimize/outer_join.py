@@ -24,17 +24,17 @@ from msgspec.structs import replace
 
 from ..cost import constants
 from ..cost.scope import EMPTY
-from ..exec.filter import Filter
-from ..exec.hash_join import HashJoin
-from ..exec.operator import Alternative, Estimate, Operator
-from ..exec.scan import ArgumentScan
+from ..exec.rows.filter import Filter
+from ..exec.rows.hash_join import HashJoin
+from ..exec.runtime.operator import Alternative, Estimate, Operator
+from ..exec.scans.node_scan import ArgumentScan
 from ..plan.expr import Call, Expr, conjunction, free_variables, subqueries_in
 from ..plan.failure import cannot_fail
 from ..plan.nodes import LogicalNode, Projection, Selection
 from ..plan.pattern import PatternGraph
-from .pattern_joins import BUILD_ROWS_MAX
+from .catalog import PlanningCatalog
+from .patterns.joins import BUILD_ROWS_MAX
 from .physical_match import plan_match
-from .planning import PlanningCatalog
 
 SAVED_NS_MIN: Final = 1e5
 """What a join must be expected to save: less is not worth planning the match a second time."""

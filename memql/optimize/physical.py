@@ -11,26 +11,29 @@ from typing import assert_never
 
 from ..cost.cardinality import group_rows, list_rows
 from ..cost.scope import EMPTY, scope_of
-from ..exec import aggregate, apply, distinct, eager, limit, procedure, project, schema, sort, union, unwind, write
-from ..exec.filter import Filter
-from ..exec.merge import Merge
-from ..exec.operator import Estimate, Operator
-from ..exec.results import ProduceResults
-from ..exec.scan import ArgumentScan
-from ..exec.search import TextSearch, VectorSearch
-from ..exec.weights import ExpandWeights
+from ..exec.rows import aggregate, distinct, eager, limit, procedure, project, sort, union, unwind
+from ..exec.rows.filter import Filter
+from ..exec.rows.results import ProduceResults
+from ..exec.rows.weights import ExpandWeights
+from ..exec.runtime.operator import Estimate, Operator
+from ..exec.scans.node_scan import ArgumentScan
+from ..exec.scans.search import TextSearch, VectorSearch
+from ..exec.subqueries import apply
+from ..exec.writes import schema
+from ..exec.writes import update as write
+from ..exec.writes.merge import Merge
 from ..plan import nodes
 from ..plan.expr import Expr, Literal, Subquery, Variable, free_variables, map_children
 from ..plan.nodes import ApplyKind, LogicalNode
 from ..plan.properties import argument_variables, effects, is_volatile, output_columns, plan_is_volatile, writes
 from ..syntax.ast_expr import SubqueryKind
+from .catalog import PlanningCatalog
 from .distinct_rows import matches_as_sets
 from .eager import merge_conflict, reads_what_it_writes, update_conflict
 from .factorising import bound_by_top, factorised
 from .outer_join import match_of, outer_join
 from .physical_match import plan_match
 from .physical_subquery import once, semijoin
-from .planning import PlanningCatalog
 
 GROUPS_GUESS = 0.1
 """Share of rows that are distinct, where nothing is known."""

@@ -10,21 +10,21 @@ from collections.abc import Callable, Sequence
 
 from msgspec.structs import replace
 
-from ..exec.apply import Apply, Foreach
-from ..exec.expand import Expand, ExpandInto, ProjectEndpoints
-from ..exec.filter import Attempt, BoundNodes, Filter, Untried
-from ..exec.fold import Fold
-from ..exec.hash_join import HashJoin
-from ..exec.index_search import RelationshipIndexSearch
-from ..exec.intersect import Intersect, Leg
-from ..exec.merge import Merge
-from ..exec.operator import Estimate, Operator
-from ..exec.reach import Reach, is_reachability
-from ..exec.scan import ArgumentScan
-from ..exec.shortest_path import ShortestPath
-from ..exec.var_expand import VarLengthExpand
-from ..exec.weights import ExpandWeights
-from ..exec.write import Create, Delete, Update
+from ..exec.paths.expand import Expand, ExpandInto, ProjectEndpoints
+from ..exec.paths.intersect import Intersect, Leg
+from ..exec.paths.reach import Reach, is_reachability
+from ..exec.paths.shortest_path import ShortestPath
+from ..exec.paths.var_expand import VarLengthExpand
+from ..exec.rows.filter import Attempt, BoundNodes, Filter, Untried
+from ..exec.rows.hash_join import HashJoin
+from ..exec.rows.weights import ExpandWeights
+from ..exec.runtime.operator import Estimate, Operator
+from ..exec.scans.index_search import RelationshipIndexSearch
+from ..exec.scans.node_scan import ArgumentScan
+from ..exec.subqueries.apply import Apply, Foreach
+from ..exec.trees.fold import Fold
+from ..exec.writes.merge import Merge
+from ..exec.writes.update import Create, Delete, Update
 from ..plan.expr import (
     Call,
     Expr,
@@ -39,10 +39,10 @@ from ..plan.expr import (
 from ..plan.nodes import ApplyKind
 from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..plan.properties import is_volatile
+from .catalog import PlanningCatalog
 from .match_order import ordered
-from .parts import name_of, parts_of
-from .planning import PlanningCatalog
-from .steps import (
+from .patterns.parts import name_of, parts_of
+from .patterns.steps import (
     BindNode,
     BindRelationship,
     Costed,

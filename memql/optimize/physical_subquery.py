@@ -8,17 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from ..exec.once import Once
-from ..exec.operator import Estimate, Operator
-from ..exec.scan import ArgumentScan
-from ..exec.semijoin import Semijoin
+from ..exec.runtime.operator import Estimate, Operator
+from ..exec.scans.node_scan import ArgumentScan
+from ..exec.subqueries.uncorrelated import Once
+from ..exec.trees.semijoin import Semijoin
 from ..plan import nodes
 from ..plan.expr import Expr
 from ..plan.fold import Branches
 from ..plan.nodes import LogicalNode
+from .catalog import PlanningCatalog
 from .folding import foldings
 from .physical_match import plan_match
-from .planning import PlanningCatalog
 
 
 def once(plan: Operator, arguments: tuple[str, ...], catalog: PlanningCatalog) -> Operator:

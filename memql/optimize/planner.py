@@ -11,16 +11,16 @@ from memoradb.core.values import Value
 from memoradb.storage.view import Fact, GraphView
 
 from ..cost.corrections import Applied
-from ..exec.operator import Operator
+from ..exec.runtime.operator import Operator
 from ..exec.straight_line import StraightLine, straight_line
 from ..plan.logical import LogicalPlan
 from ..plan.nodes import LogicalNode
 from ..plan.properties import as_writer
 from ..rewrite.driver import Firing, rewrite
-from .asked import Asked, AskedStatistics
+from .catalog import PlanningCatalog
 from .eager import place_barriers
 from .physical import plan_physical
-from .planning import PlanningCatalog
+from .statistics_trace import Asked, AskedStatistics
 
 
 class Reasons(Struct, frozen=True):

@@ -15,7 +15,7 @@ from typing import Final
 from memoradb.storage.view import Direction
 
 from ..plan.pattern import PatternGraph, PatternRelationship
-from .planning import PlanningCatalog
+from .catalog import PlanningCatalog
 
 LOOKED_AT_MAX: Final = 40
 """Relationships of a pattern up to which every pair is reasoned about: the work grows with the cube."""

@@ -23,7 +23,7 @@ from memoradb.core.values import Value
 from ..syntax.ast_expr import QuantifierKind, SubqueryKind
 
 if TYPE_CHECKING:
-    from ..exec.operator import Operator
+    from ..exec.runtime.operator import Operator
     from .nodes import LogicalNode
 
 

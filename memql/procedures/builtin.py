@@ -31,7 +31,7 @@ from .registry import Procedure, make_procedure
 from .statistics import STATS_DESCRIPTION, STATS_OUTPUTS, stats
 
 if TYPE_CHECKING:
-    from ..exec.context import Context
+    from ..exec.runtime.context import Context
 
 Rows = Iterator[dict[str, Value]]
 

@@ -21,7 +21,7 @@ from ..changes import Change, States, changes_of, who_and_why
 from ..past import Past, time_of, utc_ns
 
 if TYPE_CHECKING:
-    from ..exec.context import Context
+    from ..exec.runtime.context import Context
 
 Rows = Iterator[dict[str, Value]]
 

@@ -12,7 +12,7 @@ from memoradb.core.vectors import as_floats
 from memoradb.storage.view import Element, IndexKind, Scored
 
 if TYPE_CHECKING:
-    from ..exec.context import Context
+    from ..exec.runtime.context import Context
 
 Rows = Iterator[dict[str, Value]]
 
@@ -52,7 +52,7 @@ def _await(context: Context, name: str | None, seconds: Value) -> Rows:
 
 def _check_failures(context: Context, name: str | None) -> None:
     """SchemaError where waiting is in vain."""
-    from ..exec.search import index_failed
+    from ..exec.scans.search import index_failed
 
     view = context.view
     for definition in view.indexes():
@@ -63,7 +63,7 @@ def _check_failures(context: Context, name: str | None) -> None:
 
 def query_vector(context: Context, index: Value, count: Value, vector: Value, name: str = "node") -> Rows:
     """``db.index.vector.queryNodes(index, k, vector)``."""
-    from ..exec.search import find_index, wanted
+    from ..exec.scans.search import find_index, wanted
 
     definition = find_index(context.view, index, IndexKind.VECTOR)
     _check_element(definition.element, name, index)
@@ -79,7 +79,7 @@ def query_vector_relationships(context: Context, index: Value, count: Value, vec
 
 def query_text(context: Context, index: Value, text: Value, options: Value = None, name: str = "node") -> Rows:
     """``db.index.fulltext.queryNodes(index, query[, options])``."""
-    from ..exec.search import find_index, wanted
+    from ..exec.scans.search import find_index, wanted
 
     definition = find_index(context.view, index, IndexKind.FULLTEXT)
     _check_element(definition.element, name, index)

@@ -15,7 +15,7 @@ from memoradb.storage.view import Direction
 from .weighted_search import NODES_BACK_MAX, CheapPath, Places, Remaining, Ways, cheapest, k_cheapest
 
 if TYPE_CHECKING:
-    from ..exec.context import Context, Held
+    from ..exec.runtime.context import Context, Held
 
 Rows = Iterator[dict[str, Value]]
 

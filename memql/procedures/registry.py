@@ -16,10 +16,10 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView
 
-from ..bind.types import Type
+from ..types import Type
 
 if TYPE_CHECKING:
-    from ..exec.context import Context
+    from ..exec.runtime.context import Context
 
 _TYPES: Final = {
     "ANY": Type.ANY,
@@ -142,7 +142,7 @@ class Procedure(Struct, frozen=True):
     def _run(self, arguments: Sequence[Value], context: Context) -> list[dict[str, Value]]:
         if self.wants_context:
             return list(self.function(context, *arguments))
-        from ..exec.materialise import value_of
+        from ..exec.runtime.materialise import value_of
 
         plain = [value_of(v, context.view) for v in arguments]
         try:

@@ -9,7 +9,7 @@ from memoradb.core.values import Value
 from memoradb.storage.view import Direction, Element, Statistics, ValueSummary
 
 if TYPE_CHECKING:
-    from ..exec.context import Context
+    from ..exec.runtime.context import Context
 
 Rows = Iterator[dict[str, Value]]
 

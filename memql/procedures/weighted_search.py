@@ -24,7 +24,7 @@ from memoradb.core.values import Value
 from memoradb.storage.view import Direction, Element
 
 if TYPE_CHECKING:
-    from ..exec.context import Context, Held
+    from ..exec.runtime.context import Context, Held
 
 BLOCK_NODES: Final = 64
 """Nodes whose relationships are read at once."""

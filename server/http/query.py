@@ -7,7 +7,7 @@ from contextlib import nullcontext
 from typing import Any
 
 from memoradb.core.errors import RemoteProtocolError
-from memoradb.memql.exec.context import Cancellation
+from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.result import StatementResult
 
 from ..wire.messages import decode_value

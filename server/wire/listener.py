@@ -20,7 +20,7 @@ from memoradb.core.errors import (
 from memoradb.core.limits import CONNECTIONS_MAX
 from memoradb.core.values import Value
 from memoradb.core.version import __version__
-from memoradb.memql.exec.context import Cancellation
+from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.result import StatementResult
 from memoradb.memql.session import Options
 from memoradb.storage.transactions.transaction import Isolation, Transaction

@@ -15,10 +15,10 @@ from pathlib import Path
 
 import memoradb
 from memoradb.memql.cost import constants
+from memoradb.memql.explain.lines import logical_lines, physical_lines
 from memoradb.memql.explain.wording import alternative_in_words, duration
 from memoradb.memql.optimize import feedback
 from memoradb.memql.optimize.planner import PhysicalPlan
-from memoradb.memql.plan.explain import logical_lines, physical_lines
 from memoradb.memql.rewrite.driver import RULES
 from memoradb.memql.rewrite.rule import Rule
 from memoradb.memql.rewrite.switches import ALTERNATIVES

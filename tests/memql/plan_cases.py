@@ -7,7 +7,7 @@ from collections import Counter
 from msgspec import Struct
 
 import memoradb
-from memoradb.memql.plan.explain import logical_lines, physical_lines
+from memoradb.memql.explain.lines import logical_lines, physical_lines
 from memoradb.memql.rewrite.switches import all_but
 from memoradb.memql.session import Options
 from tests.golden import Case

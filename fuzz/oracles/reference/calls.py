@@ -8,9 +8,9 @@ from typing import Any
 from memoradb.core.errors import MemoraDBError, ProcedureError, TypeMismatch, UnsupportedFeature
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
-from memoradb.memql.bind.types import Type
 from memoradb.memql.procedures.registry import Field, Procedure, fits
 from memoradb.memql.syntax import ast as a
+from memoradb.memql.types import Type
 
 from .graph import PlainGraph
 from .run import Row, Run

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 from memoradb.core.errors import ProcedureError, SemanticError
 from memoradb.memql.bind.aggregation import contains_aggregate
 from memoradb.memql.bind.scope import Scope
-from memoradb.memql.bind.types import Type
 from memoradb.memql.procedures.registry import Procedure
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
+from memoradb.memql.types import Type
 
 if TYPE_CHECKING:
     from .checks import Checks

@@ -10,9 +10,9 @@ from msgspec.structs import replace
 from memoradb.core.errors import AmbiguousAggregation, SemanticError, UndefinedVariable
 from memoradb.memql.bind.aggregation import Aggregation, contains_aggregate
 from memoradb.memql.bind.scope import BoundVariable, Scope
-from memoradb.memql.bind.types import Type
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
+from memoradb.memql.types import Type
 
 from .projection import item_names
 

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 from memoradb.core.errors import SemanticError, UnsupportedFeature, VariableAlreadyBound
 from memoradb.core.spans import Span
 from memoradb.memql.bind.scope import Scope, type_conflict
-from memoradb.memql.bind.types import Type
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax import ast_pattern as p
+from memoradb.memql.types import Type
 
 if TYPE_CHECKING:
     from .checks import Checks

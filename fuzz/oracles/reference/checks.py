@@ -15,9 +15,9 @@ from memoradb.memql.bind.catalog import Catalog
 from memoradb.memql.bind.expressions import Bound, ExpressionBinder
 from memoradb.memql.bind.patterns import PatternBinder
 from memoradb.memql.bind.scope import BoundVariable, Names, Scope
-from memoradb.memql.bind.types import Type
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
+from memoradb.memql.types import Type
 
 from .check_calls import CallChecks
 from .check_projections import ProjectionChecks

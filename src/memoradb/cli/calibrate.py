@@ -12,9 +12,9 @@ def calibrated(data: str | None, out: str | None) -> None:
     import memoradb
     from memoradb.core.errors import ForeignDirectory
     from memoradb.database import open_here
-    from memoradb.memql.cost.calibration import changed, measure, steps
     from memoradb.memql.cost.constants import DEFAULTS, in_use, use
     from memoradb.memql.cost.table import FILE, to_json
+    from memoradb.memql.optimize.calibration import changed, measure, steps
 
     if data is not None and not (Path(data) / "memoradb.json").exists():
         raise ForeignDirectory(f"There is no database at {data}.", hint="Open it once, or write the table with --out.")

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from memoradb.core.errors import SemanticError, UndefinedVariable
 from memoradb.core.spans import NOWHERE
 from memoradb.memql.bind.scope import BoundVariable, Names, Scope, type_conflict
-from memoradb.memql.bind.types import Type, literal_type, require, type_text
+from memoradb.memql.types import Type, literal_type, require, type_text
 
 
 @given(st.lists(st.sampled_from(["x", "x@2", "y", "x@2@2"]), max_size=30))

@@ -14,8 +14,8 @@ from memoradb.core.columns import Column, lift
 from memoradb.core.rng import SeededRandom
 from memoradb.core.semantics import equals
 from memoradb.core.values import Value
-from memoradb.memql.exec.context import Context
-from memoradb.memql.exec.operator import Frame, Operator
+from memoradb.memql.exec.runtime.context import Context
+from memoradb.memql.exec.runtime.operator import Frame, Operator
 from memoradb.memql.functions.registry import FunctionRegistry
 from memoradb.memql.procedures.registry import ProcedureRegistry
 from memoradb.storage.view import Direction, Element, Neighbours, part_of, sums_of

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 
 from memoradb.core.batch import Batch
 from memoradb.core.errors import DiskFull, MemQLError
-from memoradb.memql.exec.context import Context
-from memoradb.memql.exec.operator import Frame, Operator
+from memoradb.memql.exec.runtime.context import Context
+from memoradb.memql.exec.runtime.operator import Frame, Operator
 
 
 class MemoryFile:

@@ -6,15 +6,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.memql.exec.adjacent import degree_slices, expansion_rounds
-from memoradb.memql.exec.apply import Apply
-from memoradb.memql.exec.expand import Expand
-from memoradb.memql.exec.filter import Filter
-from memoradb.memql.exec.limit import Limit, Skip
-from memoradb.memql.exec.operator import Estimate
-from memoradb.memql.exec.scan import ArgumentScan, NodeScan
-from memoradb.memql.exec.slices import OutputSlices
-from memoradb.memql.exec.var_expand import VarLengthExpand
+from memoradb.memql.exec.paths.expand import Expand
+from memoradb.memql.exec.paths.var_expand import VarLengthExpand
+from memoradb.memql.exec.rows.filter import Filter
+from memoradb.memql.exec.rows.limit import Limit, Skip
+from memoradb.memql.exec.runtime.operator import Estimate
+from memoradb.memql.exec.runtime.traversal import degree_slices, expansion_rounds
+from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
+from memoradb.memql.exec.subqueries.apply import Apply
+from memoradb.memql.exec.subqueries.output_slices import OutputSlices
 from memoradb.memql.plan.expr import Call, Literal, Property, Subquery, Variable
 from memoradb.memql.plan.nodes import ApplyKind
 from memoradb.memql.syntax.ast_expr import SubqueryKind
@@ -133,7 +133,7 @@ def test_a_limit_at_the_top_reads_few_rows():
     graph = hubs(1000, 3)
     context = a_context(graph)
     plan = Limit(Expand(NodeScan(ArgumentScan(), "a"), "a", None, "b", (), Direction.OUT), Literal(3))
-    from memoradb.memql.exec.operator import Frame
+    from memoradb.memql.exec.runtime.operator import Frame
 
     assert len(rows_of(context.batches(plan, Frame.top()), "b")) == 3
     assert graph.looked_at <= 9

@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 import memoradb
 from memoradb.core.batch import Batch
 from memoradb.core.columns import lift
-from memoradb.memql.exec.context import Context
-from memoradb.memql.exec.filter import Filter
-from memoradb.memql.exec.operator import Frame, Operator
+from memoradb.memql.exec.rows.filter import Filter
+from memoradb.memql.exec.runtime.context import Context
+from memoradb.memql.exec.runtime.operator import Frame, Operator
 from memoradb.memql.plan.expr import Call, Literal, Variable
 from tests.memql.exec.simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]
 

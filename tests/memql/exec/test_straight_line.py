@@ -20,7 +20,7 @@ from memoradb.core.errors import (
     TypeMismatch,
     WriteConflict,
 )
-from memoradb.memql.exec.context import Cancellation
+from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.exec.straight_line import EXPANDED_MAX, ROWS_MAX
 from memoradb.memql.session import Options
 

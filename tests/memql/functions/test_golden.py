@@ -15,8 +15,8 @@ from memoradb.core.coercion import format_float
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.rng import SeededRandom
 from memoradb.core.temporal_parse import parse_datetime
-from memoradb.memql.bind.types import Type
 from memoradb.memql.functions.registry import all_functions
+from memoradb.memql.types import Type
 
 FILES = sorted((Path(__file__).parents[2] / "golden" / "functions").glob("*.txt"))
 ARROW = "  =>  "

@@ -3,8 +3,8 @@
 import subprocess
 import sys
 
-from memoradb.memql.bind.types import Type
 from memoradb.memql.functions.registry import FunctionDefinition, FunctionRegistry, all_functions, lookup
+from memoradb.memql.types import Type
 
 
 def a_function(name: str) -> FunctionDefinition:

@@ -8,7 +8,7 @@ import memoradb
 from memoradb.core.batch import Batch
 from memoradb.core.columns import lift
 from memoradb.core.errors import DivisionByZero, TypeMismatch
-from memoradb.memql.exec.context import KernelUse
+from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.kernels.compile import compile_count, compile_expression, compile_predicate
 from memoradb.memql.plan.expr import And, Call, Case, Coalesce, Expr, IsNull, Literal, Or, Variable
 from tests.memql.exec.simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]

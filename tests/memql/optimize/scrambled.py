@@ -9,7 +9,7 @@ from typing import Any
 
 from memoradb.core.semantics import order_key
 from memoradb.core.values import Value
-from memoradb.memql.optimize.planning import PlanningCatalog
+from memoradb.memql.optimize.catalog import PlanningCatalog
 from memoradb.storage.distributions import DegreeSummary, Histogram, ValueSummary
 from memoradb.storage.view import Direction, Element, Follows
 

@@ -5,8 +5,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import memoradb
+from memoradb.memql.optimize.catalog import PlanningCatalog
 from memoradb.memql.optimize.planner import plan
-from memoradb.memql.optimize.planning import PlanningCatalog
 from memoradb.storage.view import Direction, EndsLabelled, LoopFree, NeverNull
 
 QUERIES = [

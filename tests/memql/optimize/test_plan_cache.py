@@ -50,7 +50,7 @@ def test_an_index_made_or_dropped_is_used_at_once(db):
 
 
 def _lines(plan):
-    from memoradb.memql.plan.explain import physical_lines
+    from memoradb.memql.explain.lines import physical_lines
 
     return physical_lines(plan.root)
 

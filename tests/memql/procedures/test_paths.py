@@ -11,7 +11,7 @@ from memoradb.core import limits
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, Cancelled, LimitError, QueryMemoryExceeded, TypeMismatch
 from memoradb.core.values import Path
-from memoradb.memql.exec.context import Cancellation
+from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.procedures import paths
 from memoradb.memql.session import Options
 

@@ -25,7 +25,7 @@ from memoradb.fuzz.strategies.graphs import generate_graph
 from memoradb.fuzz.strategies.queries import Query
 from memoradb.fuzz.strategies.values import generate_value
 from memoradb.fuzz.strategies.vocabulary import PARAMETERS
-from memoradb.memql.exec.context import KernelUse
+from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels.repeated import REPEATED
 from memoradb.memql.optimize import outer_join

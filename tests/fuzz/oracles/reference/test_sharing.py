@@ -17,8 +17,13 @@ SHARED = (
     "memoradb.memql.parameters",
     "memoradb.memql.procedures.registry",
     "memoradb.memql.syntax",
+    "memoradb.memql.types",
 )
-REFUSED = tuple(f"memoradb.memql.{part}" for part in ("plan", "rewrite", "optimize", "cost", "exec", "kernels"))
+REFUSED = tuple(
+    f"memoradb.memql.{part}" for part in ("plan", "rewrite", "optimize", "cost", "exec", "kernels", "aggregates")
+) + tuple(
+    f"memoradb.memql.bind.{part}" for part in ("statement", "call", "projection", "subquery", "updates", "schema")
+)
 
 
 def _imports(path: Path) -> list[str]:

@@ -1,0 +1,1 @@
+"""Aggregators: the running state of each aggregate function."""

@@ -1,0 +1,302 @@
+"""Hash join of two parts of a pattern on the nodes that they share.
+
+Two halves that meet in the middle, or come together around a cycle, are each found by themselves: the right one is held
+in a table by its shared nodes (``hash_table``), and each batch of the left one looks its own up.
+
+Where the right side outgrows its share of memory, both are dealt out to a temporary file by a hash of their keys and
+joined part by part (Kitsuregawa, Tanaka and Moto-oka 1983: the grace hash join).
+
+Weights multiply. Where nothing but the number of right rows is read they are added up, and make no rows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import chain
+from typing import Final
+
+import numpy as np
+from msgspec import Struct
+
+from memoradb.core.batch import Batch, concat_batches
+from memoradb.core.columns import BoolArray, Column, IntArray, Kind, RaggedColumn, TypedColumn
+from memoradb.core.footprint import batch_bytes
+from memoradb.core.values import RelationshipRef
+
+from ...kernels.compile import Evaluator, compile_expression
+from ...plan.expr import Expr
+from ...plan.printer import show, show_variable
+from ..runtime.context import Context
+from ..runtime.operator import Frame, Operator
+from ..runtime.partitions import LEVELS_MAX, PARTITIONS, Partitions, key_hashes
+from ..runtime.spill import Spill
+from ..runtime.traversal import degree_slices, element_slots, multiplied, summed
+from .hash_table import Table
+
+_HASH: Final = " hash "
+"""What the columns with hashes of values are called, and a number."""
+
+
+class Half(Struct):
+    """The right rows of a join, in a table by their keys. Without ``table`` there are none."""
+
+    rows: Batch
+    table: Table | None = None
+    ways: IntArray | None = None
+    """By place of the table how many rows it holds, where nothing else of them is asked for."""
+
+
+class Kept:
+    """What one run keeps of a join whose right half serves all frames; ``half`` None until it is known."""
+
+    __slots__ = ("half",)
+
+    def __init__(self) -> None:
+        self.half: Half | None = None
+
+
+class HashJoin(Operator):
+    """Each pair of a left and a right row with the same ``keys``, which are nodes that both have.
+
+    ``shown``: the columns of the right side that something reads. ``apart``: pairs of a left and a right relationship
+    (or list of them) that must not be, or share, the same one. ``correlated``: the right side, too, begins with the
+    frame's argument, so rows belong together only where their argument row is the same; otherwise it reads nothing
+    of the frame and runs once, for all argument rows. ``values``: pairs of a left and a right value, too, that must be
+    equal: by their hashes, which are the same for equal values and, by chance, for others, so that whoever needs to
+    know tests again. A null equals nothing. ``kept``: the plan is run for many frames, and the right half, which is not
+    ``correlated``, found for the first of them.
+    """
+
+    left: Operator
+    right: Operator
+    keys: tuple[str, ...]
+    shown: tuple[str, ...] = ()
+    apart: tuple[tuple[str, str], ...] = ()
+    correlated: bool = False
+    values: tuple[tuple[Expr, Expr], ...] = ()
+    kept: bool = False
+    _values: tuple[list[Evaluator], list[Evaluator]] = ([], [])
+
+    def __post_init__(self) -> None:
+        self._values = (
+            [compile_expression(mine) for mine, _ in self.values],
+            [compile_expression(its) for _, its in self.values],
+        )
+
+    def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        left = context.batches(self.left, frame)
+        first = next(left, None)
+        if first is None:
+            return
+        left = self._hashed(chain([first], left), 0, context)
+        kept = context.kept(self, Kept) if self.kept else None
+        if kept is not None and kept.half is not None:
+            yield from self._met(left, kept.half, False, context)
+            return
+        right = context.batches(self.right, frame.whole() if self.correlated else Frame.top())
+        with context.spill() as spill:
+            by_row = self.correlated and frame.n > 1
+            yield from self._matched(left, self._hashed(right, 1, context), by_row, context, spill, 0, kept)
+
+    def _hashed(self, batches: Iterator[Batch], side: int, context: Context) -> Iterator[Batch]:
+        """The rows that can have partners, with the hashes of their values as columns."""
+        evaluators = self._values[side]
+        for batch in batches:
+            live = _live(batch, self.keys)
+            if len(live) != batch.length:
+                batch = batch.take(live)
+            for number, evaluate in enumerate(evaluators):
+                column = evaluate(batch, context)
+                hashes = (key_hashes([column], None, batch.length) >> np.uint64(1)).astype(np.int64)
+                batch = batch.with_columns({f"{_HASH}{number}": TypedColumn(Kind.INTEGER, hashes, column.nulls())})
+            if evaluators:
+                batch = batch.take(_live(batch, self._hash_names))
+            if batch.length:
+                yield batch
+
+    @property
+    def _hash_names(self) -> tuple[str, ...]:
+        return tuple(f"{_HASH}{number}" for number in range(len(self.values)))
+
+    def _matched(
+        self,
+        left: Iterator[Batch],
+        right: Iterator[Batch],
+        by_row: bool,
+        context: Context,
+        spill: Spill,
+        level: int,
+        kept: Kept | None = None,
+    ) -> Iterator[Batch]:
+        """The join of two sides, in memory; where the right one outgrows its share, part by part (grace hash join)."""
+        held: list[Batch] = []
+        with context.held() as memory:
+            for batch in right:
+                held.append(batch)
+                memory.add(batch_bytes(batch))
+                if memory.crowded and level < LEVELS_MAX and (self.keys or self.values or by_row):
+                    parts = Partitions(spill, level), Partitions(spill, level)
+                    while held:
+                        self._deal(parts[0], held.pop(), by_row)
+                    memory.keep_only(0)
+                    for more in right:
+                        self._deal(parts[0], more, by_row)
+                    for more in left:
+                        self._deal(parts[1], more, by_row)
+                    for number in range(PARTITIONS):
+                        mine, its = parts[1].of(number), parts[0].of(number)
+                        yield from self._matched(mine, its, by_row, context, spill, level + 1)
+                    return
+            half = Half(Batch({}, 0))
+            if held:
+                rows = concat_batches(held, context.check)
+                table = Table(self._parts(rows, by_row), context)
+                half = Half(rows, table, self._ways(rows, table))
+                memory.add(table.bytes)
+            del held
+            if kept is not None:
+                kept.half = half
+                context.hold(memory.passed_on())  # until the statement ends
+            yield from self._met(left, half, by_row, context)
+
+    def _met(self, left: Iterator[Batch], half: Half, by_row: bool, context: Context) -> Iterator[Batch]:
+        """The left rows with their partners."""
+        if half.table is None:
+            return
+        for batch in left:
+            if half.ways is not None:
+                yield from self._counted(batch, by_row, half.table, half.ways)
+            else:
+                yield from self._joined(batch, by_row, half.rows, half.table, context)
+
+    def _deal(self, parts: Partitions, batch: Batch, by_row: bool) -> None:
+        names = (*self.keys, *self._hash_names)
+        parts.add(batch, [batch.columns[name] for name in names], batch.rows() if by_row else None)
+
+    def _parts(self, batch: Batch, by_row: bool) -> list[IntArray]:
+        parts = [element_slots(batch.columns[name], Kind.NODE)[0] for name in self.keys]
+        parts.extend(_integers(batch.columns[name]) for name in self._hash_names)
+        if by_row or not parts:
+            parts.insert(0, batch.rows() if by_row else np.zeros(batch.length, np.int64))
+        return parts
+
+    def _ways(self, built: Batch, table: Table) -> IntArray | None:
+        """By place of the table how many right rows it holds, where nothing else of them is asked for."""
+        if self.shown or self.apart or self.values or not table.perfect:
+            return None
+        if built.weight is None:
+            return table.counts
+        ordered = np.repeat(np.arange(len(table.counts)), table.counts)
+        return summed(built.weight.take(table.order), ordered, len(table.counts))
+
+    def _counted(self, batch: Batch, by_row: bool, table: Table, ways: IntArray) -> Iterator[Batch]:
+        factor = table.of_place(self._parts(batch, by_row), ways)
+        kept = np.flatnonzero(factor)
+        if len(kept):
+            out = batch if len(kept) == batch.length else batch.take(kept)
+            yield Batch(out.columns, out.length, out.row, multiplied(out.weight, factor.take(kept)))
+
+    def _joined(self, batch: Batch, by_row: bool, built: Batch, table: Table, context: Context) -> Iterator[Batch]:
+        parts = self._parts(batch, by_row)
+        starts, counts = table.find(parts)
+        live = np.flatnonzero(counts)
+        size = context.expand_rows_max
+        for start, stop in degree_slices(counts.take(live), size):
+            some = live[start:stop]
+            here, begins = counts.take(some), starts.take(some)
+            total = int(here.sum())
+            # A single row may have more partners than one batch holds.
+            for low in range(0, total, size):
+                context.check()
+                if total <= size:
+                    positions = np.repeat(some, here)
+                    inner = np.repeat(begins - (np.cumsum(here) - here), here) + np.arange(total)
+                else:
+                    inner = begins[0] + np.arange(low, min(low + size, total))
+                    positions = np.full(len(inner), some[0], np.int64)
+                rows = table.order.take(inner)
+                keep = table.equal(parts, positions, rows)
+                for name, other in self.apart:
+                    differ = relationships_apart(batch.columns[name], built.columns[other], positions, rows)
+                    keep = differ if keep is None else keep & differ
+                if keep is not None and not keep.all():
+                    kept = np.flatnonzero(keep)
+                    positions, rows = positions.take(kept), rows.take(kept)
+                if len(positions):
+                    yield self._pairs(batch, built, positions, rows)
+
+    def _pairs(self, batch: Batch, built: Batch, positions: IntArray, rows: IntArray) -> Batch:
+        if self.values:
+            batch = batch.only([name for name in batch.columns if not name.startswith(_HASH)])
+        if not self.shown:
+            # Nothing of the right rows is read: as many as there are, as weights.
+            weights = np.ones(len(rows), np.int64) if built.weight is None else built.weight.take(rows)
+            factor = summed(weights, positions, batch.length)
+            kept = np.flatnonzero(factor)
+            out = batch.take(kept)
+            return Batch(out.columns, out.length, out.row, multiplied(out.weight, factor.take(kept)))
+        out = batch.take(positions)
+        columns = {**out.columns, **{name: built.columns[name].take(rows) for name in self.shown}}
+        weight = out.weight
+        if built.weight is not None:
+            weight = multiplied(weight, built.weight.take(rows))
+        return Batch(columns, out.length, out.row, weight)
+
+    @property
+    def switches(self) -> tuple[str, ...]:
+        return ("hash_join",)
+
+    def describe(self) -> str:
+        on = [*map(show_variable, self.keys), *(f"{show(mine)} = {show(its)}" for mine, its in self.values)]
+        text = f"on {', '.join(on)}" if on else "each with each"
+        if self.shown:
+            text += f" with {', '.join(map(show_variable, self.shown))}"
+        return text + ("; kept" if self.kept else "")
+
+
+def _integers(column: Column) -> IntArray:
+    assert isinstance(column, TypedColumn)
+    return column.data
+
+
+def _live(batch: Batch, keys: Sequence[str]) -> IntArray:
+    """The rows whose keys are all there."""
+    keep: BoolArray | None = None
+    for name in keys:
+        nulls = batch.columns[name].nulls()
+        if nulls is not None:
+            keep = ~nulls if keep is None else keep & ~nulls
+    return np.arange(batch.length) if keep is None else np.flatnonzero(keep)
+
+
+def relationships_apart(left: Column, right: Column, positions: IntArray, rows: IntArray) -> BoolArray:
+    """True where ``left`` at ``positions[i]`` and ``right`` at ``rows[i]`` have no relationship in common.
+
+    Each is a column of relationships or of lists of them.
+    """
+    if isinstance(left, TypedColumn) and isinstance(right, TypedColumn):
+        return left.data.take(positions) != right.data.take(rows)
+    first_owner, first = _members(left, positions)
+    second_owner, second = _members(right, rows)
+    apart = np.ones(len(positions), np.bool_)
+    common = np.intersect1d(first_owner << 32 | first, second_owner << 32 | second)
+    apart[common >> 32] = False
+    return apart
+
+
+def _members(column: Column, positions: IntArray) -> tuple[IntArray, IntArray]:
+    """(which of ``positions``, relationship) for each relationship that the column has there."""
+    taken = column.take(positions)
+    if isinstance(taken, TypedColumn):
+        return np.arange(len(positions)), taken.data
+    if isinstance(taken, RaggedColumn) and isinstance(taken.child, TypedColumn):
+        lengths = np.diff(taken.offsets)
+        return np.repeat(np.arange(len(positions)), lengths), taken.child.data[taken.offsets[0] : taken.offsets[-1]]
+    owners: list[int] = []
+    slots: list[int] = []
+    for i, value in enumerate(taken.values()):
+        for item in value if isinstance(value, list) else [value]:
+            if isinstance(item, RelationshipRef):
+                owners.append(i)
+                slots.append(item.slot)
+    return np.array(owners, np.int64), np.array(slots, np.int64)

@@ -1,0 +1,1 @@
+"""Operators that find elements by label, id, index or search."""

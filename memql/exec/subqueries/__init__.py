@@ -1,0 +1,1 @@
+"""Operators and expressions that run an inner plan."""

@@ -1,0 +1,1 @@
+"""Operators that evaluate tree-shaped patterns without making their rows."""

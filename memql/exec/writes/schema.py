@@ -1,0 +1,60 @@
+"""Schema commands as leaves of a plan."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from memoradb.core.batch import Batch
+from memoradb.core.columns import ListColumn
+from memoradb.storage.view import IndexDefinition
+
+from ...plan.schema_rows import constraint_row, index_row
+from ..runtime.context import Context
+from ..runtime.operator import Frame, Operator
+
+
+class CreateIndex(Operator):
+    """Creates an index or a constraint."""
+
+    definition: IndexDefinition
+    if_not_exists: bool
+
+    def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        context.writer.create_index(self.definition, self.if_not_exists)
+        yield from ()
+
+    def describe(self) -> str:
+        return f"{self.definition.name} ({self.definition.kind.value})"
+
+
+class DropIndex(Operator):
+    """Drops an index or constraint."""
+
+    index: str
+    if_exists: bool
+    constraint: bool = False
+
+    def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        context.writer.drop_index(self.index, self.if_exists)
+        yield from ()
+
+    def describe(self) -> str:
+        return self.index
+
+
+class ShowIndexes(Operator):
+    """Indexes, or constraints, as rows. ``columns``: (field, variable)."""
+
+    columns: tuple[tuple[str, str], ...]
+    constraints: bool = False
+
+    def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        view, definitions = context.view, context.view.indexes()
+        if self.constraints:
+            found = [d for d in definitions if d.kind.is_constraint]
+            rows = [constraint_row(i, d) for i, d in enumerate(found, 1)]
+        else:
+            found = [d for d in definitions if d.kind.is_index]
+            rows = [index_row(i, d, view.index_state(d.name)) for i, d in enumerate(found, 1)]
+        if rows:
+            yield Batch({v: ListColumn([r[f] for r in rows]) for f, v in self.columns}, len(rows))

@@ -1,0 +1,110 @@
+"""Flattens a logical or physical plan into lines, one per operator, each with its depth."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from msgspec import Struct
+
+from ..exec.runtime.operator import Alternative, Operator
+from ..exec.runtime.profile import Measured
+from ..plan import expr as e
+from ..plan import nodes
+from ..plan.printer import show_node, show_variable
+from ..plan.properties import expressions_of
+from ..plan.transform import children
+
+
+class PlanLine(Struct, frozen=True):
+    """One line of a plan tree.
+
+    ``cost_ns``: what all up to here is expected to cost. ``adjacency``: in which form relationships are read.
+    ``switches``: the physical alternatives (``rewrite.switches``) that were taken here, over ``alternatives`` among
+    others, where there was a choice by cost. ``is_operator``: False for the line that names a subquery.
+    """
+
+    depth: int
+    name: str
+    details: str
+    rows_estimated: float | None = None
+    measured: Measured | None = None
+    cost_ns: float | None = None
+    adjacency: str = ""
+    switches: tuple[str, ...] = ()
+    alternatives: tuple[Alternative, ...] = ()
+    is_operator: bool = True
+
+    @property
+    def q_error(self) -> float | None:
+        """The factor by which the estimate is off, in either direction (Moerkotte et al. 2009).
+
+        None where that cannot be said: the operator did not run, or nobody asked for the rows that are missing.
+        """
+        measured = self.measured
+        if self.rows_estimated is None or measured is None or not measured.arguments:
+            return None
+        estimated, actual = max(self.rows_estimated, 1.0), max(measured.rows / measured.arguments, 1.0)
+        if not measured.drained and actual < estimated:
+            return None
+        return max(estimated / actual, actual / estimated)
+
+
+def logical_lines(root: nodes.LogicalNode) -> list[PlanLine]:
+    """The logical plan, a line a node."""
+    lines: list[PlanLine] = []
+
+    def visit(node: nodes.LogicalNode, depth: int) -> None:
+        name = node.kind.value if isinstance(node, nodes.Apply) else type(node).__name__
+        lines.append(PlanLine(depth, name, show_node(node)))
+        for child in children(node):
+            visit(child, depth + 1)
+        for subquery in (s for expr in expressions_of(node) for s in e.subqueries_in(expr)):
+            lines.append(_subquery_line(subquery, depth + 1))
+            visit(subquery.plan, depth + 2)  # pyright: ignore[reportArgumentType]
+
+    visit(root, 0)
+    return lines
+
+
+def _subquery_line(subquery: e.Subquery, depth: int) -> PlanLine:
+    """A subquery of an expression, above its own plan."""
+    arguments = ", ".join(map(show_variable, subquery.arguments))
+    return PlanLine(depth, subquery.kind.value, f"({arguments})", is_operator=False)
+
+
+def physical_lines(root: Operator, measured: Callable[[Operator], Measured | None] = lambda _: None) -> list[PlanLine]:
+    """The physical plan, a line an operator, with what was measured where it was."""
+    lines: list[PlanLine] = []
+    waiting: list[tuple[Operator | PlanLine, int]] = [(root, 0)]
+    while waiting:  # a pattern of ten thousand elements is a plan as deep
+        at, depth = waiting.pop()
+        if isinstance(at, PlanLine):
+            lines.append(at)
+            continue
+        lines.append(_line(at, depth, measured(at)))
+        below: list[tuple[Operator | PlanLine, int]] = [(child, depth + 1) for child in at.children]
+        for subquery in at.subqueries:
+            below.append((_subquery_line(subquery, depth + 1), depth + 1))
+            if isinstance(subquery.plan, Operator):
+                below.append((subquery.plan, depth + 2))
+        waiting.extend(reversed(below))
+    return lines
+
+
+def _line(operator: Operator, depth: int, measured: Measured | None) -> PlanLine:
+    estimate, switches = operator.estimate, operator.switches
+    if estimate is None:
+        return PlanLine(depth, operator.name, operator.describe(), None, measured, None, operator.adjacency, switches)
+    if "hash_join" not in switches and any(other.joins for other in estimate.alternatives):
+        switches += ("expand_halves",)
+    return PlanLine(
+        depth,
+        operator.name,
+        operator.describe(),
+        estimate.rows,
+        measured,
+        estimate.cost,
+        operator.adjacency,
+        switches,
+        estimate.alternatives,
+    )

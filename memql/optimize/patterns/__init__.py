@@ -1,0 +1,1 @@
+"""Join ordering and access paths for one pattern graph."""

@@ -1,0 +1,230 @@
+"""Prints bound expressions, patterns and logical nodes as text."""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+from memoradb.core.values import Value
+from memoradb.storage.view import Direction
+
+from . import expr as e
+from . import nodes
+from .pattern import PatternGraph, PatternRelationship
+
+# --- expressions as text -----------------------------------------------------
+
+_INFIX = frozenset(
+    (
+        "=",
+        "<>",
+        "<",
+        "<=",
+        ">",
+        ">=",
+        "+",
+        "-",
+        "*",
+        "/",
+        "%",
+        "^",
+        "||",
+        "IN",
+        "=~",
+        "XOR",
+        "STARTS WITH",
+        "ENDS WITH",
+        "CONTAINS",
+    )
+)
+
+
+def show_variable(name: str) -> str:
+    """A plan variable for people: made-up names start with a space, which is shown as an underscore."""
+    return f"_{name[1:]}" if name.startswith(" ") else name
+
+
+def show(expr: e.Expr) -> str:
+    """An expression as short, readable text."""
+    match expr:
+        case e.Literal(value):
+            return _literal(value)
+        case e.Parameter(name):
+            return f"${name.strip()}"
+        case e.Variable(name):
+            return show_variable(name)
+        case e.Property(subject, key):
+            return f"{show(subject)}.{key}"
+        case e.Call(name, (left, right)) if name in _INFIX:
+            return f"{_operand(left)} {name} {_operand(right)}"
+        case e.Call("NOT", (operand,)):
+            return f"NOT {_operand(operand)}"
+        case e.Call("unary -" | "unary +" as name, (operand,)):
+            return f"{name[-1]}{_operand(operand)}"
+        case e.Call("index", (subject, index)):
+            return f"{show(subject)}[{show(index)}]"
+        case e.Call(name, arguments):
+            return f"{name}({', '.join(map(show, arguments))})"
+        case e.And(operands):
+            return " AND ".join(map(_operand, operands))
+        case e.Or(operands):
+            return " OR ".join(map(_operand, operands))
+        case e.IsNull(operand, negated):
+            return f"{_operand(operand)} IS {'NOT ' if negated else ''}NULL"
+        case e.Coalesce(operands):
+            return f"coalesce({', '.join(map(show, operands))})"
+        case e.Case(branches, otherwise):
+            inner = " ".join(f"WHEN {show(c)} THEN {show(v)}" for c, v in branches)
+            return f"CASE {inner} ELSE {show(otherwise)} END"
+        case e.HasLabels(operand, test):
+            return f"{show(operand)}:{_test(test)}"
+        case e.ListOf(items):
+            return f"[{', '.join(map(show, items))}]"
+        case e.MapOf(entries):
+            return "{" + ", ".join(f"{k}: {show(v)}" for k, v in entries) + "}"
+        case e.AllProperties(subject):
+            return f"properties({show(subject)})"
+        case e.MergedMap(parts):
+            return f"merged({', '.join(map(show, parts))})"
+        case e.ListComprehension(variable, source, predicate, projection):
+            where = "" if predicate is None else f" WHERE {show(predicate)}"
+            result = "" if projection is None else f" | {show(projection)}"
+            return f"[{show_variable(variable)} IN {show(source)}{where}{result}]"
+        case e.Quantifier(kind, variable, source, predicate):
+            return f"{kind.value}({show_variable(variable)} IN {show(source)} WHERE {show(predicate)})"
+        case e.Reduce(accumulator, initial, variable, source, step):
+            head = f"{show_variable(accumulator)} = {show(initial)}, {show_variable(variable)} IN {show(source)}"
+            return f"reduce({head} | {show(step)})"
+        case e.PathOf(elements):
+            return f"path({', '.join(map(show_variable, elements))})"
+        case e.Subquery(kind, _, arguments, _):
+            return f"{kind.value} {{...}}({', '.join(map(show_variable, arguments))})"
+
+
+def _operand(expr: e.Expr) -> str:
+    text = show(expr)
+    compound = isinstance(expr, (e.And, e.Or)) or (isinstance(expr, e.Call) and expr.function in _INFIX)
+    return f"({text})" if compound else text
+
+
+def _literal(value: Value) -> str:
+    if value is None:
+        return "null"
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    if isinstance(value, str):
+        return "'" + value.replace("\\", "\\\\").replace("'", "\\'") + "'"
+    return str(value)
+
+
+def _test(test: e.LabelTest) -> str:
+    match test.operator:
+        case e.LabelOperator.NAME:
+            return test.name
+        case e.LabelOperator.ANY:
+            return "%"
+        case e.LabelOperator.NOT:
+            return f"!{_test(test.operands[0])}"
+        case _:
+            return "(" + test.operator.value.join(map(_test, test.operands)) + ")"
+
+
+# --- patterns ----------------------------------------------------------------
+
+
+def show_relationship(relationship: PatternRelationship) -> str:
+    """``(a)-[r:T*1..3]->(b)``."""
+    left, right = ("-", "-") if relationship.direction is Direction.BOTH else ("-", "->")
+    inner = show_variable(relationship.variable)
+    if relationship.types:
+        inner += ":" + "|".join(relationship.types)
+    if relationship.length is not None:
+        high = "" if relationship.length.high is None else relationship.length.high
+        inner += f"*{relationship.length.low}..{high}"
+    source, target = show_variable(relationship.source), show_variable(relationship.target)
+    text = f"({source}){left}[{inner}]{right}({target})"
+    return f"{relationship.shortest} shortest {text}" if relationship.shortest else text
+
+
+def show_pattern(graph: PatternGraph) -> str:
+    """Nodes with their labels, relationships, predicates."""
+    parts = [
+        f"({show_variable(n.variable)}{''.join(f':{x}' for x in n.labels)})"
+        for n in graph.nodes
+        if n.labels or not any(n.variable in (r.source, r.target) for r in graph.relationships)
+    ]
+    parts.extend(map(show_relationship, graph.relationships))
+    text = ", ".join(parts)
+    if graph.predicates:
+        text += " WHERE " + " AND ".join(map(_operand, graph.predicates))
+    return text
+
+
+# --- trees -------------------------------------------------------------------
+
+
+def show_node(node: nodes.LogicalNode) -> str:
+    """The details of a logical node, without its name and inputs."""
+    match node:
+        case nodes.Match(_, graph):
+            return show_pattern(graph)
+        case nodes.Projection(_, items, keep):
+            return ("+ " if keep else "") + ", ".join(_item(n, x) for n, x in items)
+        case nodes.Aggregation(_, keys, aggregates):
+            shown = [_item(n, x) for n, x in keys]
+            shown += [f"{_aggregate(a)} AS {show_variable(a.variable)}" for a in aggregates]
+            return ", ".join(shown)
+        case nodes.ProduceResults(_, columns):
+            return ", ".join(shown for shown, _ in columns)
+        case _:
+            parts = []
+            for name in e.field_names(type(node)):
+                text = "" if name == "kind" else _plain(getattr(node, name))
+                if text:
+                    parts.append(text)
+            return ", ".join(parts)
+
+
+def _item(name: str, expr: e.Expr) -> str:
+    text = show(expr)
+    shown = show_variable(name)
+    return text if text == shown else f"{text} AS {shown}"
+
+
+def _aggregate(item: nodes.Aggregate) -> str:
+    inner = ", ".join(map(show, item.arguments)) if item.arguments else "*"
+    return f"{item.function}({'DISTINCT ' if item.distinct else ''}{inner})"
+
+
+def _plain(value: object) -> str:
+    """A field's value in a plan line; inputs are shown as lines of their own."""
+    if isinstance(value, e.EXPRESSION_CLASSES):
+        return show(value)  # pyright: ignore[reportArgumentType]
+    if isinstance(value, nodes.SortKey):
+        return show(value.expression) + (" DESC" if value.descending else "")
+    if isinstance(value, str):
+        return show_variable(value)
+    if isinstance(value, tuple):
+        return ", ".join(text for v in value if (text := _plain(v)))
+    if isinstance(value, (nodes.NewNode, nodes.NewRelationship)):
+        return _new(value)
+    if isinstance(value, nodes.SetPropertyItem):
+        return f"{show(value.target)}.{_key(value.key)} = {show(value.value)}"
+    if isinstance(value, nodes.SetPropertiesItem):
+        return f"{show(value.target)} {'+=' if value.merge else '='} {show(value.value)}"
+    if isinstance(value, nodes.SetLabelsItem):
+        return f"{'-' if value.remove else '+'} {show(value.target)}{''.join(f':{x}' for x in value.labels)}"
+    if isinstance(value, Struct) or value is None or isinstance(value, bool):
+        return ""
+    return str(value)
+
+
+def _key(key: e.Expr) -> str:
+    return str(key.value) if isinstance(key, e.Literal) else f"[{show(key)}]"
+
+
+def _new(item: nodes.NewNode | nodes.NewRelationship) -> str:
+    properties = "" if item.properties is None else f" {show(item.properties)}"
+    if isinstance(item, nodes.NewNode):
+        return f"({show_variable(item.variable)}{''.join(f':{x}' for x in item.labels)}{properties})"
+    source, target = show_variable(item.source), show_variable(item.target)
+    return f"({source})-[{show_variable(item.variable)}:{item.type}{properties}]->({target})"
