@@ -54,11 +54,12 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float, selection:
 
 
 def _line(memory: Found) -> str:
-    """``- 2026-03-01, "Ada": "I moved to Lisbon" [id]``."""
+    """``- 2026-03-01, "Ada": "I moved to Lisbon" [id user_input trust=4]``."""
     day = "" if memory.at is None else str(memory.at)[:10]
     speaker = "" if memory.speaker is None else _quoted(memory.speaker)
     said = ", ".join(filter(None, (day, speaker)))
-    return f"- {said}{': ' if said else ''}{_quoted(memory.content)} [{memory.id}]"
+    marks = " ".join(filter(None, (memory.id, memory.source, f"trust={memory.trust}")))
+    return f"- {said}{': ' if said else ''}{_quoted(memory.content)} [{_quoted(marks)[1:-1]}]"
 
 
 def _quoted(text: str) -> str:

@@ -26,7 +26,7 @@ RETURN DISTINCT id(r), type(r), id(startNode(r)), id(endNode(r))
 ORDER BY id(r) DESC LIMIT $limit"""
 _THINGS: Final = """\
 UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
-RETURN id(n), labels(n), n.id, coalesce(n.content, n.text, n.name, n.id), n.status"""
+RETURN id(n), labels(n), n.id, coalesce(n.content, n.text, n.name, n.id), n.status, n.source, n.trust"""
 
 
 class Thing(msgspec.Struct):
@@ -36,6 +36,8 @@ class Thing(msgspec.Struct):
     text: Annotated[str, "Its text or name."]
     id: Annotated[str | None, "Of a memory: its id."] = None
     status: Annotated[str | None, "Of a memory: whether it still holds."] = None
+    source: Annotated[str | None, "Of a memory or episode: where it comes from."] = None
+    trust: Annotated[int | None, "Of a memory or episode: how far it can be relied on, from 1 to 5."] = None
 
 
 class Connection(msgspec.Struct):
@@ -80,7 +82,8 @@ def connections(
 
 def _things(call: Call, nodes: Iterable[int]) -> dict[int, Thing]:
     things: dict[int, Thing] = {}
-    for node, labels, id, text, status in call.rows(_THINGS, nodes=list(nodes)):
+    for node, labels, id, text, status, source, trust in call.rows(_THINGS, nodes=list(nodes)):
         kind = "memory" if "Memory" in labels else labels[0].lower() if labels else "thing"
-        things[node] = Thing(kind, str(text), id if kind == "memory" else None, status if kind == "memory" else None)
+        details = (id, status, source, trust) if kind in ("memory", "episode") else ()
+        things[node] = Thing(kind, str(text), *details)
     return things

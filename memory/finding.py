@@ -11,6 +11,7 @@ from memoradb.core.temporal import DateTime
 
 from .call import Call
 from .schema import CURRENT
+from .selection import check_period
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -55,6 +56,7 @@ def find(
     # Imported here: declarations are read where nothing is searched, and this brings NumPy.
     from .recall.ranking import recall
 
+    check_period(selection)
     index = call.layer.indexes(call.context).of(call.context.view, selection.get("space"))
     filters = _filters(call, selection)
     if filters is None:

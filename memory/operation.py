@@ -52,6 +52,23 @@ class Written(msgspec.Struct, kw_only=True):
     transaction: Annotated[int | None, "The number of the change: `undo` takes it back."] = None
 
 
+class Range(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The bounds of a numeric input, named as in JSON Schema. It follows the description in ``Annotated``."""
+
+    minimum: float
+    maximum: float | None = None
+
+    def check(self, value: float) -> None:
+        """Raise ``ArgumentError`` if the value is out of bounds."""
+        if not (value >= self.minimum and (self.maximum is None or value <= self.maximum)):
+            allowed = f"{self.minimum} or more" if self.maximum is None else f"from {self.minimum} to {self.maximum}"
+            raise ArgumentError(f"It is {allowed}, not {value}.")
+
+
+Limit = Annotated[int, "How many at most.", Range(0)]
+Skip = Annotated[int, "How many to leave out, to go on after the first ones.", Range(0)]
+
+
 class Parameter(msgspec.Struct, frozen=True):
     """One input of an operation. ``type`` is as annotated, with its description."""
 
@@ -60,6 +77,7 @@ class Parameter(msgspec.Struct, frozen=True):
     default: Any
     is_required: bool
     is_option: bool
+    range: Range | None
 
     @property
     def description(self) -> str:
@@ -122,6 +140,8 @@ class Operation(Generic[P, R]):
             if name in present:
                 try:
                     found[name] = read(parameter.type, present.pop(name))
+                    if parameter.range is not None:
+                        parameter.range.check(found[name])
                 except MemQLError as error:
                     error.message = f"`{name}` of `memory.{self.name}`: {error.message}"
                     raise
@@ -142,6 +162,8 @@ class Operation(Generic[P, R]):
         properties: dict[str, Any] = {}
         for parameter in self.parameters:
             schema = json_schema(parameter.type, of_input=True) | described(parameter.type)
+            if parameter.range is not None:
+                schema |= msgspec.to_builtins(parameter.range)
             if parameter.default is not None:
                 schema["default"] = parameter.default
             properties[parameter.name] = schema
@@ -248,4 +270,5 @@ def _without_empty(value: Any) -> Any:
 def _parameter(function: Callable[..., Any], name: str, hint: Any, default: Any, is_option: bool) -> Parameter:
     assert get_origin(hint) is typing.Annotated, f"`{name}` of `{function.__name__}` has no description"
     is_required = default is inspect.Parameter.empty
-    return Parameter(name, hint, None if is_required else default, is_required, is_option)
+    bounds = next((note for note in get_args(hint) if isinstance(note, Range)), None)
+    return Parameter(name, hint, None if is_required else default, is_required, is_option, bounds)

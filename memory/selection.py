@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Annotated, Any, Final, TypedDict
 
 import msgspec
 
+from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime
 
 from .call import Call
@@ -78,8 +79,16 @@ RETURN {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_i
 """The end of a statement that finds memories ``m``."""
 
 
+def check_period(selection: Mapping[str, Any]) -> None:
+    """Raise ``ArgumentError`` if the selected period ends before it begins."""
+    since, until = selection.get("since"), selection.get("until")
+    if since is not None and until is not None and until.utc_ns() < since.utc_ns():
+        raise ArgumentError(f"`until`, {until}, is before `since`, {since}.")
+
+
 def conditions(selection: Selection) -> tuple[str, dict[str, Any]]:
     """What follows ``MATCH (m:Memory)`` in a statement that keeps to a selection, and its parameters."""
+    check_period(selection)
     given: dict[str, Any] = {name: value for name, value in selection.items() if value is not None}
     parts = [text for name, text in _CONDITIONS.items() if name in given]
     parameters = {name: to_value(given[name]) for name in _CONDITIONS if name in given}

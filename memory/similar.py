@@ -21,7 +21,7 @@ _TEXT_MAX: Final = 1_000
 """Characters of a text that are compared."""
 _WORDS_MAX: Final = 5
 """Shared words that are told."""
-_TEXTS: Final = "UNWIND $ids AS node MATCH (m) WHERE id(m) = node RETURN node, m.id, m.content"
+_TEXTS: Final = "UNWIND $ids AS node MATCH (m) WHERE id(m) = node RETURN node, m.id, m.content, m.source, m.trust"
 
 
 class Similar(msgspec.Struct):
@@ -31,6 +31,8 @@ class Similar(msgspec.Struct):
     content: Annotated[str, "Its text, or the passage that is similar."]
     score: Annotated[float, "How similar it is, from 0 to 1."]
     why: Annotated[str, "What they share."]
+    source: Annotated[str | None, "Where it comes from."] = None
+    trust: Annotated[int | None, "How far it can be relied on, from 1 to 5."] = None
 
 
 def similar_to(call: Call, text: str, space: str | None, limit: int = SIMILAR_MAX) -> list[Similar]:
@@ -61,12 +63,11 @@ def similar_to(call: Call, text: str, space: str | None, limit: int = SIMILAR_MA
         node, start, stop = (int(index.column(name)[rows[place]]) for name in ("memory", "start", "stop"))
         best.setdefault(node, (float(score[place]), start, stop))
     found: list[Similar] = []
-    for node, id, content in call.rows(_TEXTS, ids=list(best)) if best else ():
+    for node, id, content, source, trust in call.rows(_TEXTS, ids=list(best)) if best else ():
         likeness, start, stop = best[node]
         passage = content[start:stop]
         both = {word: token for token in tokens(passage) for word in words_of([token]) if word in tells}
         most = sorted(both, key=tells.__getitem__, reverse=True)[:_WORDS_MAX]
-        found.append(
-            Similar(id, passage, round(likeness, 3), "both say " + ", ".join(f'"{both[word]}"' for word in most))
-        )
+        why = "both say " + ", ".join(f'"{both[word]}"' for word in most)
+        found.append(Similar(id, passage, round(likeness, 3), why, source, trust))
     return found

@@ -11,16 +11,13 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..exploring import Connection, connections, named_nodes
-from ..operation import operation
+from ..operation import Limit, Skip, operation
 from ..schema import CURRENT
 from ..selection import SHOWN, Remembered, Selection, conditions, shown
 
-_Limit = Annotated[int, "How many at most."]
-_Skip = Annotated[int, "How many to leave out, to go on after the first ones."]
-
 
 @operation()
-def recent(call: Call, *, limit: _Limit = 10, skip: _Skip = 0, **selection: Unpack[Selection]) -> list[Remembered]:
+def recent(call: Call, *, limit: Limit = 10, skip: Skip = 0, **selection: Unpack[Selection]) -> list[Remembered]:
     """List what was said last, the newest first."""
     where, parameters = conditions(selection)
     text = f"""\
@@ -35,8 +32,8 @@ def concepts(
     call: Call,
     names: Annotated[list[str] | str, "Topics, people, places or things, by their names."],
     *,
-    limit: _Limit = 10,
-    skip: _Skip = 0,
+    limit: Limit = 10,
+    skip: Skip = 0,
     **selection: Unpack[Selection],
 ) -> list[Remembered]:
     """Find what is remembered about topics, people and things: first what is about most of them, then the newest."""
@@ -60,7 +57,7 @@ def explore(
         list[str] | str | None, "Only relationships of these types, such as about or supports."
     ] = None,
     space: Annotated[str | None, "The part of the store to look at; what belongs to none, if left out."] = None,
-    limit: _Limit = 50,
+    limit: Limit = 50,
 ) -> list[Connection]:
     """Follow what a memory, a person or a topic is connected with, the nearest first."""
     return connections(call, start, depth, relations, space, limit)

@@ -6,6 +6,8 @@ from typing import Annotated, TypedDict, Unpack
 
 from msgspec import field
 
+from memoradb.core.errors import ArgumentError
+
 from ..call import Call
 from ..changing import Known, correct, forget_one, replace
 from ..operation import Written, operation
@@ -60,6 +62,8 @@ def update(
     """
     given = {name: value for name, value in {"content": content, **changes}.items() if value is not None}
     known = Known(call, id)
+    if mode == "correct" and not given:
+        raise ArgumentError("`memory.update` needs a new `content` or another field to change.")
     known.check(expected, unlocks=given.get("locked") is False)
     if mode == "correct":
         correct(call, known, given)

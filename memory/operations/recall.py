@@ -7,12 +7,12 @@ from typing import Annotated, Unpack
 from ..call import Call
 from ..context import Context, context_of
 from ..finding import Found, find
-from ..operation import operation
+from ..operation import Limit, Range, Skip, operation
 from ..selection import Selection
 from ..similar import Similar, similar_to
 
 _Question = Annotated[str, "What you want to know, in plain words, as you would ask a person."]
-_Fit = Annotated[float, "Answer nothing where `fit` is below this; 0 answers the best there is."]
+_Fit = Annotated[float, "Answer nothing where `fit` is below this; 0 answers the best there is.", Range(0, 1)]
 
 
 @operation()
@@ -20,8 +20,8 @@ def recall(
     call: Call,
     question: _Question,
     *,
-    limit: Annotated[int, "How many at most."] = 10,
-    skip: Annotated[int, "How many to leave out, to go on after the first ones."] = 0,
+    limit: Limit = 10,
+    skip: Skip = 0,
     min_fit: _Fit = 0.0,
     **selection: Unpack[Selection],
 ) -> list[Found]:
@@ -38,7 +38,7 @@ def similar(
     call: Call,
     to: Annotated[str, "A text, or the id of a memory."],
     *,
-    limit: Annotated[int, "How many at most."] = 10,
+    limit: Limit = 10,
     space: Annotated[str | None, "The part of the store to look at; what belongs to none, if left out."] = None,
 ) -> list[Similar]:
     """Find the memories that say nearly the same as a text or a memory, the most similar first."""
@@ -53,7 +53,7 @@ def context(
     call: Call,
     task: Annotated[str, "What you are about to do or answer."],
     *,
-    words: Annotated[int, "How long the text may be."] = 500,
+    words: Annotated[int, "How long the text may be.", Range(0)] = 500,
     min_fit: _Fit = 0.3,
     **selection: Unpack[Selection],
 ) -> Context:

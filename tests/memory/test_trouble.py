@@ -101,3 +101,19 @@ def test_nodes_of_somebody_elses_with_the_same_label_are_left_alone():
         assert {memory.id for memory in db.memory.recall("Who likes tea?")} >= {id}
         assert db.memory.context("Make tea").ids
         assert (len(db.memory.recent()), db.memory.statistics().memories) == (2, 2)
+
+
+@pytest.mark.parametrize(
+    ("call", "message"),
+    [
+        (lambda memory, _: memory.recall("tea", limit=-1), "`limit` .* 0 or more"),
+        (lambda memory, _: memory.recent(skip=-1), "`skip` .* 0 or more"),
+        (lambda memory, _: memory.context("tea", min_fit=float("nan")), "from 0 to 1"),
+        (lambda memory, _: memory.recall("tea", since="2025", until="2020"), "is before `since`"),
+        (lambda memory, _: memory.recent(since="2025", until="2020"), "is before `since`"),
+        (lambda memory, id: memory.update(id), "needs a new `content`"),
+    ],
+)
+def test_impossible_arguments_are_named(call, message):
+    with memoradb.open() as database, pytest.raises(memoradb.MemoraDBError, match=message):
+        call(database.memory, database.memory.store("Ada likes tea").id)

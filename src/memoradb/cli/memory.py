@@ -43,13 +43,19 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
     """The command that runs an operation."""
 
     def run(data: str | None, url: str | None, token: str | None, form: str, **given: Any) -> None:
+        from memoradb.core.origin import Origin
+        from memoradb.memql.options import Options
+
         from .output import show
         from .target import opened
 
         inputs = {name: value for name, value in given.items() if value not in (None, ())}
         with opened(data, url, token) as database:
-            result = database.execute(operation.statement, operation.statement_parameters(inputs))
+            named: dict[str, Any] = {} if url else {"options": Options(origin=Origin("memoradb memory"))}
+            result = database.execute(operation.statement, operation.statement_parameters(inputs), **named)
             show(result, form, hide_empty=True)
+            if operation.writes and form == "table" and result.summary.transaction:
+                click.echo(f"`memoradb memory undo {result.summary.transaction}` takes it back.")
 
     options = [_parameter(parameter) for parameter in operation.parameters]
     made = click.Command(operation.name, callback=run, help=operation.description, params=options)
