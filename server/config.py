@@ -25,6 +25,8 @@ class ServerConfig:
     query_timeout_ms: int = limits.QUERY_TIMEOUT_MS
     body_bytes_max: int = limits.HTTP_BODY_BYTES_MAX
     grace_seconds: float = 5.0
+    mcp_tools: str = "core"
+    mcp_read_only: bool = False
 
     def check(self) -> None:
         """ConfigurationError where the settings cannot be honoured."""

@@ -33,6 +33,8 @@ class Wanted(msgspec.Struct):
     query_timeout_ms: int
     has_ports: list[bool]
     """Of HTTP, the wire protocol and MCP."""
+    mcp_tools: str = "core"
+    mcp_read_only: bool = False
 
 
 class Contents(msgspec.Struct):
@@ -63,7 +65,14 @@ async def serve(core: SessionCore, connection: socket) -> None:
     listeners = [listening_socket(LOOPBACK, 0) for has_port in wanted.has_ports if has_port]
     free = iter(listeners)
     ports = [next(free).getsockname()[1] if has_port else 0 for has_port in wanted.has_ports]
-    config = ServerConfig(LOOPBACK, *ports, token=wanted.token, query_timeout_ms=wanted.query_timeout_ms)
+    config = ServerConfig(
+        LOOPBACK,
+        *ports,
+        token=wanted.token,
+        query_timeout_ms=wanted.query_timeout_ms,
+        mcp_tools=wanted.mcp_tools,
+        mcp_read_only=wanted.mcp_read_only,
+    )
     server = Server(core.database, config, listeners)
     await server.start()
     try:
@@ -92,7 +101,8 @@ async def forward(
     """
     reader, writer = await asyncio.open_connection(sock=connection)
     has_ports = [bool(port) for port in (config.http_port, config.wire_port, config.mcp_port)]
-    writer.write(msgspec.json.encode(Wanted(config.token, config.query_timeout_ms, has_ports)) + b"\n")
+    wanted = Wanted(config.token, config.query_timeout_ms, has_ports, config.mcp_tools, config.mcp_read_only)
+    writer.write(msgspec.json.encode(wanted) + b"\n")
     line = await reader.readline()
     if not line:
         return

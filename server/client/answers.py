@@ -11,7 +11,6 @@ from memoradb.core.spans import Position, Span
 from memoradb.memql.notifications import Notification
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.result import StatementResult, Summary
-from memoradb.result import Result
 from memoradb.storage.view import Counters
 
 from ..wire.messages import decode_column, decode_value, encode_value, to_wire
@@ -57,7 +56,7 @@ def summary_of(query: str, fields: Mapping[str, Any]) -> Summary:
     )
 
 
-def result_of(answer: bytes, query: str) -> Result:
+def decode_result(answer: bytes, query: str) -> StatementResult:
     """A whole result in MessagePack, as HTTP sends it and transactions keep it.
 
     Raises:
@@ -66,7 +65,7 @@ def result_of(answer: bytes, query: str) -> Result:
     fields = decode_value(answer)
     values = [decode_column(c, fields["count"]) for c in fields["values"]]
     summary = summary_of(query, fields["summary"])
-    return Result(StatementResult(tuple(fields["columns"]), values, fields["count"], summary))
+    return StatementResult(tuple(fields["columns"]), values, fields["count"], summary)
 
 
 def sendable(parameters: Mapping[str, Any] | None) -> Any:

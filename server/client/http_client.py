@@ -16,7 +16,7 @@ from memoradb.storage.transactions.transaction import Isolation
 
 from ..http.values import MSGPACK
 from ..wire.messages import encode_value
-from .answers import check_text, remote_error, result_of, sendable
+from .answers import check_text, decode_result, remote_error, sendable
 from .connections import is_dropped
 from .transaction import ClientTransaction, Transactions
 
@@ -63,7 +63,7 @@ class HttpClient(Transactions):
         status, media_type, answer = self._request("POST", "/query", encode_value(body), self._headers)
         if status >= 400 or media_type != MSGPACK:
             raise _http_error(status, answer, query)
-        return result_of(answer, query)
+        return Result(decode_result(answer, query))
 
     def _json(self, method: str, path: str, body: Any = None) -> Any:
         """The JSON that answers a request."""

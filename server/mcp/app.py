@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
+from hashlib import blake2b
 from typing import TYPE_CHECKING, Any
 
 import mcp_types as types
@@ -16,11 +17,13 @@ from mcp.server.lowlevel import Server
 from mcp.server.transport_security import TransportSecuritySettings
 from mcp.shared.exceptions import MCPError
 
-from memoradb.core.errors import EntityNotFound, MemoraDBError
+from memoradb.core.errors import ArgumentError, EntityNotFound, MemoraDBError
+from memoradb.core.limits import ORIGIN_TEXT_MAX
+from memoradb.core.origin import Origin
 from memoradb.core.version import __version__
 
-from .catalogue import INSTRUCTIONS, RESOURCES, TEMPLATES, Resource, Tool, tools_of
-from .relay import Client
+from .catalogue import INSTRUCTIONS, PROMPT, RESOURCES, TEMPLATES, Resource, Tool, tools_of
+from .relay import Client, key
 
 if TYPE_CHECKING:
     from ..config import ServerConfig
@@ -35,6 +38,8 @@ class Handlers:
 
     def __init__(self, core: Callable[[], Awaitable[SessionCore]], client: Client) -> None:
         self._core = core
+        self._session = client.session
+        self._repeated = dict(client.repeated)
         self._tools = {tool.name: tool for tool in tools_of(client)}
 
     async def list_tools(self, context: Context, params: types.PaginatedRequestParams | None) -> types.ListToolsResult:
@@ -48,11 +53,44 @@ class Handlers:
         from .replies import both_forms, error_text
 
         try:
-            answer = await call(core, find(self._tools, params.name), params.arguments or {})
+            tool, origin = find(self._tools, params.name), self._origin(context, params)
+            first_sent_us = self._repeated.pop(key(context.request_id), None)
+            answer = await call(core, tool, params.arguments or {}, origin, first_sent_us)
         except MemoraDBError as error:
             return types.CallToolResult(content=[types.TextContent(text=error_text(error))], is_error=True)
         text, structured = both_forms(answer)
         return types.CallToolResult(content=[types.TextContent(text=text)], structured_content=structured)
+
+    def _origin(self, context: Context, params: types.CallToolRequestParams) -> Origin:
+        """The client's name and, behind a relay, a request id that every holder derives alike."""
+        client = context.session.client_params
+        principal = client.client_info.name[:ORIGIN_TEXT_MAX] if client else "mcp"
+        if not self._session:
+            return Origin(principal)
+        # The arguments count, too: a client may use an id again once it has the answer.
+        call = key([self._session, context.request_id, params.name, params.arguments])
+        return Origin(principal, request=blake2b(call.encode(), digest_size=12).hexdigest())
+
+    async def list_prompts(
+        self, context: Context, params: types.PaginatedRequestParams | None
+    ) -> types.ListPromptsResult:
+        """``prompts/list``."""
+        return types.ListPromptsResult(prompts=[types.Prompt(**PROMPT)])
+
+    async def get_prompt(self, context: Context, params: types.GetPromptRequestParams) -> types.GetPromptResult:
+        """``prompts/get``."""
+        if params.name != PROMPT["name"]:
+            raise MCPError(types.INVALID_PARAMS, f"There is no prompt `{params.name}`.")
+        core = await self._core()
+        from .calls import context_text
+        from .replies import error_text
+
+        try:
+            text = await context_text(core, params.arguments or {})
+        except MemoraDBError as error:
+            code = types.INVALID_PARAMS if isinstance(error, ArgumentError) else types.INTERNAL_ERROR
+            raise MCPError(code, error_text(error)) from error
+        return types.GetPromptResult(messages=[types.PromptMessage(role="user", content=types.TextContent(text=text))])
 
     async def list_resources(
         self, context: Context, params: types.PaginatedRequestParams | None
@@ -117,6 +155,8 @@ def make_server(core: Callable[[], Awaitable[SessionCore]], client: Client) -> S
         instructions=INSTRUCTIONS,
         on_list_tools=handlers.list_tools,
         on_call_tool=handlers.call_tool,
+        on_list_prompts=handlers.list_prompts,
+        on_get_prompt=handlers.get_prompt,
         on_list_resources=handlers.list_resources,
         on_list_resource_templates=handlers.list_templates,
         on_read_resource=handlers.read_resource,
@@ -135,7 +175,7 @@ class HttpApp:
         async def ready() -> SessionCore:
             return core
 
-        server = make_server(ready, Client())
+        server = make_server(ready, Client(core.config.mcp_tools, core.config.mcp_read_only))
         self._app = server.streamable_http_app(host=core.config.host, transport_security=security(core.config))
         self._sessions = server.session_manager
         self._is_open = False

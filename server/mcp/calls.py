@@ -7,11 +7,15 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.limits import MCP_REPLY_BYTES
+from memoradb.core.origin import Origin
 from memoradb.memory.fields import read
 from memoradb.memory.memory import OPERATIONS
+from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
+from ..retried import CLOCK_STEP_US, kept_answer, kept_result
 from ..session import SessionCore
 from .catalogue import QUERY, SKIP, Tool
 from .replies import first_part, model_value, shortened
@@ -26,13 +30,21 @@ class Work(NamedTuple):
     timeout_ms: int | None = None
 
 
-async def call(core: SessionCore, tool: Tool, arguments: Mapping[str, Any]) -> dict[str, Any]:
-    """Do what a tool does; the reply.
+async def call(
+    core: SessionCore, tool: Tool, arguments: Mapping[str, Any], origin: Origin, first_sent_us: int | None = None
+) -> dict[str, Any]:
+    """Run a tool and return its reply.
+
+    ``first_sent_us`` marks a retry: a write that an earlier holder committed since then is answered from the log.
 
     Raises:
         MemoraDBError: it could not be done. Nothing was changed then.
     """
     work = _operation(tool, arguments) if tool.operation else _query(arguments)
+    is_retryable = tool.writes and origin.request is not None
+    if tool.writes and origin.request is not None and first_sent_us is not None:
+        if done := await core.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
+            return work.present(kept_result(done, work.text))
     return await core.run(
         work.text,
         work.parameters,
@@ -40,6 +52,7 @@ async def call(core: SessionCore, tool: Tool, arguments: Mapping[str, Any]) -> d
         present=work.present,
         cancellation=core.cancellation(work.timeout_ms),
         read_only=not tool.writes,
+        options=Options(origin=origin, answer=kept_answer if is_retryable else None),
     )
 
 
@@ -92,6 +105,23 @@ def _operation(tool: Tool, arguments: Mapping[str, Any]) -> Work:
         return {operation.rows: kept, **_parts(start + len(kept) if len(kept) < len(found) else None, cut)}
 
     return Work(operation.statement, operation.statement_parameters(given), present)
+
+
+async def context_text(core: SessionCore, arguments: Mapping[str, str]) -> str:
+    """The text of the prompt ``memory_context``."""
+    if not arguments.get("topic"):
+        raise ArgumentError("`memory_context` needs `topic`.")
+    operation = OPERATIONS["context"]
+    given = {"task": arguments["topic"], "space": arguments.get("space") or None}
+
+    def present(result: StatementResult) -> str:
+        text = result.values[result.columns.index("text")][0]
+        if not text:
+            return "Nothing is remembered about this."
+        return "\n".join(first_part(text.split("\n"), "lines", MCP_REPLY_BYTES)[0])
+
+    parameters = operation.statement_parameters(given)
+    return await core.run(operation.statement, parameters, protocol="mcp", present=present, read_only=True)
 
 
 # --- query

@@ -162,7 +162,7 @@ _MORE: Final[Mapping[str, _Named]] = {
 def tools_of(client: Client) -> list[Tool]:
     """The tools that a client gets."""
     names = _CORE if client.tools == "core" else {**_CORE, **_MORE}
-    found = [_tool(OPERATIONS[name], names[name]) for name in names if name in OPERATIONS]
+    found = [_tool(OPERATIONS[name], names[name]) for name in names]
     return [QUERY, *(tool for tool in found if not (client.read_only and tool.writes))]
 
 
@@ -174,6 +174,17 @@ def _tool(operation: Operation[..., Any], named: _Named) -> Tool:
     outputs["properties"].update(PARTS)
     description = f"{named.when}\n\n{operation.description}".strip()
     return Tool(named.name, named.title, description, inputs, outputs, operation.name, operation.writes, named.destroys)
+
+
+PROMPT: Final[dict[str, Any]] = {
+    "name": "memory_context",
+    "title": "What is remembered",
+    "description": "Bring what is remembered about a topic into the conversation.",
+    "arguments": [
+        {"name": "topic", "description": "A topic, question or task, in plain words.", "required": True},
+        {"name": "space", "description": "The part of the store to search.", "required": False},
+    ],
+}
 
 
 # --- resources

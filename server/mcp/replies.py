@@ -92,7 +92,7 @@ def first_part(rows: Sequence[Any], name: str, room: int = ROOM) -> tuple[list[A
     """
     size = 0
     for number, row in enumerate(rows):
-        size += len(json_bytes(row)) + 1
+        size += len(json_text(row).encode()) + 1
         if size > room:
             if number:
                 return list(rows[:number]), []
@@ -111,7 +111,7 @@ def shortened(value: Any, name: str, room: int = ROOM) -> tuple[Any, list[str]]:
     while True:
         cut: list[str] = []
         short = _cut(value, most, name, cut)
-        if most <= 1 or len(json_bytes(short)) + len(json_bytes(cut)) <= room:
+        if most <= 1 or len((json_text(short) + json_text(cut)).encode()) <= room:
             return short, cut
         most //= 2
 

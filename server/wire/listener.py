@@ -26,7 +26,7 @@ from memoradb.memql.session import Options
 from memoradb.storage.transactions.transaction import Isolation, Transaction
 
 from ..changes import page, wait_for_changes
-from ..http.values import msgpack_result
+from ..retried import kept_answer
 from ..session import SessionCore
 from ..summary import summary_value
 from .frames import FrameDecoder, encode_frame
@@ -62,8 +62,6 @@ PIPELINED_MAX: Final = 1_000
 TRANSACTIONS_MAX: Final = 16
 """Transactions that one connection may have open."""
 
-KEPT_ROWS_MAX: Final = 1_000
-"""Rows of a write's answer that are kept with its transaction."""
 
 COMMITTED: Final = ("position", "transaction", "time", "principal", "tool", "reason", "changes")
 """Columns of the change feed: the fields of ``CommittedChanges``."""
@@ -106,11 +104,6 @@ async def serve(core: SessionCore, connection: socket) -> None:
     finally:
         client.abort()
         await client.ended.wait()
-
-
-def kept_answer(result: StatementResult) -> bytes:
-    """What is kept of an answer for a client that asks again; empty where that would be too much."""
-    return msgpack_result(result) if result.row_count <= KEPT_ROWS_MAX else b""
 
 
 class WireConnection(asyncio.Protocol):

@@ -25,7 +25,7 @@ from memoradb.core.errors import (
 )
 from memoradb.memql.session import Options
 from memoradb.server.client.wire_client import WireClient
-from memoradb.server.wire.listener import KEPT_ROWS_MAX
+from memoradb.server.retried import KEPT_ROWS_MAX
 from memoradb.sharing import joined as module
 from memoradb.sharing.joined import JoinedDatabase
 

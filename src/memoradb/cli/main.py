@@ -39,6 +39,14 @@ def commands() -> None:
 )
 @click.option("--mcp-port", default=9090, show_default=True, help="MCP for language models, at /mcp; 0 turns it off.")
 @click.option(
+    "--mcp-tools",
+    type=click.Choice(["core", "all"]),
+    default="core",
+    show_default=True,
+    help="As --tools of `memoradb mcp`.",
+)
+@click.option("--mcp-read-only", is_flag=True, help="Offer only the MCP tools that change nothing.")
+@click.option(
     "--token-file",
     type=click.Path(dir_okay=False),
     help="A file with the token that clients must present. MEMORADB_TOKEN in the environment does the same.",
@@ -74,6 +82,8 @@ def serve(
     http_port: int,
     wire_port: int,
     mcp_port: int,
+    mcp_tools: str,
+    mcp_read_only: bool,
     token_file: str | None,
     sample: str | None,
     timeout_ms: int,
@@ -94,7 +104,16 @@ def serve(
     if sample is not None and data is None:
         raise click.UsageError("--sample fills a database of its own: give --data DIRECTORY.")
 
-    config = ServerConfig(host, http_port, wire_port, mcp_port, read_token(token_file), timeout_ms)
+    config = ServerConfig(
+        host,
+        http_port,
+        wire_port,
+        mcp_port,
+        read_token(token_file),
+        timeout_ms,
+        mcp_tools=mcp_tools,
+        mcp_read_only=mcp_read_only,
+    )
     run_server(directory(data), config, sample, durability, history, memory_limit)
 
 

@@ -22,8 +22,8 @@ from memoradb.database import Database, Transaction, options_of
 from memoradb.memql.session import Options, QueryEngine
 from memoradb.memql.syntax.text import statement_text
 from memoradb.result import Result
-from memoradb.server.client.answers import result_of
 from memoradb.server.client.wire_client import WireClient, WireTransaction
+from memoradb.server.retried import CLOCK_STEP_US, kept_result
 from memoradb.storage.engine import Engine
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Isolation
@@ -42,9 +42,6 @@ SILENCE_SECONDS: Final = 10.0
 
 HOLDERS_MAX: Final = 5
 """Holders that may end under one request. It may be what ends them, and then should not end them all."""
-
-CLOCK_STEP_US: Final = 5_000_000
-"""How far the clock may have been set back while a request was under way."""
 
 FOLLOW_MS: Final = 1_000
 """How long one question for new changes waits: so soon a follower notices that its own database was closed."""
@@ -199,7 +196,7 @@ class JoinedDatabase(Database):
         return self._ask(
             lambda database: database.execute(text, parameters, options=given),
             there,
-            None if given.read_only else lambda found: _kept(found, text),
+            None if given.read_only else lambda found: Result(kept_result(found, text)),
             given.origin,
         )
 
@@ -378,20 +375,3 @@ def _lost() -> TransactionLost:
 def new_request() -> tuple[str, int]:
     """An id that no other request has, and from when on it may have been done: microseconds since 1970."""
     return os.urandom(12).hex(), time.time_ns() // 1_000 - CLOCK_STEP_US
-
-
-def _kept(found: Answered, query: str) -> Result:
-    """The answer of a statement that was done, of what was kept with its transaction.
-
-    Raises:
-        ConnectionLost: its rows were too many to be kept.
-    """
-    if not found.answer:
-        raise ConnectionLost(
-            f"The statement has happened, as transaction {found.transaction}, but its many rows were lost with the "
-            "process that ran it.",
-            hint="Do not send it again; read what you need.",
-        )
-    result = result_of(found.answer, query)
-    result.summary.position, result.summary.transaction = found.position, found.transaction
-    return result

@@ -14,6 +14,7 @@ import pytest
 
 import memoradb
 from memoradb.core.limits import MCP_REPLY_BYTES
+from memoradb.memory.memory import OPERATIONS
 from memoradb.server.config import ServerConfig
 from tests.server.served import LONG, Served, eventually, serve
 
@@ -54,9 +55,10 @@ def stdio(tmp_path_factory: pytest.TempPathFactory) -> Any:
 def talk(target: Any, *work: Any, **options: Any) -> Any:
     """Run each ``work(client)`` against a server; the last answer."""
     from mcp.client import Client
+    from mcp_types import Implementation
 
     async def run() -> Any:
-        async with Client(target, **options) as client:
+        async with Client(target, client_info=Implementation(name="an assistant", version="1"), **options) as client:
             return [await part(client) for part in work][-1]
 
     return asyncio.run(run())
@@ -187,12 +189,69 @@ async def _offers_resources(client: Any) -> None:
             await client.read_resource(wrong)
 
 
+async def _uses_every_memory_tool(client: Any) -> None:
+    id = (await call(client, "store_memory", content="Bo grows quinces", about="Bo", source="user_input"))["id"]
+    for tool, arguments in {
+        "recall_memories": {"question": "Who grows quinces?"},
+        "recall_similar": {"to": "Cy grows quinces"},
+        "search_memories_by_concept": {"names": ["Bo"]},
+    }.items():
+        found = (await call(client, tool, **arguments))["memories"][0]
+        assert (found["id"], found["source"], found["trust"]) == (id, "user_input", 4), tool
+    assert '"trust": 4' in json.dumps(await call(client, "explore_relationships", start="Bo"))
+    assert (await call(client, "update_memory", id=id, content="Bo grows\nmedlars", reason="misheard"))["version"] == 2
+    history = (
+        "MATCH (m:Memory {id: $id}) CALL db.history(m) YIELD principal, tool, reason RETURN principal, tool, reason"
+    )
+    assert (await call(client, "query", query=history, parameters={"id": id}))["rows"] == [
+        ["an assistant", "memory.store", None],
+        ["an assistant", "memory.update", "misheard"],
+    ]
+
+    assert [prompt.name for prompt in (await client.list_prompts()).prompts] == ["memory_context"]
+    (message,) = (await client.get_prompt("memory_context", {"topic": "medlars"})).messages
+    assert f'"Bo grows\\nmedlars" [{id} user_input trust=4]' in message.content.text
+    await call(client, "forget_memory", ids=[id])
+    (message,) = (await client.get_prompt("memory_context", {"topic": "medlars"})).messages
+    assert message.content.text == "Nothing is remembered about this."
+
+
+async def _uses_the_other_operations(client: Any) -> None:
+    assert len((await client.list_tools()).tools) == 1 + len(OPERATIONS)
+    items = [{"content": "The ferry leaves at noon"}, {"content": "The bakery is closed"}]
+    ferry, _ = (await call(client, "store_memories", items=items))["memories"]
+    assert (await call(client, "build_context", task="ferry"))["ids"] == [ferry["id"]]
+    assert (await call(client, "memory_statistics"))["memories"] == 2
+    await call(client, "undo_change", number=ferry["transaction"])
+    assert (await call(client, "memory_statistics"))["memories"] == 0
+
+
+async def _only_reads(client: Any) -> None:
+    assert all(tool.annotations.read_only_hint for tool in (await client.list_tools()).tools)
+    assert "no tool" in await refused(client, "store_memory", content="x")
+    assert "AccessMode" in await refused(client, "query", query="CALL memory.store('x')")
+
+
+@pytest.mark.parametrize(
+    ("flag", "settings", "work"),
+    [
+        ("--tools=all", {"mcp_tools": "all"}, _uses_the_other_operations),
+        ("--read-only", {"mcp_read_only": True}, _only_reads),
+    ],
+)
+def test_the_set_of_tools_is_chosen_on_both_transports(stdio, tmp_path, flag, settings, work):
+    talk(stdio.model_copy(update={"args": [*stdio.args[:-1], str(tmp_path / "data"), flag]}), work)
+    with serve(mcp=True, **settings) as served:
+        talk(served.mcp_url, work)
+
+
 EVERYTHING = (
     _offers_what_models_and_clients_can_use,
     _queries,
     _answers_in_parts,
     _offers_resources,
     _remembers,
+    _uses_every_memory_tool,
 )
 
 

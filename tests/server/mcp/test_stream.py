@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import time
 from socket import socketpair
 
 import memoradb
@@ -46,3 +47,29 @@ def test_a_client_that_vanishes_in_the_middle_of_a_call_stops_its_statement() ->
         core = SessionCore(database, ServerConfig())
         asyncio.run(vanish(core))
         core.close()
+
+
+def test_a_write_that_is_repeated_to_the_next_holder_gets_its_first_answer(tmp_path):
+    from memoradb.server.mcp.stream import serve
+
+    async def store(client, content):
+        with memoradb.open(tmp_path) as database:
+            core = SessionCore(database, ServerConfig())
+            ours, theirs = socketpair()
+            theirs.setblocking(False)
+            serving = asyncio.create_task(serve(core, theirs))
+            with ours, ours.makefile("rb") as lines:
+                ours.sendall(
+                    client.line + request(1, "tools/call", name="store_memory", arguments={"content": content})
+                )
+                answer = json.loads(await asyncio.to_thread(lines.readline))
+            await serving
+            theirs.close()
+            core.close()
+            return answer["result"]["structuredContent"]
+
+    repeating = Client(session="s", repeated={"1": time.time_ns() // 1000})
+    first = asyncio.run(store(Client(session="s"), "Ada likes tea"))
+    assert asyncio.run(store(repeating, "Ada likes tea")) == first
+    assert asyncio.run(store(repeating, "The id is used again"))["id"] != first["id"]
+    assert asyncio.run(store(repeating._replace(session="t"), "Ada likes tea"))["status"] == "reinforced"

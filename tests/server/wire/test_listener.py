@@ -9,7 +9,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import RemoteProtocolError
 from memoradb.core.origin import Origin
-from memoradb.server.client.answers import result_of
+from memoradb.server.client.answers import decode_result
 from memoradb.server.wire import listener
 from memoradb.server.wire.frames import FrameDecoder, encode_frame
 from memoradb.server.wire.messages import (
@@ -99,7 +99,7 @@ def test_what_became_of_a_write_is_told_to_who_asks_later(served: Served) -> Non
         found, nothing = talk.receive(), talk.receive()
         assert isinstance(found, Done) and isinstance(nothing, Done)
         assert found.summary["transaction"] == done.summary["transaction"] and not nothing.summary
-        assert str(result_of(found.summary["answer"], "").value()) == "2025-06-15"
+        assert str(decode_result(found.summary["answer"], "").values[0][0]) == "2025-06-15"
         talk.send(Changes(3, done.summary["position"] - 1))
         rows, end = talk.receive(), talk.receive()
         assert isinstance(rows, Rows) and isinstance(end, Done)
