@@ -298,6 +298,9 @@ class Statistics(Protocol):
 class GraphView(Protocol):
     """One consistent state of the graph."""
 
+    is_writable: bool
+    """Whether this view is a ``GraphWriter``. If not, it is immutable, and readers may cache what they read."""
+
     @property
     def schema_version(self) -> int:
         """Grows with every index created or dropped (cached plans ask)."""

@@ -46,6 +46,8 @@ SCORE_MARGIN: Final = 1e-6
 class Recorder:
     """Implements ``GraphWriter``."""
 
+    is_writable = True
+
     def __init__(self, overlay: Overlay, reads: Reads) -> None:
         self._overlay = overlay
         self._reads = reads

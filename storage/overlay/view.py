@@ -41,6 +41,8 @@ from .indexes import OwnIndexes
 class OverlayView:
     """Implements ``GraphView``. One thread at a time."""
 
+    is_writable = True
+
     _own_adjacency: OwnAdjacency | None = None
     _own_indexes: OwnIndexes | None = None
 

@@ -36,6 +36,8 @@ from .statistics import SnapshotStatistics
 class Snapshot(Elements):
     """An immutable view. Made by the writer's ``GraphStore``; several readers may share it."""
 
+    is_writable = False
+
     _statistics: weakref.ref[SnapshotStatistics] | None = None
     """Weakly: they hold the snapshot, and it should go, with the undo that it needs, as soon as nobody reads it."""
 

@@ -58,7 +58,7 @@ class Expand(Operator):
         of_types: BoolArray | None = None
         counted = False
         # An operator below may write between two batches: counts are kept over batches on snapshots only.
-        changing = hasattr(context.view, "create_nodes")
+        changing = context.view.is_writable
         labelled = LabelledDegrees(self.types, self.direction, self.target_labels) if self.target_labels else None
         for batch in context.batches(self.input, frame):
             batch, (sources,) = with_nodes(batch, self.source)

@@ -79,7 +79,7 @@ class Cancellation:
 
 def writer_of(view: GraphView) -> GraphWriter:
     """A view, to write to; ReadOnlyDatabase where it is a snapshot."""
-    if not hasattr(view, "create_nodes"):
+    if not view.is_writable:
         raise ReadOnlyDatabase("This statement runs on a snapshot, which cannot be written to.")
     return view  # pyright: ignore[reportReturnType]
 

@@ -85,7 +85,7 @@ def materialise(column: Column, view: GraphView) -> list[Value]:
         return out
     if isinstance(column, (StringColumn, TemporalColumn)):
         return column.values()
-    if isinstance(column, PathColumn) and len(column) >= PATHS_MIN and not hasattr(view, "create_nodes"):
+    if isinstance(column, PathColumn) and len(column) >= PATHS_MIN and not view.is_writable:
         from .path_values import path_values
 
         return path_values(column, view)

@@ -52,7 +52,7 @@ class Fold(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         # An operator below may write between two batches: counts are kept over batches on snapshots only.
-        changing = hasattr(context.view, "create_nodes")
+        changing = context.view.is_writable
         counts = context.kept(self, self._counts)
         for batch in context.batches(self.input, frame):
             batch, (sources,) = with_nodes(batch, self.source)

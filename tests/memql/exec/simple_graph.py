@@ -43,6 +43,8 @@ class SimpleGraph:
     Ids are slots plus 100, so that a mix-up of the two shows.
     """
 
+    is_writable = False
+
     def __init__(
         self,
         nodes: Sequence[tuple[tuple[str, ...], dict[str, Value]]],
