@@ -1,9 +1,9 @@
-"""Plans that find a few elements by one value, or create a few nodes: a straight line of calls.
+"""A fast path that compiles point lookups and simple CREATEs into direct calls, bypassing the operators.
 
-A batch costs some microseconds whatever it holds: operators, frames, columns. Where a plan looks one value up, in an
-index or as an id, maybe follows the relationships of what it finds, and returns constants, elements and their
-properties, none of its expressions can fail, so nothing needs operators that stop at the first error. What finds more
-than a few rows runs as a plan does, in batches of bounded size. New nodes whose properties are constants need no rows.
+Operators, frames and columns cost several microseconds even for one row. A plan qualifies if it looks up one value by
+index or id, optionally expands one hop, and returns only constants, elements and their properties. Such expressions
+cannot fail, so error ordering is not a concern. If the lookup finds too many rows, the caller falls back to the regular
+plan. A CREATE of nodes with constant properties also qualifies.
 """
 
 from __future__ import annotations
@@ -28,25 +28,25 @@ from .scans.node_scan import ArgumentScan
 from .writes.update import Create
 
 ROWS_MAX: Final = 32
-"""With more elements found by one value batches are faster."""
+"""The maximum number of nodes that the lookup may find; above it, batches are faster."""
 
 EXPANDED_MAX: Final = 1_024
-"""Rows from which on what batches cost does not count."""
+"""The maximum number of rows after the expansion; above it, batch overhead is negligible."""
 
 _Parameters: TypeAlias = Mapping[str, Value]
 _Constant: TypeAlias = Callable[[_Parameters], Value]
 _Find: TypeAlias = Callable[[GraphView, _Parameters], Sequence[int]]
 _Read: TypeAlias = Callable[[GraphView, _Parameters, int], Value]
 _Rows: TypeAlias = "dict[str, tuple[Element, IntArray]]"
-"""By variable: its elements, row by row."""
+"""Maps each variable to its element kind and its slot in each row."""
 _ReadAll: TypeAlias = Callable[[GraphView, _Parameters, _Rows], list[Value]]
 
 StraightLine: TypeAlias = Callable[[GraphView, _Parameters], "list[list[Value]] | None"]
-"""Columns of values as a client sees them, none where nothing is returned; None where there would be many rows."""
+"""A compiled fast path. It returns the materialised result columns, or None if there are too many rows."""
 
 
 def straight_line(root: Operator) -> StraightLine | None:
-    """The plan as a straight line, None where it has another shape."""
+    """Compile the plan into a fast path, or return None if it does not qualify."""
     if not isinstance(root, ProduceResults):
         return None
     if not root.columns:
@@ -64,7 +64,7 @@ def straight_line(root: Operator) -> StraightLine | None:
 
 
 def _created(create: Create) -> StraightLine | None:
-    """New nodes for the one row that there is."""
+    """Compile a standalone CREATE of nodes with constant properties; return None for any other CREATE."""
     if not isinstance(create.input, ArgumentScan) or create.input.variables or create.relationships:
         return None
     made: list[tuple[tuple[str, ...], list[tuple[str, _Constant]]]] = []
@@ -78,7 +78,7 @@ def _created(create: Create) -> StraightLine | None:
         made.append((node.labels, constants))
 
     def run(view: GraphView, parameters: _Parameters) -> list[list[Value]]:
-        create_node = view.create_node  # pyright: ignore - who runs a plan that writes has asked ``writer_of``
+        create_node = view.create_node  # pyright: ignore - the caller has checked the view with ``writer_of``
         for labels, constants in made:
             create_node(labels, {key: value(parameters) for key, value in constants})
         return []
@@ -86,11 +86,11 @@ def _created(create: Create) -> StraightLine | None:
     return run
 
 
-# --- the look-up
+# --- the lookup
 
 
 def _constant(expr: Expr | None) -> _Constant | None:
-    """What a literal or parameter is."""
+    """Compile a literal or parameter; return None for other expressions."""
     match expr:
         case Literal(value):
             return lambda parameters: value
@@ -101,7 +101,7 @@ def _constant(expr: Expr | None) -> _Constant | None:
 
 
 def _found_by(source: Operator) -> tuple[str, _Find] | None:
-    """The variable that a look-up binds once, and the slots that it finds, ascending."""
+    """Compile a single-value lookup into its variable and a function that returns ascending slots."""
     if not isinstance(source, (NodeIndexSeek, NodeById)) or source.many:
         return None
     if not isinstance(source.input, ArgumentScan) or source.input.variables:
@@ -136,7 +136,7 @@ def _labelled(find: _Find, labels: tuple[str, ...]) -> _Find:
     return labelled
 
 
-# --- what is found, one by one
+# --- lookup results, read node by node
 
 
 def _looked_up(variable: str, find: _Find, shown: Sequence[Expr | None]) -> StraightLine | None:
@@ -157,7 +157,7 @@ def _looked_up(variable: str, find: _Find, shown: Sequence[Expr | None]) -> Stra
 
 
 def _read(expr: Expr | None, variable: str) -> _Read | None:
-    """What one column shows of the element at a slot; None for other expressions."""
+    """Compile a result expression into a reader for one node; return None if it is unsupported."""
     match expr:
         case Property(Variable(name), key) if name == variable:
             return lambda view, parameters, slot: view.item(Element.NODE, slot, key)
@@ -172,11 +172,11 @@ def _read(expr: Expr | None, variable: str) -> _Read | None:
             return lambda view, parameters, slot: value_of(constant(parameters), view)
 
 
-# --- what follows it, together
+# --- expansion results, read column by column
 
 
 def _expanded(find: _Find, expand: Expand, shown: Sequence[Expr | None]) -> StraightLine | None:
-    """The relationships of what is found: a row each."""
+    """Compile a lookup followed by a single-hop expansion."""
     known = {expand.source, expand.relationship, expand.target} - {None}
     reads = [read for expr in shown if (read := _read_all(expr, known)) is not None]
     if len(reads) < len(shown):
@@ -207,7 +207,7 @@ def _expanded(find: _Find, expand: Expand, shown: Sequence[Expr | None]) -> Stra
 
 
 def _read_all(expr: Expr | None, known: set[str | None]) -> _ReadAll | None:
-    """What one column shows of all rows; None for other expressions."""
+    """Compile a result expression into a reader for a whole column; return None if it is unsupported."""
     match expr:
         case Property(Variable(name), key) if name in known:
 

@@ -1,9 +1,9 @@
-"""Breadth-first search from two nodes towards each other, on arrays (Pohl 1971).
+"""Vectorised bidirectional breadth-first search (Pohl 1971).
 
-Each side keeps a frontier of nodes, an array of bits for what it has seen, and by level the ways that led there. The
-smaller frontier goes next; where its new nodes are among those that the other side has seen, the sides have met, and
-each path of that length goes through exactly one of the nodes where they met. Every step takes a bounded number of
-relationships. Paths are read off level by level, as arrays of relationships, in parts of bounded size.
+Each side keeps a frontier, a visited set and the predecessor edges of each level. The side with the smaller frontier
+advances until it reaches nodes that the other side has visited. Every shortest path passes through exactly one of these
+meeting nodes. Each step expands a bounded number of relationships, and paths are reconstructed level by level in chunks
+of bounded size.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from ..runtime.traversal import degree_slices
 from .frontier import Marks
 
 Allowed: TypeAlias = Callable[[IntArray], IntArray]
-"""Of these relationships, the places of those that may be followed."""
+"""A filter that takes relationship slots and returns the positions of those that may be traversed."""
 
 
 class _Level(Struct, frozen=True):
-    """How the nodes of one level were reached: from ``origin`` by ``relationship``, ascending by ``node``."""
+    """The predecessor edges of one level: ``relationship`` leads from ``origin`` to ``node``. Sorted by node."""
 
     node: IntArray
     origin: IntArray
@@ -36,7 +36,7 @@ class _Level(Struct, frozen=True):
 
 
 class _Side:
-    """One of the two searches."""
+    """The state of the forward or the backward search."""
 
     def __init__(self, marks: Marks, start: int, direction: Direction) -> None:
         self.marks = marks
@@ -46,14 +46,14 @@ class _Side:
         marks.add(self.frontier)
 
     def forget(self, start: int) -> None:
-        """Leave the bits as they were."""
+        """Clear the marks that this search set, so that the next search can reuse the array."""
         self.marks.forget(np.array([start], np.int64))
         for level in self.levels:
             self.marks.forget(level.node)
 
 
 class Bidirectional:
-    """Searches over one view, one after the other; their arrays are made once."""
+    """Runs successive bidirectional searches on one view, reusing the visited sets."""
 
     def __init__(self, types: tuple[str, ...], direction: Direction, context: Context) -> None:
         self._types = types or None
@@ -64,20 +64,21 @@ class Bidirectional:
 
     @property
     def bytes(self) -> int:
-        """What the arrays take."""
+        """The size of both visited sets, in bytes."""
         return 2 * self._marks[0].bytes
 
     def reaches(self, source: int, target: int, high: int | None, allowed: Allowed | None = None) -> bool:
-        """Whether a path of 1 to ``high`` hops leads from one node to another one."""
+        """Return whether a path of 1 to ``high`` hops connects two distinct nodes."""
         with closing(self.paths(source, target, high, allowed, every=False)) as paths:
             return next(paths, None) is not None
 
     def paths(
         self, source: int, target: int, high: int | None, allowed: Allowed | None, every: bool
     ) -> Generator[IntArray, None, None]:
-        """The shortest paths between two different nodes, at most ``high`` hops: relationships, a path each row.
+        """Yield the shortest paths of at most ``high`` hops between two distinct nodes.
 
-        ``every`` False: one of them.
+        Each result is a matrix of relationship slots with one path per row. Unless ``every`` is set, only one path is
+        produced.
         """
         before = _Side(self._marks[0], source, self._direction)
         after = _Side(self._marks[1], target, self._direction.reversed)
@@ -101,7 +102,7 @@ class Bidirectional:
         return np.zeros(0, np.int64)
 
     def _advance(self, side: _Side, allowed: Allowed | None, every: bool) -> None:
-        """One level further."""
+        """Advance the frontier of ``side`` by one level."""
         context, view, sources = self._context, self._context.view, side.frontier
         parts: list[tuple[IntArray, IntArray, IntArray]] = []
         degrees = view.degrees(sources, self._types, side.direction)
@@ -136,7 +137,7 @@ class Bidirectional:
     def _read_off(
         self, meeting: IntArray, before: list[_Level], after: list[_Level], every: bool
     ) -> Iterator[IntArray]:
-        """From where the sides met back to the source and on to the target, deepest first."""
+        """Reconstruct paths depth-first, from the meeting nodes back to the source and then on to the target."""
         levels = [*reversed(before), *reversed(after)]
         nodes = meeting if every else meeting[:1]
         stack: list[Iterator[tuple[IntArray, IntArray, IntArray]]] = [
@@ -162,7 +163,10 @@ class Bidirectional:
     def _steps(
         self, part: tuple[IntArray, IntArray, IntArray], level: _Level, turns: bool, every: bool
     ) -> Iterator[tuple[IntArray, IntArray, IntArray]]:
-        """Each path one hop longer, in every way. ``turns``: go on where the sides met, towards the target."""
+        """Extend each partial path by every predecessor edge in ``level``.
+
+        If ``turns`` is set, the source half is complete and the target half starts from the meeting node.
+        """
         here, met, hops = part
         here = met if turns else here
         first = level.node.searchsorted(here, "left")

@@ -1,6 +1,6 @@
-"""Breadth-first searches side by side: the nodes that some hops lead to, each once, level by level.
+"""Multi-source breadth-first search: several independent searches advance together, level by level.
 
-Every step takes a bounded number of relationships; between two of them the statement can be cancelled.
+Each step expands a bounded number of relationships, and cancellation is checked between steps.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from .closed_trails import Allowed, closed_trails
 from .frontier import Marks
 
 Found: TypeAlias = tuple[IntArray, IntArray]
-"""(number of the search, node) pairs."""
+"""Parallel arrays of search numbers and the node slots that those searches reached."""
 
 
 class BreadthFirst:
-    """Breadth-first searches side by side, level by level; a key is a search's number times ``top`` plus a node."""
+    """A group of breadth-first searches that share one visited set, keyed by ``search * nodes_top + node``."""
 
     def __init__(
         self,
@@ -35,16 +35,16 @@ class BreadthFirst:
         wanting: Callable[[IntArray], IntArray | None],
         context: Context,
     ) -> None:
-        """Searches from ``starts``, each once.
+        """Set up one search per entry of ``starts``.
 
         Args:
-            types: of the relationships to follow; none are all.
-            direction: in which they are followed.
-            hops: the fewest, 0 or 1, and the most.
-            starts: where the searches begin, by number.
-            allowed: of relationships met by searches, which may be followed.
-            wanting: of searches, the places of those that are to go on; None for all.
-            context: of the statement.
+            types: the relationship types to traverse; empty means all.
+            direction: the traversal direction.
+            hops: the minimum (0 or 1) and maximum path length.
+            starts: the start node of each search.
+            allowed: an optional filter on relationships.
+            wanting: takes search numbers and returns the positions of those that must continue, or None for all.
+            context: the statement's execution context.
         """
         self._types = types
         self._direction = direction
@@ -57,10 +57,10 @@ class BreadthFirst:
         self._marks = Marks(self._top * len(starts))
         self._finished: BoolArray | None = None
         self.looked_at = 0
-        """Relationships followed so far."""
+        """The number of relationships examined so far."""
 
     def finish(self, number: IntArray) -> IntArray:
-        """These searches have found what they were for: those that had not before, each once."""
+        """Stop the given searches and return the distinct numbers of those that were still running."""
         if self._finished is None:
             self._finished = np.zeros(len(self._starts), np.bool_)
         fresh = np.zeros(len(self._starts), np.bool_)
@@ -70,11 +70,11 @@ class BreadthFirst:
         return np.flatnonzero(fresh)
 
     def found(self) -> Iterator[Found]:
-        """Each node that a search reaches, once."""
+        """Yield each reachable node once per search."""
         return self.found_from(np.arange(len(self._starts)), self._starts)
 
     def found_from(self, number: IntArray, nodes: IntArray) -> Iterator[Found]:
-        """The same, where the searches with these numbers begin at these nodes."""
+        """Yield the reachable nodes, with search ``number[i]`` starting at ``nodes[i]``."""
         context = self._context
         single = len(self._starts) == 1
         undirected = self._direction is Direction.BOTH
@@ -103,7 +103,7 @@ class BreadthFirst:
             frontier = reached
 
     def _step(self, number: IntArray, nodes: IntArray) -> Iterator[IntArray]:
-        """The keys of what these lead to and was not reached before."""
+        """Expand ``nodes`` by one hop and yield the keys that were not visited before."""
         open_ = self._wanting(number)
         if open_ is not None and len(open_) < len(number):
             number, nodes = number.take(open_), nodes.take(open_)
@@ -112,7 +112,7 @@ class BreadthFirst:
             number, nodes = number.take(kept), nodes.take(kept)
         if not len(nodes):
             return
-        # One node may have more relationships than a step may take: those are looked at in parts.
+        # A single node's degree can exceed the step size, so neighbours arrive in chunks.
         for ends, owners in self._ends(number, nodes):
             if not len(ends):
                 continue
@@ -121,7 +121,7 @@ class BreadthFirst:
                 yield fresh
 
     def _ends(self, number: IntArray, nodes: IntArray) -> Iterator[tuple[IntArray, IntArray | None]]:
-        """(far ends, numbers of their searches or None where there is one) of some nodes, in parts of bounded size."""
+        """Yield bounded chunks of (neighbours, search numbers); the numbers may be None for a single search."""
         context, allowed = self._context, self._allowed
         types, size = self._types or None, context.expand_rows_max
         if allowed is None and len(self._starts) == 1:
@@ -142,7 +142,7 @@ class BreadthFirst:
 
 
 def _in_runs(parts: list[Found], size: int) -> Iterator[Found]:
-    """What was reached in pieces of bounded size, small ones put together up to ``size``."""
+    """Coalesce small frontier chunks into chunks of up to ``size`` nodes."""
     held: list[Found] = []
     rows = 0
     for part in parts:

@@ -1,9 +1,9 @@
-"""Nodes that lie on an undirected cycle: of the ends of undirected trails the one that a search must look for apart.
+"""Detect whether a start node lies on an undirected cycle, that is, whether a trail leads back to it.
 
-A tree of shortest paths from the start; each node in it knows the *branch* that it is on: the relationship by which
-its path leaves the start. A relationship back to the start that is not the branch of where it begins closes a
-cycle, and so does one between two branches. The shortest cycle through the start is found thus: going round it,
-either the branch changes somewhere, or its last relationship is not the branch that it began with.
+The search builds a shortest-path tree and tags each node with its *branch*: the first relationship on its path from the
+start. A cycle is closed by a relationship between two branches, or by one that returns to the start and is not the
+current node's branch. This finds the shortest cycle through the start, because along any such cycle either the branch
+changes or the last relationship differs from the first.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
 
 Allowed: TypeAlias = Callable[[IntArray, IntArray], IntArray]
-"""Of these relationships the places of those that may be followed. With each comes the row, or search, that met it."""
+"""A filter that takes relationships and the row or search of each, and returns the positions to keep."""
 
 
 def closed_trails(
     types: tuple[str, ...], high: int | None, starts: IntArray, allowed: Allowed | None, context: Context
 ) -> IntArray:
-    """The places of the ``starts`` that lie on an undirected cycle of at most ``high`` hops."""
+    """Return the positions of the ``starts`` that lie on an undirected cycle of at most ``high`` hops."""
     found = [i for i, start in enumerate(starts.tolist()) if _is_closed(types, high, i, start, allowed, context)]
     return np.array(found, np.int64)
 
@@ -39,7 +39,7 @@ def _is_closed(
     branch, depth = np.full(top, -1, np.int64), np.full(top, -1, np.int64)
     depth[start] = 0
     nodes, hops, shortest = np.array([start], np.int64), 0, high + 1
-    # A cycle that is closed from this level on has at least twice its depth in hops.
+    # Any cycle found from this level on has at least 2 * hops relationships.
     while len(nodes) and 2 * hops < min(shortest, high + 1):
         hops += 1
         reached: list[IntArray] = []
@@ -51,7 +51,7 @@ def _is_closed(
             if allowed is not None and len(ways):
                 kept = allowed(ways, np.full(len(ways), number, np.int64))
                 near, far, ways = near.take(kept), far.take(kept), ways.take(kept)
-            # From the start each relationship is a branch of its own; a self-loop closes a cycle at once.
+            # Each relationship of the start node opens a branch; a self-loop closes a cycle immediately.
             mine = ways if hops == 1 else branch.take(near)
             back = np.flatnonzero(far == start)
             if len(back) and (hops == 1 or bool((ways.take(back) != mine.take(back)).any())):
@@ -61,7 +61,7 @@ def _is_closed(
                 shortest = min(shortest, hops + int(depth.take(far.take(known)).min()))
             fresh = np.flatnonzero(depth.take(far) < 0)
             far, mine = far.take(fresh), mine.take(fresh)
-            branch[far] = mine  # of several ways to one node the last is kept
+            branch[far] = mine  # if several branches reach a node, the last write wins
             depth[far] = hops
             other = np.flatnonzero(branch.take(far) != mine)
             if len(other):

@@ -1,10 +1,10 @@
-"""The relationships between given pairs of nodes, for a whole batch of pairs at once.
+"""Find the relationships that connect a batch of node pairs.
 
-A table of marks has a row for each different near end and a column for each node; each relationship writes its number
-into its cell, and each pair reads the cell that it asks for. So a pair costs one look-up, whatever the degrees, and the
-table is cleared by taking back what was written. Parallel relationships meet in one cell: those that lost it are
-written again in a next round. Where the table would be too large for what it serves (many near ends of few
-relationships each in a large graph), relationships are sorted by their ends and the pairs are searched instead.
+The endpoint that is expanded is called *near*, the other *far*. A direct-address *mark table* has one row per distinct
+near node and one column per node slot. Each expanded relationship writes its number into its cell and each pair probes
+one cell, so a probe takes constant time regardless of degree. Only written cells are cleared. Parallel relationships
+collide in one cell; those overwritten are retried in another round. If the table would be too sparse (many low-degree
+near nodes in a large graph), the relationships are sorted by endpoints and binary-searched instead.
 """
 
 from __future__ import annotations
@@ -26,20 +26,20 @@ from ..runtime.traversal import degree_slices
 BACK: Final = {Direction.OUT: Direction.IN, Direction.IN: Direction.OUT, Direction.BOTH: Direction.BOTH}
 
 CELLS: Final = 1 << 20
-"""Cells of a table of marks, four bytes each: it should stay in the second-level cache."""
+"""The number of four-byte cells in a mark table, chosen to stay in the L2 cache."""
 
 TABLE_NS: Final = 70_000
-"""Filling and clearing one table, beside what its relationships cost."""
+"""The fixed cost of filling and clearing one mark table, in nanoseconds."""
 
 MARK_NS: Final = 12
-"""A relationship written into a table and taken back, or a pair that reads it."""
+"""The cost of marking and clearing one relationship or probing for one pair, in nanoseconds."""
 
 SORT_NS: Final = 60
-"""A relationship that is sorted, or a pair that is searched."""
+"""The cost of sorting one relationship or binary-searching for one pair, in nanoseconds."""
 
 
 def ranked(values: IntArray) -> tuple[IntArray, IntArray]:
-    """(the different values, ascending; for each value its place among them), of integers that are not negative."""
+    """Return the sorted distinct values and each value's index among them. Values must be non-negative."""
     if not len(values):
         return values, values
     top = int(values.max()) + 1
@@ -55,17 +55,17 @@ def ranked(values: IntArray) -> tuple[IntArray, IntArray]:
 
 
 class _Side(Struct):
-    """Pairs as seen from one of their ends."""
+    """A batch of node pairs, oriented for expansion from the ``near`` endpoints."""
 
     near: IntArray
     far: IntArray
     direction: Direction
     different: IntArray
-    """The different near ends."""
+    """The distinct near nodes."""
     which: IntArray
-    """By pair: its near end's place among ``different``."""
+    """For each pair, the index of its near node in ``different``."""
     degrees: IntArray
-    """By different near end."""
+    """The degree of each node in ``different``."""
 
     @staticmethod
     def of(near: IntArray, far: IntArray, types: tuple[str, ...], direction: Direction, context: Context) -> _Side:
@@ -74,11 +74,11 @@ class _Side(Struct):
         return _Side(near, far, direction, different, which, degrees)
 
     def cost(self, top: int) -> float:
-        """Nanoseconds, roughly, where node slots are below ``top``."""
+        """Estimate the nanoseconds that the cheaper method takes, given that node slots are below ``top``."""
         return min(self.table_cost(top), SORT_NS * (int(self.degrees.sum()) + len(self.near)))
 
     def table_cost(self, top: int) -> float:
-        """With tables of marks."""
+        """Estimate the nanoseconds that the lookup takes with mark tables."""
         tables = 1 + len(self.different) * top // CELLS
         return TABLE_NS * tables + MARK_NS * (int(self.degrees.sum()) + len(self.near))
 
@@ -86,17 +86,17 @@ class _Side(Struct):
 def between(
     starts: IntArray, ends: IntArray, types: tuple[str, ...], direction: Direction, context: Context
 ) -> Iterator[tuple[IntArray, IntArray]]:
-    """(pair, relationship) of every relationship that leads from a pair's start to its end, in pieces, in no order.
+    """Yield unordered chunks of (pair index, relationship) for the relationships from ``starts`` to ``ends``.
 
-    ``direction`` as seen from the start; a self-loop is found once. Pairs are looked up from whichever end costs
-    less: all from one where its ends are few, else each from its end of fewer relationships.
+    ``direction`` is relative to the start; a self-loop is found once. Depending on estimated cost, the lookup expands
+    all starts, all ends, or the lower-degree endpoint of each pair.
     """
     if not len(starts):
         return
     top = max(int(starts.max()), int(ends.max())) + 1
     sides = [_Side.of(starts, ends, types, direction, context)]
     if sides[0].cost(top) <= 2 * (TABLE_NS + MARK_NS * len(starts)):
-        yield from _found(sides[0], types, top, context)  # the pairs alone cost as much: the other end has no less
+        yield from _found(sides[0], types, top, context)  # near the minimum cost: the other side cannot gain much
         return
     sides.append(_Side.of(ends, starts, types, BACK[direction], context))
     costs = [side.cost(top) for side in sides]
@@ -147,7 +147,7 @@ def _found(side: _Side, types: tuple[str, ...], top: int, context: Context) -> I
 
 
 def _by_marks(keys: IntArray, wanted: IntArray, marks: NDArray[np.int32]) -> Iterator[tuple[IntArray, IntArray]]:
-    """(position in ``wanted``, position in ``keys``) of equal ones, by a table of zeros that is left as it was."""
+    """Yield the positions of equal entries in ``wanted`` and ``keys``. ``marks`` is all zeros before and after."""
     edges: IntArray | None = None
     asking: IntArray | None = None
     while len(keys):
@@ -162,7 +162,7 @@ def _by_marks(keys: IntArray, wanted: IntArray, marks: NDArray[np.int32]) -> Ite
             yield (hits if asking is None else asking.take(hits)), (found if edges is None else edges.take(found))
         if not len(numbers_left) or not len(hits):
             return
-        # Of parallel relationships one kept its cell: the others once more, for the pairs that met one.
+        # Only one of several parallel relationships kept its cell. Retry the others for the pairs that had a hit.
         keys = keys.take(numbers_left)
         edges = numbers_left if edges is None else edges.take(numbers_left)
         wanted = wanted.take(hits)
@@ -170,7 +170,7 @@ def _by_marks(keys: IntArray, wanted: IntArray, marks: NDArray[np.int32]) -> Ite
 
 
 def _by_search(keys: IntArray, wanted: IntArray) -> Iterator[tuple[IntArray, IntArray]]:
-    """The same, by sorting ``keys``."""
+    """Yield the positions of equal entries in ``wanted`` and ``keys``, using sorting and binary search."""
     by_key = np.argsort(keys, kind="stable")
     keys = keys.take(by_key)
     first = np.searchsorted(keys, wanted, "left")

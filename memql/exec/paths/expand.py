@@ -1,7 +1,7 @@
-"""Following relationships one hop, over both forms of adjacency.
+"""Single-hop expansion operators.
 
-The input is cut by cumulative degree, so that no step makes more than a bounded number of rows. Where neither the
-relationship nor the target is read afterwards, nothing is expanded: weights are multiplied by degrees.
+The input is sliced by cumulative degree, so each step produces a bounded number of rows. If no later operator reads the
+relationship or the target, row weights are multiplied by degrees instead of expanding.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ from .connecting_relationships import between
 
 
 class Expand(Operator):
-    """Each relationship of ``source``: one row each, or a weight where nothing of it is read.
+    """Emit one row per relationship of ``source``, or only a weight if relationship and target are unused.
 
-    ``live``: the columns that are read afterwards; None where all may be.
+    ``live`` names the columns that later operators read; None keeps all columns.
     """
 
     input: Operator
@@ -57,14 +57,14 @@ class Expand(Operator):
         dead = self.relationship is None and self.target is None
         of_types: BoolArray | None = None
         counted = False
-        # An operator below may write between two batches: counts are kept over batches on snapshots only.
+        # A child operator may write between batches, so counts are cached only on snapshots.
         changing = context.view.is_writable
         labelled = LabelledDegrees(self.types, self.direction, self.target_labels) if self.target_labels else None
         for batch in context.batches(self.input, frame):
             batch, (sources,) = with_nodes(batch, self.source)
             if not batch.length:
                 continue
-            # Who stops at the first hit is not served by counting all of them, unless a degree says how many.
+            # If the consumer stops at the first match, counting pays only when a plain degree gives the count.
             counting = dead and not (labelled is not None and frame.demand is not None and frame.n > 1)
             if counting and all(is_plain(batch.columns[name]) for name in self.unique):
                 if labelled is None:
@@ -97,12 +97,12 @@ class Expand(Operator):
                 yield from self._expand(batch.slice(start, stop), sources[start:stop], context)
 
     def _is_bounded(self, sources: int, context: Context) -> bool:
-        """Whether so many nodes cannot have more relationships together than one step may make rows."""
+        """Return whether expanding any ``sources`` nodes is certain to stay within the row limit of one step."""
         most = context.view.degree_max(self.types or None, self.direction)
         return most is not None and sources * most <= context.expand_rows_max
 
     def _members(self, context: Context) -> BoolArray | None:
-        """By relationship slot: whether it is of ``types``; None where any type is."""
+        """Return a mask, indexed by slot, of the relationships of ``types``; None if all types match."""
         if not self.types:
             return None
         slots = context.view.relationships(self.types)
@@ -111,10 +111,9 @@ class Expand(Operator):
         return members
 
     def _taken(self, batch: Batch, sources: IntArray, of_types: BoolArray | None, context: Context) -> IntArray:
-        """By row: how many different relationships of ``unique`` the expansion would give, and must not.
+        """Count, per row, the distinct relationships in ``unique`` that this expansion would traverse again.
 
-        So a dead hop needs no rows although its relationship must differ from earlier ones: it has as many ways as
-        the degree less these.
+        Subtracting this count from the degree enforces relationship uniqueness without producing rows.
         """
         view = context.view
         taken = np.zeros(batch.length, np.int64)
@@ -165,7 +164,7 @@ class Expand(Operator):
         else:
             found = context.view.expand_part(sources, types, self.direction, *part)
         size = context.expand_rows_max
-        for start in range(0, len(found.node), size):  # more than one piece of a hub alone
+        for start in range(0, len(found.node), size):  # only a single high-degree node needs several chunks
             if start:
                 context.check()
             piece = slice(start, start + size)
@@ -175,7 +174,7 @@ class Expand(Operator):
     def _reached(
         self, batch: Batch, rest: Batch, positions: IntArray, nodes: IntArray, relationships: IntArray, context: Context
     ) -> Iterator[Batch]:
-        """The rows of one piece of an expansion; ``rest`` is what is read of ``batch`` afterwards."""
+        """Yield the output rows for one chunk of an expansion. ``rest`` holds the live columns of ``batch``."""
         keep = None
         for name in self.unique:
             fresh = ~relationship_conflicts(batch, name, relationships, positions)
@@ -200,9 +199,9 @@ class Expand(Operator):
         yield Batch(columns, out.length, out.row, out.weight)
 
     def _shows_ends(self, batch: Batch) -> bool:
-        """Whether nothing is read afterwards but where the relationships lead."""
+        """Return whether the output consists of the target column alone."""
         plain = self.relationship is None and self.target is not None and not self.unique
-        # Both ways a self-loop is one relationship, but leads there twice.
+        # With Direction.BOTH, far_ends would report a self-loop twice.
         return (
             plain and not batch.columns and batch.row is batch.weight is None and self.direction is not Direction.BOTH
         )
@@ -225,12 +224,12 @@ class Expand(Operator):
 
 
 def _are_rows(positions: IntArray, batch: Batch) -> bool:
-    """Whether ``positions``, which do not fall, are those of all rows, each once."""
+    """Return whether the non-decreasing ``positions`` select every row exactly once."""
     return len(positions) == batch.length and (positions.item(-1) == batch.length - 1) and is_run(positions)
 
 
 class ExpandInto(Operator):
-    """The relationships between two nodes that are both bound."""
+    """Find the relationships between two nodes that are already bound."""
 
     input: Operator
     source: str
@@ -280,7 +279,7 @@ class ExpandInto(Operator):
 
 
 class ProjectEndpoints(Operator):
-    """The ends of a relationship (or list of them) that is bound already: bound from it, or checked against it."""
+    """Bind the endpoints of an already bound relationship or list, or check them if they are bound too."""
 
     input: Operator
     relationship: str
@@ -319,7 +318,7 @@ class ProjectEndpoints(Operator):
                 )
 
     def _ends(self, value: Value, context: Context) -> list[tuple[int, int]]:
-        """The pairs of ends that a bound value allows."""
+        """Return the (source, target) slot pairs that match a relationship or a list of relationships."""
         view = context.view
         if value is None:
             return []
@@ -340,7 +339,7 @@ class ProjectEndpoints(Operator):
 
 
 def _walk(pairs: list[tuple[int, int]], both: bool) -> list[tuple[int, int]]:
-    """The (first, last) nodes of walks along the pairs in order."""
+    """Return the first and last node of each walk that follows the edges in ``pairs`` in order."""
     walks = [pairs[0]] + ([(pairs[0][1], pairs[0][0])] if both else [])
     for start, end in pairs[1:]:
         following = []

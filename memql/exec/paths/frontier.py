@@ -1,12 +1,12 @@
-"""Frontiers: the distinct nodes that a breadth-first search has reached, in arrays of bits.
+"""The visited set of a breadth-first search.
 
-A node is one byte of an array, so that "seen before?" is a gather and "these are new" a scatter. Between the two lies
-removing repeats among the new ones: few are sorted, many are marked and read off. The array is made once for a run and
-only what was touched is cleared, as a fresh one costs more than a small search.
+Each node takes one byte of an array, so a membership test is a gather and an insert is a scatter. New nodes are
+deduplicated by sorting if they are few, and otherwise by marking them and scanning the array. Callers reuse the array
+and clear only the entries they touched, because allocating it costs more than a small search.
 
-Measured on 100K nodes and 2.4M relationships (docs/decisions/0018): a step from 19 nodes to 491 takes 6 us to follow
-and 5 us to make distinct; with roaring sets of neighbours, kept for each node, their union takes 5 us once they are
-made and 106 through the view. From 632 nodes it is 26 and 20 us against 88 and 3,500.
+Unions of per-node Roaring bitmaps were measured as an alternative, on 100K nodes and 2.4M relationships. A step from 19
+nodes takes 11 us here, 5 us with prebuilt bitmaps and 106 us with bitmaps read through the view. A step from 632 nodes
+takes 46, 88 and 3,500 us.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 
 SORTED_SHARE: Final = 64
-"""Fewer than one key in so many is sorted; of more it pays to look at the whole array."""
+"""Deduplicate by sorting if the new keys number less than 1/64 of the array; otherwise scan the array."""
 
 _SEEN, _NEW = 1, 2
 
 
 class Marks:
-    """Which keys of a range were seen: node slots, or node slots of several searches side by side."""
+    """A set of visited keys in ``range(size)``. A key is a node slot, offset by search if the set is shared."""
 
     __slots__ = ("_marks",)
 
@@ -35,15 +35,15 @@ class Marks:
 
     @property
     def bytes(self) -> int:
-        """What it takes of memory."""
+        """The size of the array, in bytes."""
         return len(self._marks)
 
     def seen(self, keys: IntArray) -> NDArray[np.uint8]:
-        """Not zero where a key was seen."""
+        """Return an array that is non-zero for each visited key."""
         return self._marks.take(keys)
 
     def add(self, keys: IntArray) -> IntArray:
-        """Those of ``keys`` that were not seen before, each once and ascending; they have been seen now."""
+        """Mark ``keys`` as visited and return the new ones, sorted and deduplicated."""
         marks = self._marks
         fresh = keys.compress(marks.take(keys) == 0)
         if not len(fresh):
@@ -57,9 +57,9 @@ class Marks:
         return fresh
 
     def see(self, keys: IntArray) -> None:
-        """These have been seen now."""
+        """Mark ``keys`` as visited."""
         self._marks[keys] = _SEEN
 
     def forget(self, keys: IntArray) -> None:
-        """These count as not seen again."""
+        """Mark ``keys`` as unvisited."""
         self._marks[keys] = 0

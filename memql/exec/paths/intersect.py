@@ -1,10 +1,10 @@
-"""Multiway intersection: a node that several bound nodes lead to, found by all of them at once.
+"""Multiway intersection: find the common neighbours of several bound nodes.
 
-A cycle in a pattern closes where a node is reached from two or more bound ones. Following one relationship and testing
-the others afterwards makes the neighbours of whichever end was chosen, for every row. The generic join instead starts
-each row from its end of fewest relationships and looks those few up in the lists of the others: never more work than
-the smallest list, which is what makes it worst-case optimal (Ngo, Porat, Ré, Rudra 2012; Veldhuizen's leapfrog 2014 is
-the same bound on sorted lists). The look-up is ``between``'s, for all rows of a batch together.
+A cycle in a pattern closes at a node that is adjacent to two or more bound nodes. A binary plan expands the same
+variable for every row and then filters. The generic join instead expands each row's lowest-degree node and probes the
+other adjacency lists. Its work is bounded by the smallest list, which makes it worst-case optimal (Ngo, Porat, Ré,
+Rudra 2012; Veldhuizen's leapfrog join, 2014, has the same bound on sorted lists). ``connecting_relationships`` does the
+probing for a whole batch at once.
 """
 
 from __future__ import annotations
@@ -25,17 +25,17 @@ from ..runtime.traversal import arrow, counted_rows, degree_slices, relationship
 from .connecting_relationships import between, ranked
 
 LOOK_UP_NS: Final = 20
-"""A neighbour that is looked up among another node's, roughly."""
+"""The approximate cost of one probe into an adjacency list, in nanoseconds."""
 
 LIST_NS: Final = 40
-"""A relationship made ready to be looked up among, roughly: sorted, or marked."""
+"""The approximate cost of sorting or marking one relationship before probing, in nanoseconds."""
 
 
 class Leg(Struct, frozen=True):
-    """One relationship that leads to the node: from ``source``, ``direction`` as seen from there.
+    """A pattern relationship from the bound node ``source`` to the target; ``direction`` is relative to source.
 
-    ``variable`` names it; ``shown``: something reads it afterwards. ``unique``: relationships that it must differ
-    from, of the input or of legs before it.
+    ``shown`` is set if a later operator reads ``variable``. ``unique`` names the relationships, from the input or from
+    earlier legs, that this one must differ from.
     """
 
     source: str
@@ -47,10 +47,10 @@ class Leg(Struct, frozen=True):
 
 
 class Intersect(Operator):
-    """Each node that all ``legs`` lead to: a row for each choice of their relationships.
+    """Find the nodes that all ``legs`` lead to, emitting one row per combination of relationships.
 
-    ``target`` None: nothing reads the node. Two legs at least; parallel relationships give rows, or weights where
-    nothing is shown.
+    There are at least two legs. ``target`` is None if the node is unused; if the relationships are unused too, matches
+    become row weights.
     """
 
     input: Operator
@@ -77,8 +77,8 @@ class Intersect(Operator):
         fewest = degrees[0]
         for more in degrees[1:]:
             fewest = np.minimum(fewest, more)
-        # Looking up in a leg reads the lists of its different ends: where most legs have many, it may cost less to
-        # begin every row with the one of most than each row with its least.
+        # Probing a leg reads the adjacency lists of all its distinct nodes. Expanding the same leg for all rows avoids
+        # that cost for one leg, which can beat choosing the lowest degree per row.
         lists = [LIST_NS * int(own.sum()) for own in each]
         costs = [LOOK_UP_NS * int(d.sum()) + sum(lists) - own for d, own in zip(degrees, lists, strict=True)]
         least = min(costs)
@@ -96,7 +96,7 @@ class Intersect(Operator):
     def _from(
         self, batch: Batch, sources: list[IntArray], rows: IntArray, number: int, context: Context
     ) -> Iterator[Batch]:
-        """The rows at ``rows``, begun with the leg ``number``."""
+        """Intersect the given rows by expanding leg ``number`` and probing the other legs."""
         view, leg = context.view, self.legs[number]
         reached = view.expand(sources[number].take(rows), leg.types or None, leg.direction)
         positions, nodes = rows.take(reached.source_position), reached.node
@@ -127,7 +127,7 @@ class Intersect(Operator):
     def _checked(
         self, batch: Batch, positions: IntArray, nodes: IntArray, chosen: dict[int, IntArray], context: Context
     ) -> Iterator[Batch]:
-        """The rows whose relationships differ where they must."""
+        """Enforce relationship uniqueness and yield the remaining matches."""
         own = {leg.variable: chosen[number] for number, leg in enumerate(self.legs)}
         keep: BoolArray | None = None
         for number, leg in enumerate(self.legs):

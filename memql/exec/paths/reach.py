@@ -1,23 +1,20 @@
-"""Reachability: where trails of some lengths end, each end once, without making the trails.
+"""Reachability: find the distinct endpoints of a variable-length pattern without enumerating its trails.
 
-The law. Let ``low`` be 0 or 1, and let each hop's predicate depend on nothing but the hop and the row. Then the nodes
-at the end of a trail (no relationship twice) of ``low`` to ``high`` hops are those at the end of a walk (any
-relationship as often as it likes) of as many hops:
+A trail repeats no relationship; a walk may. If ``low`` is 0 or 1 and the hop predicate depends only on the hop and the
+input row, trails and walks of ``low`` to ``high`` hops have the same endpoints:
 
-- every trail is a walk;
-- from a walk of at most k hops to another node, cutting out what lies between two visits of one node leaves a path of
-  at most k hops and at least one, which is a trail;
-- a walk back to its start with directed hops contains, cut likewise, a cycle through the start that visits no other
-  node twice: a trail again, of at least one hop. An undirected walk may go out and back over one relationship, which
-  is no trail. So for undirected hops with ``low`` 1 the start is an end only if it lies on a cycle, which is looked
-  for on its own (``closed_trails``).
+- Every trail is a walk.
+- Removing the cycles from a walk of at most k hops to another node leaves a path of 1 to k hops, which is a trail.
+- A directed walk back to its start reduces in the same way to a simple cycle, which is a trail of at least one hop. An
+  undirected walk, however, can leave and return over one relationship. For undirected patterns with ``low`` 1, the
+  start is therefore an endpoint only if it lies on a cycle, which ``closed_trails`` checks separately.
 
-With ``low`` of 2 or more it is false: a walk a-b-a-b of three hops has no trail of two or three beside it. Neither
-where a trail must avoid relationships of the rest of the pattern. ``is_reachability`` says where the law applies.
-It is about sets of ends, so whoever reads the rows must not count them (``optimize.distinct_rows``).
+The equivalence fails if ``low`` is 2 or more: the walk a-b-a-b has no corresponding trail of two or three hops. It also
+fails if the trail must avoid other relationships of the pattern. ``is_reachability`` tests these conditions.
+Multiplicities are lost, so the consumer must be insensitive to duplicates (``optimize.distinct_rows``).
 
-A breadth-first search is a frontier of nodes and an array of bits (``frontier``). Searches from many nodes run side by
-side as long as their arrays are small. Every step takes a bounded number of relationships, so that it can be cancelled.
+Breadth-first searches from several nodes run together as long as their shared visited set stays small. Each step
+expands a bounded number of relationships, so that the statement can be cancelled.
 """
 
 from __future__ import annotations
@@ -43,34 +40,35 @@ from .closed_trails import Allowed
 from .var_expand import gathered
 
 MARK_BYTES: Final = 1 << 24
-"""Of the array that searches side by side share: about what the caches still help with."""
+"""The maximum size of a shared visited set, in bytes; larger arrays gain little from CPU caches."""
 
 SEARCHES_MAX: Final = 4_096
-"""Searches side by side."""
+"""The maximum number of searches that run together."""
 
 TWO_SIDED_NODES_MIN: Final = 4_096
-"""Nodes of the graph from which on a pair is searched for from both of its nodes; a smaller one is looked at whole."""
+"""The minimum graph size, in nodes, for bidirectional search; smaller graphs are cheap to search in full."""
 
 TWO_SIDED_ROWS_MAX: Final = 64
-"""Pairs with one node in common up to which each is searched for by itself: 0.2 ms, where a whole search takes 20."""
+"""The maximum pairs per shared endpoint for bidirectional search: a pair takes 0.2 ms, a full search 20 ms."""
 
 
 def is_reachability(low: int, high: int | None, list_is_read: bool, apart: bool) -> bool:
-    """Whether the distinct ends of a variable length are those of walks: see the module.
+    """Return whether breadth-first search finds exactly the distinct endpoints of a variable-length pattern.
 
     Args:
-        low: fewest hops.
-        high: most hops.
-        list_is_read: whether anything reads the list of relationships.
-        apart: whether they must differ from others of the pattern.
+        low: the minimum number of hops.
+        high: the maximum number of hops, or None if unbounded.
+        list_is_read: whether the query reads the list of relationships.
+        apart: whether those relationships must differ from others in the pattern.
     """
     return low in (0, 1) and (high is None or high >= low) and not list_is_read and not apart
 
 
 class Reach(Operator):
-    """Each node that ``low`` to ``high`` hops from ``source`` lead to, once for each row.
+    """Emit, for each input row, the distinct nodes that are ``low`` to ``high`` hops away from ``source``.
 
-    ``target`` None: the rows from which any is reached. ``into``: the rows whose ``target``, which is bound, is.
+    If ``target`` is None, keep the rows that reach any node. If ``into`` is set, ``target`` is already bound and the
+    rows that reach it are kept.
     """
 
     input: Operator
@@ -125,15 +123,16 @@ class Reach(Operator):
                 yield from group.batches(looks)
 
     def _may_be_set(self) -> bool:
-        """Whether what is asked is of the source alone: does anything with these labels lie within reach?
+        """Return whether one backward search from all labelled targets can replace the searches from the sources.
 
-        Backwards, an undirected walk may return to where it began over one relationship, which is no trail.
+        The result must depend only on the source. Undirected patterns with ``low`` 1 are excluded, because the backward
+        walk could leave and return over one relationship, which is not a trail.
         """
         backwards_too = self.direction is not Direction.BOTH or self.low == 0
         return self.target is None and bool(self.target_labels) and not self._reads and backwards_too
 
     def sources(self, context: Context) -> BoolArray:
-        """By node slot: whether anything with the labels lies within reach; a search backwards from all such nodes."""
+        """Return a mask, by slot, of the nodes that reach a labelled target, using one backward search."""
         view = context.view
         ends = slots_of(labelled(self.target_labels, view))
         allowed = self.allowed_on(Batch({}, 1), context)
@@ -145,7 +144,7 @@ class Reach(Operator):
         return members
 
     def _pairs(self, batch: Batch, sources: IntArray, targets: IntArray, context: Context) -> Iterator[Batch]:
-        """The rows whose target is reached: searched for from both sides, or from the side with fewer nodes."""
+        """Yield the rows whose target is reachable, searching bidirectionally or from the smaller side."""
         starts, ends, direction = sources, targets, self.direction
         from_sources, from_targets = len(distinct(sources)), len(distinct(targets))
         if from_targets < from_sources:
@@ -179,7 +178,7 @@ class Reach(Operator):
                     yield batch.slice(row, row + 1)
 
     def allowed_on(self, batch: Batch, context: Context) -> Allowed | None:
-        """The predicate on hops over the rows of a batch; None where there is none."""
+        """Bind the hop predicate to the rows of ``batch``; return None if there is no predicate."""
         predicate, hop = self._allowed, self.hop_variable
         if predicate is None:
             return None
@@ -206,10 +205,10 @@ class Reach(Operator):
 
 
 def _shared(sources: IntArray, most: int, apart: bool, size: int | None = None) -> Iterator[tuple[IntArray, IntArray]]:
-    """(rows, offsets): the rows of search i are ``rows[offsets[i]:offsets[i+1]]``; at most ``most`` searches.
+    """Assign rows to searches and yield groups of at most ``most`` searches as (rows, offsets).
 
-    Rows with one source share a search unless they are to be kept ``apart``. ``size``: how many searches are side by
-    side at first; then twice as many each time.
+    Search i serves ``rows[offsets[i]:offsets[i+1]]``. Rows with the same source share a search unless ``apart`` is set.
+    The first group has ``size`` searches, and the size doubles with each group.
     """
     count, first = len(sources), 0
     size = most if size is None else size
@@ -233,16 +232,16 @@ def _on_row(allowed: Allowed, row: int, relationships: IntArray) -> IntArray:
 
 
 def _side_by_side(context: Context) -> int:
-    """How many searches share an array."""
+    """Return the number of searches that may share one visited set."""
     return max(1, min(MARK_BYTES // max(context.view.nodes_top, 1), SEARCHES_MAX, context.rows_max))
 
 
 class Looks:
-    """What one run has paid for looking from sources one by one, and the set of sources once that is cheaper.
+    """Tracks the cost of per-source searches and switches to a precomputed set of qualifying sources.
 
-    Where most sources see the labels nearby, no set is needed; where many see none, each of them looks at all that it
-    can reach. So searches are made until they have looked at as many relationships as there are: then the set costs no
-    more than what was spent.
+    Searches are cheap if targets are nearby, but a source that reaches no target explores everything within range. The
+    set is built once the searches have examined as many relationships as the graph has, so it costs no more than the
+    work already done.
     """
 
     __slots__ = ("members", "relationships")
@@ -252,14 +251,14 @@ class Looks:
         self.members: BoolArray | None = None
 
     def set_for(self, plan: Reach, context: Context) -> BoolArray | None:
-        """The set, None as long as it does not pay."""
+        """Return the mask of qualifying sources, or None while individual searches are still cheaper."""
         if self.members is None and self.relationships > context.view.statistics.relationships():
             self.members = plan.sources(context)
         return self.members
 
 
 class _Group:
-    """Searches side by side, and the rows that ask for them."""
+    """A group of searches that run together, and the input rows that each one serves."""
 
     def __init__(
         self,
@@ -271,7 +270,7 @@ class _Group:
         satisfied: BoolArray | None,
         context: Context,
     ) -> None:
-        """``starts``: by row, where its search begins; ``rows``: see ``_shared``."""
+        """Take each row's start node in ``starts`` and one result of ``_shared`` in ``rows``."""
         self._plan = plan
         self._direction = direction
         self._batch = batch
@@ -282,7 +281,7 @@ class _Group:
         self._context = context
 
     def batches(self, looks: Looks | None) -> Iterator[Batch]:
-        """What is found, in batches."""
+        """Run the searches and yield their output rows."""
         plan, context = self._plan, self._context
         if plan.target is None and plan.low == 1 and not plan.target_labels and plan.hop_predicate is None:
             degrees = context.view.degrees(self._starts, plan.types or None, self._direction)
@@ -301,7 +300,7 @@ class _Group:
             looks.relationships += search.looked_at
 
     def into(self, ends: IntArray) -> Iterator[Batch]:
-        """The rows whose own end is found; a search stops when all of its rows are."""
+        """Yield the rows that reach their node in ``ends``. A search stops once all its rows are answered."""
         top = self._context.view.nodes_top
         number = np.repeat(np.arange(self.searches), np.diff(self._offsets))
         keys = number * top + ends.take(self._rows)
@@ -309,7 +308,7 @@ class _Group:
         keys, rows = keys.take(order), self._rows.take(order)
         wanted = np.zeros(self.searches * top, np.bool_)
         wanted[keys] = True
-        # Two rows may ask for one end: a search is done when as many different ones were found.
+        # Rows can share an endpoint, so count the distinct endpoints that each search has yet to find.
         left = np.bincount(distinct(keys) // top, minlength=self.searches)
         search = self._search()
         for found_by, nodes in search.found():
@@ -346,7 +345,7 @@ class _Group:
         )
 
     def _rows_of(self, number: IntArray, nodes: IntArray | None) -> Iterator[Batch]:
-        """The rows of the searches that found something, with what they found; in batches of bounded size."""
+        """Join search results to their input rows and yield batches of bounded size."""
         size = self._context.rows_max
         if len(self._rows) == self.searches:
             rows = self._rows.take(number)
@@ -361,7 +360,7 @@ class _Group:
             yield out
 
     def _wanting(self, number: IntArray) -> IntArray | None:
-        """Places of the searches whose argument row still wants some; None for all."""
+        """Return the positions of the searches whose argument row needs more results, or None for all."""
         if self._satisfied is None:
             return None
         return np.flatnonzero(~self._satisfied.take(self._batch.rows().take(self._rows.take(number))))

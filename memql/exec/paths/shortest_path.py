@@ -1,4 +1,4 @@
-"""Shortest paths between two bound nodes: see ``bidirectional``."""
+"""The shortest-path operator. The search itself is in ``bidirectional``."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from .var_expand import gathered
 
 
 class ShortestPath(Operator):
-    """One shortest path (or ``all`` of them) for each row; rows without one are dropped.
+    """Find one shortest path, or ``all`` of them, between two bound nodes; drop rows that have none.
 
-    ``reversed``: the pattern was written with ``<-``, so its list of relationships runs from target to source.
+    ``reversed`` means that the pattern was written with ``<-``, so relationships are listed from target to source.
     """
 
     input: Operator
@@ -66,12 +66,12 @@ class ShortestPath(Operator):
             with closing(search.paths(source, target, self.high, allowed, self.all)) as found:
                 for paths in found:
                     if paths.shape[1] < self.low:
-                        break  # only longer ones than the shortest would do: there is none
+                        break  # the shortest paths are below the minimum length, so nothing matches
                     for start in range(0, len(paths), context.rows_max):
                         yield self._with_paths(batch, row, paths[start : start + context.rows_max])
 
     def _with_paths(self, batch: Batch, row: int, paths: IntArray) -> Batch:
-        """One row with each of its paths."""
+        """Repeat one input row for each of its paths."""
         count, hops = paths.shape
         if self.reversed:
             paths = paths[:, ::-1]

@@ -1,7 +1,7 @@
-"""Variable-length expansion: trails of so many hops, in arrays of relationship slots.
+"""Variable-length expansion: enumerate trails as arrays of relationship slots.
 
-A stack of frontier chunks, deepest first, keeps memory bounded by depth times chunk size (DESIGN 4.3). A trail uses no
-relationship twice; the check is a comparison of arrays, column by column.
+Chunks of trails are extended depth-first, which bounds memory by depth times chunk size. A trail repeats no
+relationship, so each new hop is compared with every earlier one.
 """
 
 from __future__ import annotations
@@ -22,22 +22,22 @@ from ..runtime.traversal import arrow, counted_rows, degree_slices, hop_test, re
 
 
 class _Chunk(Struct):
-    """Trails of one length: the input row each began at, where it is now, and its hops (rows by hops)."""
+    """Trails of equal length: the input row and last node of each, and a (trails, hops) relationship matrix."""
 
     origin: IntArray
     node: IntArray
     hops: IntArray
 
     def take(self, positions: IntArray) -> _Chunk:
-        """Some of the trails."""
+        """Return the trails at ``positions``."""
         return _Chunk(self.origin.take(positions), self.node.take(positions), self.hops.take(positions, axis=0))
 
 
 class VarLengthExpand(Operator):
-    """All trails from ``source`` with ``low`` to ``high`` hops.
+    """Emit every trail of ``low`` to ``high`` hops from ``source``.
 
-    ``into``: only those that end at ``target``, which is bound. ``backwards``: walked against the
-    way the pattern is written, so the list of relationships is turned round.
+    If ``into`` is set, trails must end at the already bound ``target``. ``backwards`` means that the pattern is
+    traversed against its written order, so the relationship list is reversed.
     """
 
     input: Operator
@@ -81,7 +81,7 @@ class VarLengthExpand(Operator):
                 yield found
 
     def _chunks(self, batch: Batch, sources: IntArray, demand: Demand | None, context: Context) -> Iterator[_Chunk]:
-        """Trails of an allowed length. Chunks are made only when their turn comes, so few are held at a time."""
+        """Yield the trails of an allowed length. Chunks are built lazily to bound memory."""
         count = len(sources)
         first = _Chunk(np.arange(count), sources, np.zeros((count, 0), np.int64))
         stack: list[Iterator[_Chunk]] = [iter((first,))]
@@ -109,7 +109,7 @@ class VarLengthExpand(Operator):
             found = context.view.expand(chunk.node[start:stop], self.types or None, self.direction)
             positions = found.source_position + start
             size = context.expand_rows_max
-            for first in range(0, len(positions), size):  # more than one piece of a hub alone
+            for first in range(0, len(positions), size):  # only a single high-degree node needs several chunks
                 piece = slice(first, first + size)
                 step = self._step(batch, chunk, positions[piece], found.node[piece], found.relationship[piece], context)
                 if step is not None:
@@ -124,7 +124,7 @@ class VarLengthExpand(Operator):
         relationships: IntArray,
         context: Context,
     ) -> _Chunk | None:
-        """The trails of ``chunk`` at ``positions``, each with one relationship more, where they may have it."""
+        """Extend the trails at ``positions`` by one hop, subject to uniqueness and the hop predicate."""
         hops = chunk.hops.take(positions, axis=0)
         keep = np.ones(len(positions), np.bool_)
         for column in range(hops.shape[1]):
@@ -198,7 +198,7 @@ class VarLengthExpand(Operator):
 
 
 def gathered(batches: Iterator[Batch], rows_max: int) -> Iterator[Batch]:
-    """Small batches put together, so that what follows pays once for many; large ones as they are."""
+    """Coalesce small batches to amortise the per-batch overhead of later operators."""
     held: list[Batch] = []
     rows = 0
     for batch in batches:

@@ -1,9 +1,9 @@
-"""Aggregation, per row of the frame: without keys every argument row gets its one result row.
+"""Hash aggregation, done separately for each argument row. Without keys, each argument row yields one result.
 
-Groups that outgrow their share of the statement's memory go on in a temporary file. Where every aggregate has a state
-of fixed size, rows of known groups are still added up in memory, and the others are dealt out to be aggregated later,
-part by part. Where states grow with their rows (collect, percentiles, DISTINCT aggregates), the states are dealt out,
-too, all further rows are written, and each part goes on where it stopped. What one group alone gathers must fit.
+The operator spills when it exceeds its share of the statement's memory. If all aggregate states have a fixed size,
+existing groups keep aggregating in memory and other rows are hash-partitioned to disk for later. If states grow with
+their input (collect, percentiles, DISTINCT aggregates), the states are partitioned too, all remaining rows are spilled,
+and each partition resumes from its state. The state of a single group must fit in memory.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _GATHERING: Final = frozenset(("collect", "percentilecont", "percentiledisc", "s
 
 
 class Aggregation(Operator):
-    """Groups by ``keys``, one row a group. Few are in order of first appearance within each argument row."""
+    """Emit one row per group of ``keys``. Small results are in order of first appearance per argument row."""
 
     input: Operator
     keys: tuple[tuple[str, Expr], ...]
@@ -56,7 +56,7 @@ class Aggregation(Operator):
             yield from self._aggregated(self._evaluated(frame, context), groups, frame, context, spill, memory, level=0)
 
     def _evaluated(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        """The input's keys (k0, k1, ...) and arguments (a0.0, ...), with row and weight."""
+        """Yield the evaluated keys (k0, k1, ...) and aggregate arguments (a0.0, ...) of each input batch."""
         keys, arguments = self._keys, self._arguments
         for batch in context.batches(self.input, frame.whole()):
             columns = {f"k{i}": context.typed(evaluate(batch, context)) for i, evaluate in enumerate(keys)}
@@ -96,7 +96,7 @@ class Aggregation(Operator):
         memory: Held,
         level: int,
     ) -> Iterator[Batch]:
-        """No further group in memory: the rows of those that are there are added up, others written."""
+        """Finish the existing groups in memory; spill other rows and aggregate them partition by partition."""
         rest = Partitions(spill, level)
         for batch in batches:
             unknown = groups.update_known(batch)
@@ -121,7 +121,7 @@ class Aggregation(Operator):
         memory: Held,
         level: int,
     ) -> Iterator[Batch]:
-        """Groups and all further rows are dealt out."""
+        """Partition the group states, spill all remaining rows, and finish one partition at a time."""
         with ExitStack() as stack:
             parts = groups.parts(level)
             memory.keep_only(0)
@@ -146,7 +146,7 @@ class Aggregation(Operator):
 
 
 class Groups:
-    """The groups of an aggregation, and the states of its aggregates."""
+    """The hash table of an aggregation: group keys and aggregate states."""
 
     def __init__(self, plan: Aggregation, frame: Frame, context: Context) -> None:
         self._plan = plan
@@ -160,7 +160,7 @@ class Groups:
         self.clear()
 
     def clear(self) -> None:
-        """No groups: what was held is free."""
+        """Discard all groups and their states."""
         per_row = self._frame.n if self._per_row else None
         self._coded: CodedGroups | None = None
         self._numbers = GroupNumbers(per_row, self._context.grouping_rows_min, self._context.check)
@@ -171,29 +171,29 @@ class Groups:
 
     @property
     def count(self) -> int:
-        """How many groups there are."""
+        """The number of groups."""
         if self._coded is not None:
             return self._coded.count
         return self._numbers.count if self._keyed else self._frame.n
 
     @property
     def bytes(self) -> int:
-        """The memory of keys and states."""
+        """The memory used by keys and states, in bytes."""
         total = self._numbers.bytes if self._coded is None else self._coded.count
         for state in self._states:
             total += state.bytes
         return total
 
     def keys_of(self, batch: Batch) -> list[Column]:
-        """The key columns of a batch of evaluated rows."""
+        """Return the key columns of an evaluated batch."""
         return [batch.columns[name] for name in self._key_names]
 
     def row_of(self, batch: Batch) -> IntArray | None:
-        """The argument row of each row, where there are several."""
+        """Return each row's argument row, or None if the frame has only one."""
         return batch.rows() if self._per_row else None
 
     def update(self, batch: Batch) -> None:
-        """Take a batch of evaluated rows."""
+        """Add an evaluated batch, creating groups as needed."""
         if not self._keyed:
             self._add(self.row_of(batch), batch)
             return
@@ -210,13 +210,13 @@ class Groups:
         self._add(numbers, batch)
 
     def _number(self) -> None:
-        """Number the groups that were kept by code."""
+        """Move the groups from the dictionary-code fast path to the general table."""
         keys = self._uncoded()
         if keys is not None and len(keys):
             self._numbers.assign([keys], None, len(keys))
 
     def _uncoded(self) -> StringColumn | None:
-        """The keys of groups that were kept by code, whose states are as many now; None where none were."""
+        """Leave the dictionary-code fast path: drop unused states and return the keys. None if it was inactive."""
         coded, self._coded = self._coded, None
         if coded is None:
             return None
@@ -227,7 +227,7 @@ class Groups:
         return keys
 
     def update_known(self, batch: Batch) -> Batch | None:
-        """Take the rows whose group is there; returns the others."""
+        """Add the rows that belong to existing groups and return the remaining rows, if any."""
         self._number()
         numbers = self._numbers.find(self.keys_of(batch), self.row_of(batch), batch.length)
         known = np.flatnonzero(numbers >= 0)
@@ -242,7 +242,7 @@ class Groups:
             state.update(numbers, [batch.columns[name] for name in names], batch.weight, batch.length)
 
     def parts(self, level: int) -> list[Groups]:
-        """The groups dealt out by their keys; this one has none any more."""
+        """Move the groups into hash partitions, leaving this table empty."""
         self._number()
         columns, rows = self._numbers.key_columns(), self._numbers.rows()
         row = rows if self._per_row else None
@@ -265,7 +265,7 @@ class Groups:
         return out
 
     def result(self, context: Context) -> Iterator[Batch]:
-        """A row for each group, those of one argument row together."""
+        """Yield one row per group, ordered by argument row."""
         coded = self._uncoded()
         count = self.count if coded is None else len(coded)
         if not count:

@@ -1,8 +1,7 @@
-"""Groups by one key of coded strings, numbered by their codes.
+"""A fast path for grouping by a single dictionary-encoded string column.
 
-To look a row's group up, and to number it where it is new, takes longer than to add the row to it. A code is a number
-already: states of fixed size are kept for every string of the dictionary, and those of strings that came are taken out
-at the end.
+Looking up a row's group costs more than updating its aggregates, so the dictionary code serves as the group number. A
+fixed-size state is allocated for every dictionary entry, and unused states are dropped at the end.
 """
 
 from __future__ import annotations
@@ -16,25 +15,25 @@ from memoradb.core.arrays import true_positions
 from memoradb.core.columns import Column, IntArray, StringColumn
 
 ROWS_MIN: Final = 1_024
-"""Rows of a first batch from which on it pays."""
+"""The minimum number of rows in the first batch for the fast path to pay off."""
 
 CODES_SHARE: Final = 4
-"""Strings of the dictionary up to so many for each row of the first batch: states of the others are never used."""
+"""The maximum number of dictionary entries per row of the first batch; limits the waste on unused states."""
 
 
 class CodedGroups:
-    """Group 0 is null's, the others are one more than the code of their string."""
+    """Maps dictionary codes to groups: null is group 0, and a string's group is its code plus one."""
 
     __slots__ = ("_dictionary", "_seen")
 
     def __init__(self, column: StringColumn) -> None:
         self._dictionary = column.dictionary
         self._seen = np.zeros(len(column.dictionary) + 1, np.bool_)
-        """By group: whether it has rows."""
+        """A mask of the groups that have received rows."""
 
     @staticmethod
     def of(keys: Sequence[Column]) -> CodedGroups | None:
-        """Those of a first batch; None where its rows are better numbered."""
+        """Create the mapping from the first batch, or return None if the fast path does not apply."""
         if len(keys) != 1 or not isinstance(column := keys[0], StringColumn):
             return None
         rows = len(column)
@@ -42,11 +41,11 @@ class CodedGroups:
 
     @property
     def count(self) -> int:
-        """Groups that there may be."""
+        """The number of possible groups, including empty ones."""
         return len(self._seen)
 
     def assign(self, keys: Sequence[Column]) -> IntArray | None:
-        """The group of each row; None where the batch has another form, or the dictionary has grown."""
+        """Return each row's group, or None if the column's encoding changed or the dictionary grew."""
         column = keys[0]
         if not isinstance(column, StringColumn) or column.dictionary is not self._dictionary:
             return None
@@ -58,6 +57,6 @@ class CodedGroups:
         return groups
 
     def used(self) -> tuple[IntArray, StringColumn]:
-        """The groups that have rows, and their keys."""
+        """Return the numbers and keys of the non-empty groups."""
         groups = true_positions(self._seen)
         return groups, StringColumn((groups - 1).astype(np.int32), self._dictionary)

@@ -1,4 +1,4 @@
-"""Distinct rows, per row of the frame."""
+"""Duplicate elimination, done separately for each argument row of the frame."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from ..runtime.spill import Spill
 def distinct_rows(
     batches: Iterator[Batch], columns: tuple[str, ...], frame: Frame, context: Context
 ) -> Iterator[Batch]:
-    """The first row of each combination of ``columns``, with these alone, its weight 1, as soon as it comes.
+    """Stream the first occurrence of each combination of ``columns``, with only those columns and weight 1.
 
-    Where the combinations outgrow their share of memory, rows with new ones are dealt out to a temporary file and come
-    last, part by part.
+    Once the hash table exceeds its share of memory, rows with unseen keys are spilled and emitted last, one partition
+    at a time.
     """
     with context.spill() as spill:
         yield from _distinct(batches, columns, frame, context, spill, 0)
@@ -68,13 +68,13 @@ def _keys_found(seen: GroupNumbers, batch: Batch, columns: tuple[str, ...], fram
 
 
 def _distinct_part(batch: Batch, columns: tuple[str, ...], positions: np.ndarray) -> Batch:
-    """Only these rows and columns, of weight 1."""
+    """Select the given rows and columns and drop the weights."""
     out = Batch({c: batch.columns[c] for c in columns}, batch.length, batch.row)
     return out if len(positions) == batch.length else out.take(positions)
 
 
 class Distinct(Operator):
-    """One row for each combination of ``columns``."""
+    """Emit one row per distinct combination of ``columns``."""
 
     input: Operator
     columns: tuple[str, ...]

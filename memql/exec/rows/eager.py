@@ -1,4 +1,4 @@
-"""Eager: all input before any output, so that a later write cannot disturb an earlier read."""
+"""The Eager barrier, which keeps a later write from affecting an earlier read (the Halloween problem)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ..runtime.spill import Place
 
 
 class Eager(Operator):
-    """A barrier. What is beyond its share of memory waits in a temporary file."""
+    """Consume the whole input before emitting any row, spilling what exceeds the operator's share of memory."""
 
     input: Operator
 

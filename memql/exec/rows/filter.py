@@ -1,4 +1,4 @@
-"""Selection: the rows on which a predicate is true."""
+"""Selection operators."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from ..runtime.traversal import with_nodes
 
 
 class Untried(Struct, frozen=True, eq=False):
-    """What is left of a filter's predicate where lenient filters below have tested the rest of it, and never failed.
+    """The residual predicate of a filter whose other conjuncts were already tested by lenient filters below it.
 
-    ``attempts`` stand for those filters: ``Context.memo`` knows whether each has run and whether it failed.
+    ``attempts`` identifies those filters. ``Context.memo`` records whether each has run and whether it hit an error.
     """
 
     attempts: frozenset[Attempt]
@@ -32,26 +32,26 @@ class Untried(Struct, frozen=True, eq=False):
 
     @staticmethod
     def of(attempts: frozenset[Attempt], rest: Expr | None) -> Untried:
-        """``rest``: the part of the predicate that none of them tests."""
+        """Compile ``rest``, the part of the predicate that no lenient filter tests."""
         if rest is None:
             return Untried(attempts, None, None)
         return Untried(attempts, compile_predicate(rest), compile_count(rest))
 
     def suffices(self, context: Context) -> bool:
-        """Whether all rows so far are known to satisfy what was tested."""
+        """Return whether the residual is enough: the statement is read-only and no lenient filter hit an error."""
         return context.unchanging and all(context.memo.get(attempt) is False for attempt in self.attempts)
 
 
 class Attempt:
-    """A lenient filter, as later ones know it."""
+    """A token that identifies a lenient filter in ``Context.memo``."""
 
 
 class Filter(Operator):
-    """The rows on which ``predicate`` is true.
+    """Keep the rows for which ``predicate`` is true.
 
-    ``lenient``: rows on which it fails are kept, since a later filter tests them again where it matters; ``attempt``
-    is told whether there were any, so that else the later one need not (``untried``). ``live``: the columns that are
-    read afterwards; None where all may be.
+    A ``lenient`` filter also keeps rows whose evaluation raises, because a later filter tests them again. It records
+    errors under ``attempt``; if there were none, the later filter evaluates only its ``untried`` residual. ``live``
+    names the columns that later operators read; None keeps all columns.
     """
 
     input: Operator
@@ -85,7 +85,7 @@ class Filter(Operator):
                 positions, count = untried.positions, None if count is None else untried.count
             assert positions is not None
             if count is not None and batch.row is None and batch.weight is None:
-                rows = count(batch, context)  # nothing is read of the rows: which they are does not matter
+                rows = count(batch, context)  # no column is live, so only the row count matters
                 return Batch({}, rows) if rows else None
             found = self._found(batch, context) if self.lenient else positions(batch, context)
             if not len(found):
@@ -97,7 +97,7 @@ class Filter(Operator):
             yield from prefixed(batch, kept)
 
     def _found(self, batch: Batch, context: Context) -> IntArray:
-        """The rows on which the predicate is true or fails."""
+        """Return the positions of the rows for which the predicate is true or raises."""
         assert self._positions is not None
         try:
             return self._positions(batch, context)
@@ -113,9 +113,9 @@ class Filter(Operator):
 
 
 class BoundNodes(Operator):
-    """The rows on which variables are nodes, of a pattern that finds them bound: null matches nothing.
+    """Check that the already bound variables of a pattern hold nodes.
 
-    Anything else there is a TypeMismatch.
+    Rows with a null are dropped. Any other value that is not a node raises TypeMismatch.
     """
 
     input: Operator

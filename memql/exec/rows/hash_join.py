@@ -1,12 +1,10 @@
-"""Hash join of two parts of a pattern on the nodes that they share.
+"""Hash join of two subpatterns on their shared nodes.
 
-Two halves that meet in the middle, or come together around a cycle, are each found by themselves: the right one is held
-in a table by its shared nodes (``hash_table``), and each batch of the left one looks its own up.
+The right (build) side is loaded into a ``hash_table``, and the left side probes it batch by batch. If the build side
+exceeds its share of memory, both sides are partitioned to disk and joined partition by partition (the grace hash join;
+Kitsuregawa, Tanaka and Moto-oka 1983).
 
-Where the right side outgrows its share of memory, both are dealt out to a temporary file by a hash of their keys and
-joined part by part (Kitsuregawa, Tanaka and Moto-oka 1983: the grace hash join).
-
-Weights multiply. Where nothing but the number of right rows is read they are added up, and make no rows.
+The weights of joined rows multiply. If no right column is read, matches only increase the left row's weight.
 """
 
 from __future__ import annotations
@@ -34,20 +32,20 @@ from ..runtime.traversal import degree_slices, element_slots, multiplied, summed
 from .hash_table import Table
 
 _HASH: Final = " hash "
-"""What the columns with hashes of values are called, and a number."""
+"""The name prefix of the temporary columns that hold hashes of join values."""
 
 
 class Half(Struct):
-    """The right rows of a join, in a table by their keys. Without ``table`` there are none."""
+    """The build side of a join: its rows and their hash table, which is None if there are no rows."""
 
     rows: Batch
     table: Table | None = None
     ways: IntArray | None = None
-    """By place of the table how many rows it holds, where nothing else of them is asked for."""
+    """The weighted row count of each bucket; set if the join needs only match counts."""
 
 
 class Kept:
-    """What one run keeps of a join whose right half serves all frames; ``half`` None until it is known."""
+    """A per-statement cache for a build side that all frames share. ``half`` is None until it is built."""
 
     __slots__ = ("half",)
 
@@ -56,15 +54,16 @@ class Kept:
 
 
 class HashJoin(Operator):
-    """Each pair of a left and a right row with the same ``keys``, which are nodes that both have.
+    """Join left and right rows that agree on the node variables in ``keys``. Null keys never match.
 
-    ``shown``: the columns of the right side that something reads. ``apart``: pairs of a left and a right relationship
-    (or list of them) that must not be, or share, the same one. ``correlated``: the right side, too, begins with the
-    frame's argument, so rows belong together only where their argument row is the same; otherwise it reads nothing
-    of the frame and runs once, for all argument rows. ``values``: pairs of a left and a right value, too, that must be
-    equal: by their hashes, which are the same for equal values and, by chance, for others, so that whoever needs to
-    know tests again. A null equals nothing. ``kept``: the plan is run for many frames, and the right half, which is not
-    ``correlated``, found for the first of them.
+    Attributes:
+        shown: the right columns that later operators read.
+        apart: pairs of left and right relationship (or list) variables that must have no relationship in common.
+        correlated: the right side also reads the frame's argument, so the argument row is part of the key. Otherwise
+            the right side runs once for all argument rows.
+        values: pairs of left and right expressions that must also be equal. Only their hashes are compared, so a later
+            filter must reject collisions.
+        kept: build the uncorrelated right side for the first frame and reuse it for later frames.
     """
 
     left: Operator
@@ -99,7 +98,7 @@ class HashJoin(Operator):
             yield from self._matched(left, self._hashed(right, 1, context), by_row, context, spill, 0, kept)
 
     def _hashed(self, batches: Iterator[Batch], side: int, context: Context) -> Iterator[Batch]:
-        """The rows that can have partners, with the hashes of their values as columns."""
+        """Drop rows with a null key and add a hash column for each join value."""
         evaluators = self._values[side]
         for batch in batches:
             live = _live(batch, self.keys)
@@ -128,7 +127,7 @@ class HashJoin(Operator):
         level: int,
         kept: Kept | None = None,
     ) -> Iterator[Batch]:
-        """The join of two sides, in memory; where the right one outgrows its share, part by part (grace hash join)."""
+        """Join in memory, or partition both sides recursively if the build side exceeds its share of memory."""
         held: list[Batch] = []
         with context.held() as memory:
             for batch in right:
@@ -160,7 +159,7 @@ class HashJoin(Operator):
             yield from self._met(left, half, by_row, context)
 
     def _met(self, left: Iterator[Batch], half: Half, by_row: bool, context: Context) -> Iterator[Batch]:
-        """The left rows with their partners."""
+        """Probe the build side with each left batch and yield the matches."""
         if half.table is None:
             return
         for batch in left:
@@ -181,7 +180,7 @@ class HashJoin(Operator):
         return parts
 
     def _ways(self, built: Batch, table: Table) -> IntArray | None:
-        """By place of the table how many right rows it holds, where nothing else of them is asked for."""
+        """Return the weighted row count of each bucket, or None if the join needs the individual rows."""
         if self.shown or self.apart or self.values or not table.perfect:
             return None
         if built.weight is None:
@@ -205,7 +204,7 @@ class HashJoin(Operator):
             some = live[start:stop]
             here, begins = counts.take(some), starts.take(some)
             total = int(here.sum())
-            # A single row may have more partners than one batch holds.
+            # A single row can have more matches than fit in one batch.
             for low in range(0, total, size):
                 context.check()
                 if total <= size:
@@ -229,7 +228,7 @@ class HashJoin(Operator):
         if self.values:
             batch = batch.only([name for name in batch.columns if not name.startswith(_HASH)])
         if not self.shown:
-            # Nothing of the right rows is read: as many as there are, as weights.
+            # No right column is read, so add up the matches as weights.
             weights = np.ones(len(rows), np.int64) if built.weight is None else built.weight.take(rows)
             factor = summed(weights, positions, batch.length)
             kept = np.flatnonzero(factor)
@@ -260,7 +259,7 @@ def _integers(column: Column) -> IntArray:
 
 
 def _live(batch: Batch, keys: Sequence[str]) -> IntArray:
-    """The rows whose keys are all there."""
+    """Return the positions of the rows that have no null key."""
     keep: BoolArray | None = None
     for name in keys:
         nulls = batch.columns[name].nulls()
@@ -270,9 +269,9 @@ def _live(batch: Batch, keys: Sequence[str]) -> IntArray:
 
 
 def relationships_apart(left: Column, right: Column, positions: IntArray, rows: IntArray) -> BoolArray:
-    """True where ``left`` at ``positions[i]`` and ``right`` at ``rows[i]`` have no relationship in common.
+    """Return a mask that is true if ``left[positions[i]]`` and ``right[rows[i]]`` share no relationship.
 
-    Each is a column of relationships or of lists of them.
+    Each column holds either relationships or lists of relationships.
     """
     if isinstance(left, TypedColumn) and isinstance(right, TypedColumn):
         return left.data.take(positions) != right.data.take(rows)
@@ -285,7 +284,7 @@ def relationships_apart(left: Column, right: Column, positions: IntArray, rows: 
 
 
 def _members(column: Column, positions: IntArray) -> tuple[IntArray, IntArray]:
-    """(which of ``positions``, relationship) for each relationship that the column has there."""
+    """Flatten the selected rows into parallel arrays of (index into ``positions``, relationship slot)."""
     taken = column.take(positions)
     if isinstance(taken, TypedColumn):
         return np.arange(len(positions)), taken.data

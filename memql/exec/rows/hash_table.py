@@ -1,9 +1,8 @@
-"""The table of a hash join: rows by the numbers of what they share.
+"""The build-side table of a hash join.
 
-Slots are small dense numbers, so the table is an array of places by slot where that is not much larger than the rows
-(the perfect hash; DESIGN 4.3), and by a hash of the combined slots elsewhere (Knuth 1973, 6.4), whose collisions are
-compared. It is filled run by run by counting (a radix partition on one digit), so that nothing handles more than one
-bounded run at a time.
+Slots are small, dense integers, so keys address buckets directly (a perfect hash) if the key range is not much larger
+than the row count. Otherwise the table uses multiplicative hashing (Knuth 1973, 6.4) and compares keys to resolve
+collisions. A counting sort fills it in chunks of bounded size.
 """
 
 from __future__ import annotations
@@ -19,20 +18,20 @@ from memoradb.core.columns import BoolArray, IntArray
 from ..runtime.context import Context
 
 DENSE_FACTOR: Final = 32
-"""Places of an array by slot for each row that it holds, up to which it serves as the table."""
+"""The maximum number of buckets per row for direct addressing."""
 
 DENSE_PLACES: Final = 1 << 16
-"""Places that are never too many."""
+"""The number of buckets up to which direct addressing is used regardless of the row count."""
 
 RUN_ROWS: Final = 1 << 17
-"""Rows that one step of filling a table sorts: a few milliseconds."""
+"""The number of rows sorted per build step; a step takes a few milliseconds."""
 
 _MIX: Final = np.uint64(0x9E3779B97F4A7C15)
-"""2^64 over the golden ratio: multiplicative hashing."""
+"""The multiplier for Fibonacci hashing: 2^64 divided by the golden ratio."""
 
 
 class Codes:
-    """Combinations of a few columns of slots as one number each: equal exactly for equal combinations."""
+    """Packs a multi-column key into one integer, without collisions if ``exact`` is set."""
 
     def __init__(self, parts: Sequence[IntArray]) -> None:
         self._sizes = [int(part.max()) + 1 if len(part) else 1 for part in parts]
@@ -40,11 +39,11 @@ class Codes:
         for size in self._sizes:
             room *= size
         self.room = room
-        """One above the highest code, where that fits into 62 bits: what does not is mixed, and not exact."""
+        """The size of the key space. If it exceeds 62 bits, keys are hashed instead of packed."""
         self.exact = room < 1 << 62
 
     def of(self, parts: Sequence[IntArray]) -> tuple[IntArray, BoolArray | None]:
-        """(codes, which rows can have equals among the columns that this was made of; None for all)."""
+        """Return the codes and a mask of the rows within the build side's key range (None if all are)."""
         inside: BoolArray | None = None
         codes: IntArray | None = None
         for part, size in zip(parts, self._sizes, strict=True):
@@ -63,7 +62,7 @@ class Codes:
 
 
 class Table:
-    """Rows by the codes of their keys: for each code the places of its rows in ``order``."""
+    """A hash table that lists row numbers in ``order``, contiguously for each bucket."""
 
     def __init__(self, parts: Sequence[IntArray], context: Context) -> None:
         self._parts = parts
@@ -71,7 +70,7 @@ class Table:
         rows = len(parts[0])
         dense = max(DENSE_FACTOR * rows, DENSE_PLACES)
         self.perfect = self._codes.exact and self._codes.room <= dense
-        """Whether rows in one place all have the same key."""
+        """Whether the table is collision-free, so that all rows in a bucket have the same key."""
         self._bits = 0 if self.perfect else max(4, (2 * rows).bit_length())
         places = self._codes.room if self.perfect else 1 << self._bits
         buckets = np.empty(rows, np.int64)
@@ -87,7 +86,7 @@ class Table:
 
     @property
     def bytes(self) -> int:
-        """What the table keeps, beside the rows themselves."""
+        """The memory used by the table, in bytes, excluding the rows themselves."""
         return self.order.nbytes + self.counts.nbytes + self._starts.nbytes + sum(p.nbytes for p in self._parts)
 
     def _buckets(self, codes: IntArray) -> IntArray:
@@ -96,7 +95,7 @@ class Table:
         return ((codes.astype(np.uint64) * _MIX) >> np.uint64(64 - self._bits)).astype(np.int64)
 
     def find(self, parts: Sequence[IntArray]) -> tuple[IntArray, IntArray]:
-        """For each row of ``parts`` (where its candidates begin in ``order``, how many there are)."""
+        """Return, for each probe key, its bucket's offset in ``order`` and the number of candidates there."""
         codes, inside = self._codes.of(parts)
         if inside is not None:
             codes = np.where(inside, codes, 0)
@@ -107,14 +106,14 @@ class Table:
         return self._starts.take(buckets), counts
 
     def of_place(self, parts: Sequence[IntArray], numbers: IntArray) -> IntArray:
-        """For each row of ``parts`` the number of its place, 0 where it has none; of a ``perfect`` table."""
+        """Return ``numbers[bucket]`` for each probe key, or 0 if out of range. Requires a ``perfect`` table."""
         codes, inside = self._codes.of(parts)
         if inside is None:
             return numbers.take(codes)
         return np.where(inside, numbers.take(np.where(inside, codes, 0)), 0)
 
     def equal(self, parts: Sequence[IntArray], positions: IntArray, rows: IntArray) -> BoolArray | None:
-        """Whether candidate ``rows[i]`` has the key of row ``positions[i]``; None where all have."""
+        """Compare the keys of build row ``rows[i]`` and probe row ``positions[i]``; None means all match."""
         if self.perfect:
             return None
         same: BoolArray | None = None
@@ -125,7 +124,7 @@ class Table:
 
 
 def _counted_sort(buckets: IntArray, free: IntArray, context: Context) -> IntArray:
-    """The rows by bucket, in order within each; ``free`` is where each bucket begins, and is used up."""
+    """Return row numbers stably sorted by bucket. ``free`` holds the bucket offsets and is overwritten."""
     order = np.empty(len(buckets), np.int64)
     for start in range(0, len(buckets), RUN_ROWS):
         context.check()

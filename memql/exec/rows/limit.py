@@ -1,4 +1,4 @@
-"""SKIP and LIMIT, per row of the frame; weights are split where the bound falls inside one."""
+"""SKIP and LIMIT, applied per argument row. A weighted row that straddles a bound has its weight reduced."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from ..runtime.operator import Frame, Operator
 
 
 def row_count(expr: Expr, frame: Frame, context: Context, clause: str) -> int:
-    """The value of a SKIP or LIMIT: a whole number, 0 or more. Its errors are the statement's syntax, found late."""
+    """Evaluate a SKIP or LIMIT count; raise MemQLSyntaxError unless it is a non-negative integer."""
     if isinstance(expr, Literal):
         value = expr.value
     elif isinstance(expr, Parameter):
@@ -42,25 +42,25 @@ def row_count(expr: Expr, frame: Frame, context: Context, clause: str) -> int:
 
 
 class Window:
-    """Passes the rows ``skip`` to ``skip + count`` of each argument row."""
+    """Selects rows ``skip`` to ``skip + count`` of a stream, counting separately for each argument row."""
 
     def __init__(self, skip: int, count: int | None, frame: Frame) -> None:
         self._skip = skip
-        # Rows are counted in 64 bits: a sum beyond them bounds nothing.
+        # Row counters have 64 bits, so a larger bound is the same as no bound.
         self._end = None if count is None or skip + count > INTEGER_MAX else skip + count
         self._seen = np.zeros(max(frame.n, 1), np.int64)
 
     def full(self) -> BoolArray | None:
-        """By argument row: whether no row of it can pass any more; None where there is no end."""
+        """Return a mask of the argument rows that have reached the limit, or None if there is no limit."""
         return None if self._end is None else self._seen >= self._end
 
     def satisfied(self) -> bool:
-        """Whether no row can pass any more."""
+        """Return whether every argument row has reached the limit."""
         full = self.full()
         return full is not None and bool(full.all())
 
     def take(self, batch: Batch) -> Batch | None:
-        """The rows of ``batch`` that pass; None where none does."""
+        """Advance over ``batch`` and return its rows inside the window, or None if there are none."""
         if len(self._seen) == 1 and batch.weight is None:
             return self._sliced(batch)
         rows, weights = batch.rows(), batch.weights()
@@ -81,7 +81,7 @@ class Window:
         return Batch(out.columns, out.length, out.row, weight)
 
     def _sliced(self, batch: Batch) -> Batch | None:
-        """The same where rows of one argument row each count once: those that pass lie together."""
+        """Implement ``take`` as a slice, for unweighted rows of a single argument row."""
         before = self._seen.item(0)
         self._seen[0] = after = before + batch.length
         start = max(self._skip - before, 0)
@@ -89,7 +89,7 @@ class Window:
         return batch.slice(start, stop) if start < stop else None
 
     def _counted(self, rows: IntArray, weights: IntArray) -> IntArray:
-        """How many rows of its own argument row went before each row."""
+        """Return each row's weighted offset within its argument row, and advance the counters."""
         order = np.argsort(rows, kind="stable")
         sorted_rows, sorted_weights = rows.take(order), weights.take(order)
         total = np.cumsum(sorted_weights)
@@ -102,7 +102,7 @@ class Window:
 
 
 class Limit(Operator):
-    """The first ``count`` rows. ``exhaust``: the input writes, so all of it runs whatever is wanted."""
+    """Emit the first ``count`` rows. With ``exhaust``, drain the input anyway because it writes."""
 
     input: Operator
     count: Expr
@@ -135,7 +135,7 @@ class Limit(Operator):
 
 
 class Skip(Operator):
-    """All but the first ``count`` rows."""
+    """Discard the first ``count`` rows."""
 
     input: Operator
     count: Expr

@@ -1,4 +1,4 @@
-"""CALL: a procedure for each input row."""
+"""The operator for procedure calls."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ..runtime.operator import Frame, Operator
 
 
 class ProcedureCall(Operator):
-    """Rows of the procedure beside each input row; a void one passes its rows on."""
+    """Call a procedure for each input row and join its results to the row. Void procedures pass rows through."""
 
     input: Operator
     procedure: str

@@ -1,4 +1,4 @@
-"""Projection: new columns."""
+"""The projection operator."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ..runtime.operator import Frame, Operator
 
 
 class Project(Operator):
-    """``items`` as columns; ``keep``: beside the input's."""
+    """Evaluate ``items`` into columns. With ``keep``, retain the input columns too."""
 
     input: Operator
     items: tuple[tuple[str, Expr], ...]

@@ -1,4 +1,4 @@
-"""The root of a plan: result columns in order."""
+"""The root operator of a plan."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ..runtime.operator import Frame, Operator
 
 
 class ProduceResults(Operator):
-    """Only the columns of the result, in order. Without columns rows are drained for their effects."""
+    """Emit the result columns in order. If there are none, drain the input for its side effects."""
 
     input: Operator
     columns: tuple[tuple[str, str], ...]
@@ -19,7 +19,7 @@ class ProduceResults(Operator):
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
             if self.columns:
-                # Two result columns may show one variable: number them apart.
+                # Key the columns by position, because two of them can refer to the same variable.
                 columns = {f"{i}": batch.columns[v] for i, (_, v) in enumerate(self.columns)}
                 yield Batch(columns, batch.length, batch.row, batch.weight)
 

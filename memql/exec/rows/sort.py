@@ -1,4 +1,4 @@
-"""Sort, and Top: the first rows of a sort without sorting the rest."""
+"""The sort and top-k operators."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from .limit import Window, row_count
 from .sorted_runs import ExternalSort, Ordering
 
 _KEY_PREFIX = "\0key"
-"""Key columns travel with their rows under names that no variable has."""
+"""The name prefix of temporary sort key columns, chosen not to clash with a variable."""
 
 
 def _show(keys: tuple[SortKey, ...]) -> str:
@@ -30,7 +30,7 @@ def _show(keys: tuple[SortKey, ...]) -> str:
 
 
 Keys = list[tuple[str, Evaluator, bool]]
-"""Of each key the name of its column, what computes it, and whether it is descending."""
+"""Compiled sort keys, each as (column name, evaluator, descending)."""
 
 
 def _compiled(keys: tuple[SortKey, ...]) -> Keys:
@@ -50,7 +50,7 @@ def _ordering(keys: Keys, frame: Frame, context: Context) -> Ordering:
 
 
 def _sorted(batches: Iterator[Batch], keys: Keys, frame: Frame, context: Context) -> Iterator[Batch]:
-    """All rows in order; stable."""
+    """Sort all rows stably, spilling if necessary."""
     with context.spill() as spill, ExternalSort(_ordering(keys, frame, context), context, spill) as sort:
         for batch in batches:
             sort.add(_with_keys(batch, keys, context))
@@ -61,7 +61,7 @@ def _sorted(batches: Iterator[Batch], keys: Keys, frame: Frame, context: Context
 
 
 class Sort(Operator):
-    """All rows, ordered by ``keys``; stable."""
+    """Sort the input by ``keys``. The sort is stable."""
 
     input: Operator
     keys: tuple[SortKey, ...]
@@ -78,12 +78,12 @@ class Sort(Operator):
 
 
 class Top(Operator):
-    """The first ``limit`` rows after ``skip`` of a sort; what is held is cut back as it grows.
+    """Emit ``limit`` rows after the first ``skip`` in sort order, keeping only the best candidates in memory.
 
-    Of one argument row no more than is wanted is ever sorted: a batch is first cut to the rows whose first key is not
-    behind the last one wanted so far. So many rows that this does not pay are sorted whole, which may go to disk.
+    With a single argument row, each batch is prefiltered against the first key of the current k-th row, and only the k
+    winners are sorted. For large k the operator falls back to a full sort, which can spill.
 
-    LIMIT 0 asks for no row at all, unless ``exhaust``: the input writes, so all of it runs whatever is wanted.
+    LIMIT 0 does not run the input unless ``exhaust`` is set, which means that the input writes.
     """
 
     input: Operator
@@ -113,7 +113,7 @@ class Top(Operator):
                 yield out
 
     def _first(self, batches: Iterator[Batch], wanted: int, frame: Frame, context: Context) -> Iterator[Batch]:
-        """The first ``wanted`` rows of each argument row, in order."""
+        """Yield the first ``wanted`` rows of each argument row, in sort order."""
         ordering = _ordering(self._keys, frame, context)
         held: list[Batch] = []
         rows = taken = 0
@@ -145,7 +145,7 @@ class Top(Operator):
                 yield out.slice(start, start + context.rows_max)
 
     def _cut(self, batch: Batch, ordering: Ordering, wanted: int, frame: Frame) -> Batch:
-        """The first ``wanted`` rows of each argument row, in order. A weight does not count: it only adds rows."""
+        """Keep the best ``wanted`` rows per argument row, sorted. Ignoring weights can only keep too many."""
         if frame.n == 1:
             return batch.take(least_positions(ordering.columns(batch), wanted))
         batch = ordering.sorted(batch)
@@ -155,14 +155,14 @@ class Top(Operator):
         return batch.take(np.flatnonzero(place < wanted))
 
     def _bound(self, best: Batch, rows: int) -> tuple[object, int] | None:
-        """The first key of the last row wanted so far, where others can be compared with it as integers."""
+        """Return the order code of the last candidate's first key, or None if the key has no integer codes."""
         if not best.length:
             return None
         found = order_codes(best.columns[f"{_KEY_PREFIX}0"], rows)
         return None if found is None else (found[0], int(found[1][-1]))
 
     def _within(self, batch: Batch, bound: tuple[object, int], rows: int) -> Batch:
-        """The rows that are not behind ``bound`` by their first key."""
+        """Drop the rows whose first key sorts after ``bound``."""
         found = order_codes(batch.columns[f"{_KEY_PREFIX}0"], rows)
         if found is None or found[0] != bound[0]:
             return batch

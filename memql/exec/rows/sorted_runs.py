@@ -1,13 +1,12 @@
-"""Merging sorted runs, in memory or in a temporary file, a bounded piece at a time.
+"""External merge sort that merges in chunks of bounded size.
 
-Each run knows the sort key of every so many rows (*fences*). Fences of all runs, sorted, cut the result into pieces of
-bounded size (sampling at regular distance: Li et al., On the versatility of parallel sorting by regular sampling,
-1993); ties are cut by run and position, so that each cut falls at one exact place in every run, found by binary
-search. A piece is what lies between two cuts, run after run, sorted anew: stable, because runs are in order of
-arrival.
+Each run samples its sort keys at regular intervals (*fences*). The sorted fences of all runs split the output into
+bounded chunks (Li et al., On the versatility of parallel sorting by regular sampling, 1993). Ties are broken by run and
+position, so binary search finds an exact split point in every run. Each chunk is concatenated from the runs and sorted
+again, which is stable because runs are kept in arrival order.
 
-Keys are compared as ``order_key`` says, the law itself, so that runs whose keys have different forms merge as well;
-that costs a few comparisons for each run and piece, none for each row.
+Fences are compared with the scalar ``order_key``, so runs with different column encodings can be merged. This costs a
+few comparisons per run and chunk, and none per row.
 """
 
 from __future__ import annotations
@@ -28,19 +27,19 @@ from ..runtime.context import Context, batch_bytes
 from ..runtime.spill import Place, Spill
 
 FENCE_ROWS: Final = 1_024
-"""Rows from one fence to the next, and of one block on disk."""
+"""The number of rows between fences, which is also the size of a block on disk."""
 
 LISTED_RUN_ROWS: Final = 8_192
-"""Rows that are sorted at once where their keys are Python values: some ten microseconds each."""
+"""The number of rows per run if keys are Python objects, which take about ten microseconds each to sort."""
 
 MERGED_RUNS_MAX: Final = 64
-"""Runs of a temporary file that are merged at once: more are first merged into one longer run."""
+"""The merge fan-in: when a level has this many disk runs, they are merged into one longer run."""
 
 Key = tuple[Any, ...]
 
 
 class _Descending:
-    """A key part that sorts the other way round."""
+    """Wraps a key component to reverse its sort order."""
 
     __slots__ = ("key",)
 
@@ -57,28 +56,28 @@ class _Descending:
 
 
 class Ordering:
-    """How rows are sorted: the names of key columns, each descending or not, after the argument row ``by_row``."""
+    """A sort order given as (column name, descending) pairs. With ``by_row``, the argument row sorts first."""
 
     def __init__(self, keys: Sequence[tuple[str, bool]], by_row: bool, check: Callable[[], None]) -> None:
         self._keys = keys
         self._by_row = by_row
         self._check = check
-        """Called where sorting takes long: it may stop the statement."""
+        """The cancellation check, called periodically during long sorts."""
 
     def columns(self, batch: Batch) -> list[tuple[Column, bool]]:
-        """The key columns of a batch, with their directions."""
+        """Return the key columns of ``batch`` with their descending flags."""
         return [(batch.columns[name], descending) for name, descending in self._keys]
 
     def row_of(self, batch: Batch) -> IntArray | None:
-        """The argument rows, where they count."""
+        """Return the argument rows if they are part of the sort key, otherwise None."""
         return batch.rows() if self._by_row else None
 
     def sorted(self, batch: Batch) -> Batch:
-        """``batch`` in order; stable."""
+        """Return ``batch`` stably sorted."""
         return batch.take(sort_positions(self.columns(batch), self.row_of(batch), self._check))
 
     def key(self, batch: Batch, position: int) -> Key:
-        """The sort key of one row."""
+        """Return the sort key of one row."""
         parts: list[Any] = [int(batch.rows()[position])] if self._by_row else []
         for name, descending in self._keys:
             part = order_key(batch.columns[name].item(position))
@@ -87,7 +86,7 @@ class Ordering:
 
 
 class _Keys:
-    """The sort keys of a sorted batch as a sequence, made when looked at."""
+    """A lazy sequence of a sorted batch's keys, for binary search."""
 
     def __init__(self, ordering: Ordering, batch: Batch) -> None:
         self._ordering = ordering
@@ -101,7 +100,7 @@ class _Keys:
 
 
 class MemoryRun:
-    """A sorted batch."""
+    """A sorted run held in memory as one batch."""
 
     def __init__(self, batch: Batch, ordering: Ordering) -> None:
         self._batch = batch
@@ -111,17 +110,17 @@ class MemoryRun:
         self.fences = [(self._keys[i], i) for i in range(FENCE_ROWS - 1, batch.length, FENCE_ROWS)]
 
     def cut(self, key: Key, after: bool, low: int) -> int:
-        """Where ``key`` falls, not before ``low``: in front of rows that are equal to it, or ``after`` them."""
+        """Return the insertion point of ``key``, at least ``low``: before equal rows, or ``after`` them."""
         return (bisect_right if after else bisect_left)(self._keys, key, low)
 
     def read(self, start: int, stop: int) -> Iterator[Batch]:
-        """The rows of a range."""
+        """Yield the rows from ``start`` up to ``stop``."""
         if start < stop:
             yield self._batch.slice(start, stop)
 
 
 class DiskRun:
-    """A sorted run in blocks of a temporary file, read from front to back; one block is in memory."""
+    """A sorted run in a spill file, read sequentially with one block cached in memory."""
 
     def __init__(self, places: list[Place], last: list[Key], spill: Spill, ordering: Ordering) -> None:
         self._places = places
@@ -140,7 +139,7 @@ class DiskRun:
         return self._batch
 
     def cut(self, key: Key, after: bool, low: int) -> int:
-        # The first block whose last row is at or behind the cut holds it.
+        # The split point is in the first block whose last row does not precede it.
         block = (bisect_right if after else bisect_left)(self._last, key)
         if block == len(self._places):
             return self.length
@@ -160,16 +159,16 @@ Run = MemoryRun | DiskRun
 
 
 def merged(runs: Sequence[Run], ordering: Ordering, context: Context) -> Iterator[Batch]:
-    """The rows of all runs in order, in pieces of about ``SORT_RUN_ROWS`` rows; ties in order of the runs."""
+    """Merge the runs into chunks of about ``SORT_RUN_ROWS`` rows. Earlier runs win ties."""
     if len(runs) == 1:
         run = runs[0]
         for start in range(0, run.length, SORT_RUN_ROWS):
             pieces = list(run.read(start, min(start + SORT_RUN_ROWS, run.length)))
             yield concat_batches(pieces)
         return
-    # A fence is one place in the result: its key, then its run, then its position.
+    # (key, run, position) identifies a unique position in the output.
     fences = sorted((key, number, position) for number, run in enumerate(runs) for key, position in run.fences)
-    # Between two cuts there are at most the fences between them, and less than one more for each run.
+    # A chunk holds one block per fence inside it, plus less than one block per run.
     step = 2 * max(run.length for run in runs) // FENCE_ROWS
     step = max(LISTED_RUN_ROWS // FENCE_ROWS, min(step, SORT_RUN_ROWS // FENCE_ROWS))
     lows = [0] * len(runs)
@@ -191,9 +190,9 @@ def merged(runs: Sequence[Run], ordering: Ordering, context: Context) -> Iterato
 
 
 class ExternalSort:
-    """Sorts what ``add`` brings: in runs in memory, and beyond a share of the statement's memory in a file.
+    """Sorts batches in memory and spills sorted runs once it exceeds its share of the statement's memory.
 
-    Knuth 1998, section 5.4: runs are formed in memory, written, and merged; where there are many, in several passes.
+    Large numbers of runs are merged in several passes (Knuth 1998, section 5.4).
     """
 
     def __init__(self, ordering: Ordering, context: Context, spill: Spill) -> None:
@@ -215,7 +214,7 @@ class ExternalSort:
         self._memory.__exit__()
 
     def add(self, batch: Batch) -> None:
-        """Further rows, with their key columns."""
+        """Add a batch, which must include the key columns."""
         self._loose.append(batch)
         self._loose_rows += batch.length
         self._loose_bytes += batch_bytes(batch)
@@ -227,7 +226,7 @@ class ExternalSort:
             self._write()
 
     def _run_rows(self, batch: Batch) -> int:
-        """How many rows are sorted at once: fewer where it is done one by one."""
+        """Return the target run length, which is shorter if keys must be compared in Python."""
         listed = any(isinstance(column, ListColumn) for column, _ in self._ordering.columns(batch))
         return LISTED_RUN_ROWS if listed else SORT_RUN_ROWS
 
@@ -242,7 +241,7 @@ class ExternalSort:
         self._context.check()
 
     def _write(self) -> None:
-        """Everything in memory becomes one run of the file."""
+        """Merge all in-memory runs into one run on disk."""
         self._keep(self._written(self._runs), 0)
         self._runs, self._runs_bytes = [], 0
         self._memory.keep_only(0)
@@ -267,7 +266,7 @@ class ExternalSort:
         return DiskRun(places, last, self._spill, self._ordering)
 
     def result(self) -> Iterator[Batch]:
-        """All rows in order, in pieces; nothing is added after."""
+        """Yield all rows in sort order. ``add`` must not be called afterwards."""
         self._close_run()
         runs: list[Run] = [run for level in reversed(self._levels) for run in level]
         runs.extend(self._runs)

@@ -12,7 +12,7 @@ from .distinct import distinct_rows
 
 
 class Union(Operator):
-    """The rows of all inputs, one after the other; distinct unless ``all``."""
+    """Concatenate the inputs, removing duplicates unless ``all`` is set."""
 
     inputs: tuple[Operator, ...]
     columns: tuple[str, ...]

@@ -1,4 +1,4 @@
-"""UNWIND: a row for each element."""
+"""The UNWIND operator."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from ..runtime.operator import Frame, Operator
 
 
 class Unwind(Operator):
-    """Null gives no row, anything that is no list gives itself."""
+    """Emit one row per list element. Null produces no row; any other non-list value produces one row."""
 
     input: Operator
     source: Expr
@@ -70,7 +70,7 @@ class Unwind(Operator):
 
 
 def _cut(column: Column, items_max: int) -> Iterator[Column]:
-    """The list of a single row in parts of at most ``items_max`` items."""
+    """Split the list of a single-row column into chunks of at most ``items_max`` items."""
     if isinstance(column, RaggedColumn) and column.mask is None:
         start, stop = map(int, column.offsets)
         if stop - start > items_max:
@@ -88,9 +88,9 @@ def _cut(column: Column, items_max: int) -> Iterator[Column]:
 
 
 def _parts(column: Column, rows_max: int) -> Iterator[tuple[int, int]]:
-    """Ranges of rows whose lists together have at most ``rows_max`` items, or that are one row.
+    """Yield row ranges that have at most ``rows_max`` list items in total or consist of a single row.
 
-    A batch of 16K rows with 100K items each would not fit into memory at once.
+    Unwinding a batch of 16K rows with 100K items each at once would exhaust memory.
     """
     if isinstance(column, ConstantColumn):
         sizes = np.full(len(column), len(column.value) if isinstance(column.value, list) else 1, np.int64)

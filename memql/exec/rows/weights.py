@@ -1,4 +1,4 @@
-"""Weights made into rows, where something must be done once for each."""
+"""Expansion of weighted rows into duplicates."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ..runtime.operator import Frame, Operator
 
 
 class ExpandWeights(Operator):
-    """A row of weight three as three rows: what is above it is volatile, so each must be evaluated."""
+    """Replace a row of weight n with n rows, so that volatile expressions are evaluated once for each."""
 
     input: Operator
 
@@ -31,7 +31,7 @@ class ExpandWeights(Operator):
 
 
 def _pieces(batch: Batch, rows_max: int) -> Iterator[Batch]:
-    """``batch`` in rows; a single row of a large weight in batches of bounded size."""
+    """Expand the weights of ``batch``, splitting a single heavy row across batches of ``rows_max`` rows."""
     assert batch.weight is not None
     if batch.length > 1:
         yield batch.expanded()

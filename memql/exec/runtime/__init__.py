@@ -1,1 +1,11 @@
-"""What all operators share: the protocol, the run's context, spilling and profiling."""
+"""Infrastructure shared by all operators. Start with ``operator``, then ``context``.
+
+- ``operator``: the operator protocol and frames.
+- ``context``: per-statement state, cancellation and memory accounting.
+- ``calls``: the interfaces through which procedures run nested statements.
+- ``deferred_errors``: row-at-a-time error semantics for batches.
+- ``spill``, ``partitions``: temporary files and hash partitioning.
+- ``traversal``: helpers for operators that follow relationships.
+- ``materialise``, ``path_values``: conversion of slots into result values.
+- ``profile``: per-operator measurements.
+"""

@@ -1,4 +1,4 @@
-"""What a statement needs for the procedures that it calls: who runs their statements, and in which transaction."""
+"""The engine and transaction interfaces through which procedures run nested statements."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ if TYPE_CHECKING:
 
 
 class Running(threading.local):
-    """What a thread is running for a database."""
+    """Thread-local record of the procedure call in progress on one database."""
 
     context: Context | None = None
-    """The innermost statement whose procedure runs."""
+    """The context of the innermost statement that is calling a procedure."""
 
 
 class Engine(Protocol):
-    """Runs statements; ``caller`` is the statement whose procedure asks."""
+    """Executes statements. For a nested statement, ``caller`` is the context that called the procedure."""
 
     running: Running
 
@@ -33,7 +33,7 @@ class Engine(Protocol):
 
 
 class Committed(Protocol):
-    """Where a transaction stands in the log, and what it did."""
+    """The result of a commit: log position, transaction number and update counters."""
 
     @property
     def position(self) -> int: ...
@@ -44,7 +44,7 @@ class Committed(Protocol):
 
 
 class OwnTransaction(Protocol):
-    """One that a procedure's first write began."""
+    """An implicit transaction, started by a procedure's first write."""
 
     @property
     def origin(self) -> Origin | None: ...

@@ -1,4 +1,4 @@
-"""What one run of a statement carries: its view, parameters, clock, limits, and what it may be stopped by."""
+"""Per-statement execution state: graph view, parameters, clock, resource accounting and cancellation."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ T = TypeVar("T")
 __all__ = ["Cancellation", "Context", "Held", "KernelUse", "batch_bytes"]
 
 KernelUse: TypeAlias = Literal["auto", "always", "never"]
-"""On which batches vectorised kernels run; see ``Options.kernels``."""
+"""When to use vectorised kernels; see ``Options.kernels``."""
 
 _ROWS_MIN: Final[dict[KernelUse, tuple[int, int]]] = {
     "auto": (limits.KERNEL_ROWS_MIN, limits.GROUPING_ROWS_MIN),
@@ -48,9 +48,9 @@ _ROWS_MIN: Final[dict[KernelUse, tuple[int, int]]] = {
 
 
 class Cancellation:
-    """A switch that another thread may throw, and a deadline. Checked between batches.
+    """A cancellation token with an optional deadline. Any thread may cancel; operators check between batches.
 
-    ``others``: these stop the statement, too.
+    The statement also stops if any token in ``others`` is cancelled or expires.
     """
 
     def __init__(self, clock: Clock, deadline_ns: int | None = None, others: Sequence[Cancellation] = ()) -> None:
@@ -64,11 +64,11 @@ class Cancellation:
         self._cancelled = True
 
     def end_by(self, deadline_ns: int) -> None:
-        """Stop at ``deadline_ns``, where the deadline is not earlier anyhow."""
+        """Set the deadline to ``deadline_ns`` unless it is already earlier."""
         self._deadline_ns = deadline_ns if self._deadline_ns is None else min(self._deadline_ns, deadline_ns)
 
     def check(self) -> None:
-        """Cancelled or DeadlineExceeded where the statement must stop."""
+        """Raise Cancelled or DeadlineExceeded if the statement must stop."""
         if self._cancelled:
             raise Cancelled("The statement was cancelled.")
         if self._deadline_ns is not None and self._clock.monotonic_ns() > self._deadline_ns:
@@ -78,14 +78,14 @@ class Cancellation:
 
 
 def writer_of(view: GraphView) -> GraphWriter:
-    """A view, to write to; ReadOnlyDatabase where it is a snapshot."""
+    """Return ``view`` as a writer; raise ReadOnlyDatabase if it is a snapshot."""
     if not view.is_writable:
         raise ReadOnlyDatabase("This statement runs on a snapshot, which cannot be written to.")
     return view  # pyright: ignore[reportReturnType]
 
 
 class Held:
-    """The memory that one activation of an operator keeps: given back when its run ends, however it ends."""
+    """The memory reservation of one operator activation, released when its ``with`` block exits."""
 
     __slots__ = ("_bytes", "_context", "_counter")
 
@@ -93,7 +93,7 @@ class Held:
         self._context = context
         self._bytes = 0
         self._counter = None if context.profile is None else context.profile.running
-        """Of the operator that keeps it, where that is measured."""
+        """The owning operator's profile counter, or None if profiling is off."""
 
     def __enter__(self) -> Held:
         return self
@@ -104,14 +104,14 @@ class Held:
             self._counter.hold(-self._bytes)
 
     def add(self, bytes: int) -> None:
-        """Account more; QueryMemoryExceeded beyond the statement's limit."""
+        """Grow the reservation; raise QueryMemoryExceeded if the statement exceeds its limit."""
         self._bytes += bytes
         if self._counter is not None:
             self._counter.hold(bytes)
         self._context.hold(bytes)
 
     def keep_only(self, bytes: int) -> None:
-        """What is kept is so much now; QueryMemoryExceeded where it has grown beyond the statement's limit."""
+        """Resize the reservation to ``bytes``; raise QueryMemoryExceeded if it grows past the limit."""
         more = bytes - self._bytes
         self._bytes = bytes
         if self._counter is not None:
@@ -119,16 +119,17 @@ class Held:
         self._context.hold(more)
 
     def passed_on(self) -> int:
-        """What is kept stays when the run ends, and is somebody else's to account: so many bytes."""
+        """Release the reservation and return its size, so that the caller can account for the memory instead."""
         bytes = self._bytes
         self.keep_only(0)
         return bytes
 
     @property
     def crowded(self) -> bool:
-        """Whether this activation holds more than its share: time to write something to disk, where it can.
+        """Whether the reservation exceeds its share of memory, so that the operator should spill.
 
-        The share is a part of what the statement's others leave, so that several that spill get along.
+        The share is a fraction of the memory not held by other operators, which lets several spilling operators
+        coexist.
         """
         context = self._context
         return self._bytes * limits.SPILL_SHARE > context.memory_limit - (context.held_bytes - self._bytes)
@@ -136,7 +137,7 @@ class Held:
 
 @dataclass(slots=True)
 class Context:
-    """One run of one statement. Not shared between threads."""
+    """The state of one execution of a statement. Not shared between threads."""
 
     view: GraphView
     parameters: Mapping[str, Value]
@@ -146,40 +147,40 @@ class Context:
     functions: FunctionRegistry
     procedures: ProcedureRegistry
     past: Past | None = None
-    """Where the view comes from: what procedures about the graph's past ask."""
+    """Access to the graph's history, used by the history procedures."""
     position: int = 0
-    """The log position of what is committed in the view."""
+    """The log position of the last commit visible in the view."""
     batch_rows: int | None = None
     cancellation: Cancellation | None = None
     memory_bytes_max: int | None = None
     profile: Profile | None = None
     kernels: KernelUse = "auto"
     unchanging: bool = False
-    """The statement does not write: the view stays what it is while the statement runs."""
+    """Whether the statement is read-only, so that the view cannot change during execution."""
     kernels_off: frozenset[str] = frozenset()
-    """Operators and functions whose kernels are left out (tests)."""
+    """The operators and functions whose kernels are disabled; used by tests."""
     kernel_rows_min: int = field(default=0, init=False, repr=False)
-    """Batches of fewer rows run by scalar semantics on list columns."""
+    """The minimum batch size, in rows, for vectorised kernels; smaller batches are evaluated row by row."""
     grouping_rows_min: int = field(default=0, init=False, repr=False)
-    """The same where rows are grouped, sorted or looked up in a set."""
+    """The minimum batch size, in rows, for vectorised grouping, sorting and set lookups."""
     temporary_files: TemporaryFiles = SYSTEM_FILES
-    """Where files come from for what does not fit into memory."""
+    """The factory for spill files."""
     disk_bytes_max: int | None = None
     engine: Engine | None = None
-    """Runs the statements of procedures; see ``memql.nested``."""
+    """The engine that runs the nested statements of procedures; see ``memql.nested``."""
     options: Options | None = None
-    """How the statement runs."""
+    """The statement's execution options."""
     overlay: GraphWriter | None = None
-    """What it may change; None where it has no transaction."""
+    """The transaction's write overlay, or None if the statement has no transaction."""
     procedure: Procedure | None = field(default=None, init=False)
-    """The procedure that runs now."""
+    """The procedure that is currently running."""
     own: OwnTransaction | None = field(default=None, init=False)
-    """A transaction that a procedure's first write began; it ends with the statement."""
+    """The implicit transaction started by a procedure's first write; it ends with the statement."""
     _held_bytes: int = field(default=0, repr=False)
     _disk_bytes: int = field(default=0, init=False, repr=False)
     _spills: tuple[Spill, ...] = field(default=(), init=False, repr=False)
     memo: Memo = field(default_factory=Memo, init=False, repr=False)
-    """What kernels remember from batch to batch: see ``kernels.per_string``."""
+    """A cache that kernels and operators use across batches; see ``kernels.per_string``."""
 
     def __post_init__(self) -> None:
         self.kernel_rows_min, self.grouping_rows_min = _ROWS_MIN[self.kernels]
@@ -189,34 +190,34 @@ class Context:
     # --- procedures
 
     def execute(self, text: str, parameters: Mapping[str, Value] | None = None) -> StatementResult:
-        """Run a statement for a procedure, as a part of the statement that called it.
+        """Run a nested statement on behalf of a procedure.
 
-        It sees what that statement sees, also its changes, and runs within its limits. What it writes is committed with
-        it, and counted in its summary. One that fails changes nothing, and the procedure may go on.
+        The nested statement shares the calling statement's view, uncommitted changes and limits. Its writes commit with
+        the caller and count in the caller's summary. If it fails, it changes nothing and the procedure may continue.
 
         Raises:
-            MemQLError: it writes, and the procedure or the calling statement may only read.
+            MemQLError: the statement writes, but the procedure or its caller is read-only.
         """
         assert self.engine is not None, "the statement was run by a query engine"
         return self.engine.execute(text, parameters, caller=self)
 
     def origin(self, *, tool: str | None = None, reason: str | None = None) -> None:
-        """Say for a procedure what the calling statement's transaction is for: see ``core.origin``."""
+        """Record the tool and reason for the calling statement's transaction; see ``core.origin``."""
         self.put_origin(Origin(tool=tool, reason=reason))
 
     def put_origin(self, origin: Origin) -> None:
-        """Who asked for the calling statement's transaction, and why; what ``origin`` leaves out stays as it is."""
+        """Update the origin of the calling statement's transaction. Fields unset in ``origin`` are kept."""
         overlay = self.overlay if self.own is None else self.own.overlay
         if overlay is not None:
             overlay.put_origin(origin)
-        elif self.options is not None:  # for the transaction that its first write may yet begin
+        elif self.options is not None:  # save it for a transaction that a later write may start
             before = self.options.origin
             self.options = replace(self.options, origin=origin if before is None else before.updated(origin))
 
     def kept(self, owner: object, make: Callable[[], T]) -> T:
-        """What ``owner``, a part of the plan, keeps from one activation to the next: made by the first of them.
+        """Return the state cached for the plan node ``owner``, calling ``make`` on first use.
 
-        Where the statement writes, nothing is: what was true of the graph then may not be any more.
+        Statements that write get fresh state on every call, because cached results could be stale.
         """
         if not self.unchanging:
             return make()
@@ -226,51 +227,51 @@ class Context:
         return found
 
     def lifted(self, items: list[Value]) -> Column:
-        """A column of ``items``, in a typed form where they have one and kernels may use it."""
+        """Build a column from ``items``, typed if the values allow it and kernels are enabled."""
         return ListColumn(items) if self.kernels == "never" else lift(items)
 
     def typed(self, column: Column) -> Column:
-        """``column`` in a typed form, where it is a list that has one and kernels may use it."""
+        """Convert a list column to a typed column if its values allow it and it is long enough for kernels."""
         if type(column) is not ListColumn or len(column.items) < self.grouping_rows_min:
             return column
         return lift(column.items)
 
     def plain(self, column: Column) -> Column:
-        """``column``, as a list where kernels are off."""
+        """Return ``column``, converted to a list column if kernels are disabled."""
         return ListColumn(column.values()) if self.kernels == "never" else column
 
     @property
     def is_past(self) -> bool:
-        """Whether the view is a state of the past."""
+        """Whether the statement reads a historical state (AS OF)."""
         return self.options is not None and self.options.as_of is not None
 
     @property
     def rows_max(self) -> int:
-        """The most rows a batch may have."""
+        """The maximum number of rows in a batch."""
         return self.batch_rows or limits.BATCH_ROWS
 
     @property
     def expand_rows_max(self) -> int:
-        """The most rows one step of an expand may make."""
+        """The maximum number of rows that one expansion step may produce."""
         return self.batch_rows or limits.EXPAND_ROWS_MAX
 
     @property
     def writer(self) -> GraphWriter:
-        """The view, to write to."""
+        """The view as a writer. Raises ReadOnlyDatabase on a snapshot."""
         return writer_of(self.view)
 
     def check(self) -> None:
-        """Stop here where the statement was cancelled or its time is up."""
+        """Raise if the statement was cancelled or its deadline has passed."""
         if self.cancellation is not None:
             self.cancellation.check()
 
     @property
     def memory_limit(self) -> int:
-        """The most bytes that the statement may hold."""
+        """The statement's memory limit, in bytes."""
         return self.memory_bytes_max or limits.QUERY_MEMORY_BYTES
 
     def hold(self, bytes: int) -> None:
-        """Account memory that an operator keeps; QueryMemoryExceeded beyond the limit."""
+        """Charge memory to the statement; raise QueryMemoryExceeded if it exceeds the limit."""
         self._held_bytes += bytes
         if self.profile is not None:
             self.profile.held(self._held_bytes)
@@ -284,21 +285,21 @@ class Context:
             )
 
     def release(self, bytes: int) -> None:
-        """Give accounted memory back."""
+        """Release memory that was charged with ``hold``."""
         self._held_bytes -= bytes
 
     def held(self) -> Held:
-        """An account for one activation: ``with context.held() as memory``."""
+        """Create a memory reservation, for use as ``with context.held() as memory``."""
         return Held(self)
 
     def spill(self) -> Spill:
-        """A temporary file for batches: ``with context.spill() as spill``. It is gone when the statement ends."""
+        """Create a spill file, for use in a ``with`` block. It is closed at the latest with the statement."""
         found = Spill(self.temporary_files, self)
         self._spills += (found,)
         return found
 
     def write_to_disk(self, bytes: int) -> None:
-        """Account bytes of temporary files; QueryMemoryExceeded beyond the limit."""
+        """Charge spill space to the statement; raise QueryMemoryExceeded if it exceeds the disk limit."""
         limit = self.disk_bytes_max or limits.QUERY_DISK_BYTES
         if self._disk_bytes + bytes > limit:
             raise QueryMemoryExceeded(
@@ -312,29 +313,32 @@ class Context:
             self.profile.on_disk(self._disk_bytes)
 
     def forget_on_disk(self, bytes: int) -> None:
-        """Give accounted bytes of temporary files back."""
+        """Release spill space that was charged with ``write_to_disk``."""
         self._disk_bytes -= bytes
 
     @property
     def disk_bytes(self) -> int:
-        """What the statement has in temporary files now."""
+        """The current size of the statement's spill files, in bytes."""
         return self._disk_bytes
 
     def close(self) -> None:
-        """The statement has ended: no temporary file stays, even where an error's traceback keeps operators alive."""
+        """Delete the spill files and roll back an unfinished implicit transaction.
+
+        Operators cannot be relied on to close their files, because a traceback can keep their generators alive.
+        """
         for spill in self._spills:
             spill.close()
         self._spills = ()
         if self.own is not None:
-            self.own.rollback()  # without effect where it was committed
+            self.own.rollback()  # a no-op after a commit
 
     @property
     def held_bytes(self) -> int:
-        """What all operators of the statement keep now."""
+        """The memory currently charged to the statement, in bytes."""
         return self._held_bytes
 
     def batches(self, operator: Operator, frame: Frame) -> Iterator[Batch]:
-        """Run ``operator``: every operator pulls its children through here, which is where PROFILE looks."""
+        """Run ``operator`` with cancellation checks and profiling. Operators must run their children this way."""
         if self.profile is not None:
             return self.profile.watch(operator, self._checked(operator.run(frame, self)), frame.n)
         if self.cancellation is not None:

@@ -1,6 +1,6 @@
-"""The error law: an operator yields its error-free prefix, then raises.
+"""Row-at-a-time error semantics for batches: emit the rows before the first failing one, then raise.
 
-A batch that fails is halved until the rows before the first failing one are known; they go out, then the error comes.
+A failing batch is bisected to find that row.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from memoradb.core.errors import MemQLError
 
 
 def prefixed(batch: Batch, work: Callable[[Batch], Batch | None]) -> Iterator[Batch]:
-    """``work`` of ``batch``; on an error of its rows before the first failing one, then the error."""
+    """Yield ``work(batch)``. If a row fails, yield the results of the preceding rows before raising."""
     try:
         out = work(batch)
     except MemQLError:

@@ -1,4 +1,4 @@
-"""References become values: the last step of a query, done only for what is returned."""
+"""Late materialisation: convert the element references in a query's result into client values."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, Rel
 from memoradb.storage.view import Element, GraphView
 
 SHOWN_ROWS_MIN: Final = 1_024
-"""Columns that are as long as that are kept as arrays until their values are asked for."""
+"""The minimum number of rows for a result column to stay an array until the client reads it."""
 
 PATHS_MIN: Final = 16
-"""Paths from which on their elements are read key by key; nothing can be deleted of a snapshot's."""
+"""The minimum number of paths for columnar reads; used only on snapshots, where nothing can be deleted."""
 
 _PLAIN = frozenset((type(None), bool, int, float, str, bytes))
 
 
 def node_value(slot: int, view: GraphView) -> Node:
-    """The node at ``slot``; one that was deleted keeps only its id."""
+    """Materialise the node at ``slot``. A deleted node keeps only its id."""
     slots = np.array([slot], np.int64)
     identity = int(view.ids(Element.NODE, slots)[0])
     element_id = view.element_id(Element.NODE, slot)
@@ -31,7 +31,7 @@ def node_value(slot: int, view: GraphView) -> Node:
 
 
 def relationship_value(slot: int, view: GraphView) -> Relationship:
-    """The relationship at ``slot``; one that was deleted keeps its type and ends."""
+    """Materialise the relationship at ``slot``. A deleted one keeps its id, type and endpoints."""
     slots = np.array([slot], np.int64)
     starts, ends = view.endpoints(slots)
     live = view.relationship_is_live(slot)
@@ -46,7 +46,7 @@ def relationship_value(slot: int, view: GraphView) -> Relationship:
 
 
 def value_of(value: Value, view: GraphView) -> Value:
-    """One value with every reference inside replaced."""
+    """Return ``value`` with all node, relationship and path references materialised, recursively."""
     kind = type(value)
     if kind in _PLAIN:
         return value
@@ -67,7 +67,7 @@ def value_of(value: Value, view: GraphView) -> Value:
 
 
 def materialise(column: Column, view: GraphView) -> list[Value]:
-    """A column's values for a client. The same element is read once for the whole column."""
+    """Convert a column to client values. A node or relationship column reads each distinct element once."""
     if isinstance(column, TypedColumn):
         if column.kind not in (Kind.NODE, Kind.RELATIONSHIP):
             return column.values()
@@ -95,7 +95,7 @@ def materialise(column: Column, view: GraphView) -> list[Value]:
 
 
 def shown(column: Column, view: GraphView) -> Column | list[Value]:
-    """What a client sees of a column: itself, where its values are plain and rest on nothing that may change."""
+    """Prepare a result column: return long columns of stable scalars unchanged and materialise the rest."""
     if len(column) >= SHOWN_ROWS_MIN:
         if isinstance(column, TypedColumn) and column.kind not in (Kind.NODE, Kind.RELATIONSHIP):
             return column

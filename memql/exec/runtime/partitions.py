@@ -1,8 +1,8 @@
-"""Rows spread over a temporary file by a hash of their keys, so that equivalent keys meet in one part of it.
+"""Hash partitioning of rows into a spill file.
 
-What an aggregation or DISTINCT cannot hold it deals out here and then takes part by part, each a smaller problem of the
-same kind (hash partitioning; Kitsuregawa, Tanaka and Moto-oka 1983; DeWitt et al. 1984). The hash is the same for all
-forms of equivalent values, and for every run of a statement.
+Aggregation, DISTINCT and joins partition input that does not fit in memory and then process one partition at a time
+(Kitsuregawa, Tanaka and Moto-oka 1983; DeWitt et al. 1984). Equivalent values hash equally in every column encoding and
+in every execution.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from .spill import Place, Spill
 
 PARTITIONS: Final = 16
 LEVELS_MAX: Final = 4
-"""How often a part that is still too large is dealt out again; each level reads further bits of the hash."""
+"""The maximum depth of recursive partitioning; each level uses different bits of the hash."""
 
 _BITS: Final = 4
 _MASK: Final = (1 << 64) - 1
@@ -38,7 +38,7 @@ Hashes = NDArray[np.uint64]
 
 
 def _value_hash(key: Any) -> int:
-    """A number for an equivalence key: the same for equal keys."""
+    """Return a deterministic 64-bit hash of an equivalence key."""
     kind = type(key)
     if key is None:
         return _NULL
@@ -81,7 +81,7 @@ def _column_hash(column: Column) -> Hashes:
 
 
 def key_hashes(columns: Sequence[Column], row: IntArray | None, length: int) -> Hashes:
-    """64 bits for each row, equal for equivalent keys of one argument row."""
+    """Return a 64-bit hash of each row's key columns and argument row."""
     mix = np.uint64(_MIX)
     found = np.zeros(length, np.uint64) if row is None else row.astype(np.uint64)
     with np.errstate(over="ignore"):
@@ -92,13 +92,13 @@ def key_hashes(columns: Sequence[Column], row: IntArray | None, length: int) -> 
 
 
 def partition_numbers(columns: Sequence[Column], row: IntArray | None, length: int, level: int) -> IntArray:
-    """The part that each row belongs to at a level, 0 to ``PARTITIONS`` - 1."""
+    """Return each row's partition, in ``range(PARTITIONS)``, at the given recursion level."""
     shift = np.uint64(64 - _BITS * (level + 1))
     return ((key_hashes(columns, row, length) >> shift) & np.uint64(PARTITIONS - 1)).astype(np.int64)
 
 
 class Partitions:
-    """Rows dealt out by their keys, in the order they came within each part."""
+    """Spilled rows, hash-partitioned by key. Each partition preserves arrival order."""
 
     def __init__(self, spill: Spill, level: int) -> None:
         self._spill = spill
@@ -106,12 +106,12 @@ class Partitions:
         self._places: list[list[Place]] = [[] for _ in range(PARTITIONS)]
 
     def add(self, batch: Batch, columns: Sequence[Column], row: IntArray | None) -> None:
-        """Write the rows of ``batch``, whose keys are ``columns``."""
+        """Spill the rows of ``batch``, partitioned by ``columns`` and ``row``."""
         numbers = partition_numbers(columns, row, batch.length, self.level)
         for number in np.flatnonzero(np.bincount(numbers, minlength=PARTITIONS)).tolist():
             mine = batch.take(np.flatnonzero(numbers == number))
             self._places[number].append(self._spill.write(mine))
 
     def of(self, number: int) -> Iterator[Batch]:
-        """The rows of one part."""
+        """Read back the batches of one partition."""
         return self._spill.read_all(self._places[number])

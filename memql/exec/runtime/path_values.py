@@ -1,8 +1,8 @@
-"""Many paths for a client: their elements read key by key, and made into objects when somebody looks at a path.
+"""Lazy materialisation of path columns.
 
-Paths share elements, and a query that returns thousands of paths is rarely read to the last property. So each different
-node and relationship is read once, into columns that are copies (nothing that changes later shows), and a path is a
-row number until it is asked for its elements. An object is made once, however many paths go through it.
+Paths share elements, and clients rarely read every property of thousands of paths. Each distinct node and relationship
+is therefore copied once into columns, which later writes do not affect. A path is only a row number until the client
+accesses its elements, and each element object is built once and shared between paths.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ T = TypeVar("T")
 
 
 def path_values(column: PathColumn, view: GraphView) -> list[Value]:
-    """The paths of a column over a view that does not change, null where the column is."""
+    """Return a lazy ``Path`` for each row, or None for null rows. ``view`` must be a snapshot."""
     if column.mask is None:
         return list(Path.each_of(_Paths(column, view), len(column)))
     live = np.flatnonzero(~column.mask)
@@ -34,7 +34,7 @@ def path_values(column: PathColumn, view: GraphView) -> list[Value]:
 
 
 class _Paths:
-    """A ``core.values.PathSource``. Elements stand by their place among the different ones."""
+    """A ``core.values.PathSource`` that stores paths as indexes into tables of distinct elements."""
 
     def __init__(self, column: PathColumn, view: GraphView) -> None:
         nodes, self._nodes_at = _different(column.nodes)
@@ -53,7 +53,7 @@ class _Paths:
 
 
 class _Made(Generic[T]):
-    """Objects by place, each made when first asked for."""
+    """An array of objects that are built on first access."""
 
     def __init__(self, make: Callable[[int], T], count: int) -> None:
         self._make = make
@@ -70,7 +70,7 @@ class _Made(Generic[T]):
 
 
 def _different(slots: IntArray) -> tuple[IntArray, IntArray]:
-    """Each slot once, ascending, and for each of ``slots`` its place among them."""
+    """Return the sorted distinct slots and the index of each input slot among them."""
     if not len(slots):
         return slots, slots
     least = int(slots.min())
@@ -85,7 +85,7 @@ def _different(slots: IntArray) -> tuple[IntArray, IntArray]:
 
 
 def _prefix(element: Element, slots: IntArray, view: GraphView) -> str:
-    """What the element ids of one kind begin with."""
+    """Return the prefix shared by the element ids of all nodes, or of all relationships."""
     return view.element_id(element, int(slots[0])).rpartition(":")[0] + ":" if len(slots) else ""
 
 

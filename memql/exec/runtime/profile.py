@@ -1,4 +1,4 @@
-"""What is measured of each operator in a run: rows and batches out, and its own time; for PROFILE and for feedback."""
+"""Per-operator row counts, timings and memory use, for PROFILE and cardinality feedback."""
 
 from __future__ import annotations
 
@@ -12,12 +12,16 @@ from .operator import Operator
 
 
 class Measured(Struct, frozen=True):
-    """What PROFILE saw of one operator: rows and batches out, its own time in nanoseconds, and with its children's.
+    """The measurements of one operator.
 
-    ``arguments``: rows that it was run for, as the inner side of an Apply is for each outer row; estimates are for one.
-    0: it did not run, as another way to its rows was taken.
-    ``drained``: nobody stopped asking before its last row. ``bytes_most``: what it kept in memory at most, beside the
-    batch in hand.
+    Attributes:
+        rows: output rows, counting weights.
+        batches: output batches.
+        time_ns: time spent in the operator, excluding its children.
+        arguments: the number of argument rows that it ran for, or 0 if it never ran. Estimates are per argument row.
+        drained: whether the consumer read its whole output.
+        total_ns: time including its children.
+        bytes_most: peak memory, excluding the batch being processed.
     """
 
     rows: int
@@ -38,34 +42,34 @@ class _Counter:
         self.bytes = self.bytes_most = 0
 
     def hold(self, bytes: int) -> None:
-        """The operator keeps so much more memory; less where it is negative."""
+        """Adjust the operator's memory use by ``bytes``, which may be negative, and update the peak."""
         self.bytes += bytes
         self.bytes_most = max(self.bytes_most, self.bytes)
 
 
 class Profile:
-    """Counters by operator for one run. ``clock_ns`` gives nanoseconds."""
+    """Collects per-operator counters during one execution. ``clock_ns`` returns the time in nanoseconds."""
 
     def __init__(self, clock_ns: Callable[[], int]) -> None:
         self._clock_ns = clock_ns
         self._counters: dict[int, _Counter] = {}
         self.running: _Counter | None = None
-        """The counter of the operator whose code runs now."""
+        """The counter of the operator that is currently executing."""
         self.bytes_most = 0
-        """What the statement held in memory at most, its result too."""
+        """The statement's peak memory use, in bytes, including its result."""
         self.disk_bytes_most = 0
-        """What it had in temporary files at most."""
+        """The peak size of the statement's spill files, in bytes."""
 
     def held(self, bytes: int) -> None:
-        """The statement holds ``bytes`` now."""
+        """Record the statement's current memory use."""
         self.bytes_most = max(self.bytes_most, bytes)
 
     def on_disk(self, bytes: int) -> None:
-        """It has ``bytes`` in temporary files now."""
+        """Record the current size of the statement's spill files."""
         self.disk_bytes_most = max(self.disk_bytes_most, bytes)
 
     def watch(self, operator: Operator, batches: Iterator[Batch], arguments: int = 1) -> Iterator[Batch]:
-        """``batches``, counted: the rows of a frame of so many ``arguments``."""
+        """Pass ``batches`` through while counting and timing them. ``arguments`` is the frame's row count."""
         counter = self._counters.setdefault(id(operator), _Counter())
         counter.arguments += arguments
         counter.started += 1
@@ -85,7 +89,7 @@ class Profile:
             yield batch
 
     def measured(self, operator: Operator) -> Measured | None:
-        """What was seen of ``operator``: its time without its children's, and with theirs."""
+        """Return the measurements of ``operator``, which are all zero if it never ran."""
         counter = self._counters.get(id(operator))
         if counter is None:
             return Measured(0, 0, 0, arguments=0, drained=False)
@@ -103,6 +107,6 @@ class Profile:
         )
 
     def was_drained(self, operator: Operator) -> bool:
-        """Whether ``operator`` ran, and each time to its end: nobody stopped asking before."""
+        """Return whether ``operator`` ran and every activation was read to its end."""
         counter = self._counters.get(id(operator))
         return counter is not None and counter.started == counter.ended

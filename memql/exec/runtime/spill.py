@@ -1,17 +1,14 @@
-"""What does not fit into a statement's memory goes to a temporary file, and comes back piece by piece.
+"""Spill files: temporary storage for batches that do not fit in a statement's memory.
 
-Sorts, aggregations, DISTINCT and joins ask ``Held.crowded`` whether they hold more than their share; what they then
-write with ``Spill.write`` they read back, batch by batch, with ``Spill.read``. A *spill* is one temporary file without
-a name: it is gone when it is closed, when the statement ends, however that is, or with the process. Its content is
-never seen by another process, so it is written in Python's own serialisation, which keeps every value exactly as it
-was; each piece carries a checksum all the same, for disks lie.
+Sorts, aggregations, DISTINCT and joins spill when ``Held.crowded`` is true. A spill file is anonymous and disappears
+when it is closed, the statement ends or the process exits. No other process reads it, so batches are pickled, which
+preserves every value exactly. Each batch has a checksum to detect disk corruption.
 
     with context.spill() as spill:
-        place = spill.write(batch)      # at any time, in any order
-        again = spill.read(place)       # as often as wanted
+        place = spill.write(batch)      # writes and reads may interleave
+        again = spill.read(place)       # a batch can be read repeatedly
 
-Where temporary files come from is an interface (``TemporaryFiles``): the operating system's, or a test's that counts
-them and fails when told.
+Files come from the ``TemporaryFiles`` interface, so tests can count them and inject failures.
 """
 
 from __future__ import annotations
@@ -42,35 +39,35 @@ from memoradb.core.zones import ZoneDictionary
 
 _PROTOCOL: Final = 5
 _ROOM_CHECK_BYTES: Final = 16 << 20
-"""Written between two looks at how much room the disk has."""
+"""The number of bytes written between checks of free disk space."""
 
 
 class TemporaryFile(Protocol):
-    """A file without a name."""
+    """An anonymous, append-only file."""
 
     def append(self, data: bytes) -> None:
-        """Write at the end. DiskFull where there is no room: a part of ``data`` may be there."""
+        """Append ``data``. Raise DiskFull if space runs out, possibly after a partial write."""
         ...
 
     def read(self, offset: int, size: int) -> bytes:
-        """``size`` bytes from ``offset`` on."""
+        """Read ``size`` bytes at ``offset``."""
         ...
 
     def close(self) -> None:
-        """Give its room back. A second time is no error."""
+        """Close the file and free its space; idempotent."""
         ...
 
 
 class TemporaryFiles(Protocol):
-    """Where temporary files come from."""
+    """A factory for temporary files."""
 
     def create(self) -> TemporaryFile:
-        """A new, empty one."""
+        """Create an empty temporary file."""
         ...
 
 
 class SystemTemporaryFile:
-    """A file of the operating system whose name is removed as soon as it is open."""
+    """An operating-system file that is unlinked as soon as it is open."""
 
     def __init__(self, directory: str | None) -> None:
         import tempfile
@@ -81,7 +78,7 @@ class SystemTemporaryFile:
             self._directory = directory or tempfile.gettempdir()
             self._descriptor, path = tempfile.mkstemp(prefix="memoradb-", suffix=".spill", dir=self._directory)
             self._path: str | None = path
-            if os.name != "nt":  # Windows removes no open file: there it goes when it is closed
+            if os.name != "nt":  # Windows cannot unlink an open file, so close() does it there
                 os.unlink(path)
                 self._path = None
         except OSError as error:
@@ -101,7 +98,7 @@ class SystemTemporaryFile:
             raise _translated(error) from error
 
     def _leave_room(self) -> None:
-        """DiskFull before the database's own files could meet a full disk."""
+        """Raise DiskFull if free space is below the reserve kept for the database's own files."""
         self._room_checked = self._size + _ROOM_CHECK_BYTES
         if not hasattr(os, "fstatvfs"):
             return
@@ -151,7 +148,7 @@ def _translated(error: OSError) -> StorageError:
 
 
 class SystemTemporaryFiles(Struct):
-    """Files in ``directory``; None: where the system keeps temporary files (``TMPDIR``)."""
+    """Creates temporary files in ``directory``, by default the system's (``TMPDIR``)."""
 
     directory: str | None = None
 
@@ -163,7 +160,7 @@ SYSTEM_FILES: Final = SystemTemporaryFiles()
 
 
 class Place(Struct, frozen=True):
-    """Where a batch was written: ``rows`` of it, in ``size`` bytes from ``offset`` on."""
+    """The byte range, row count and checksum of a batch in a spill file."""
 
     offset: int
     size: int
@@ -172,30 +169,30 @@ class Place(Struct, frozen=True):
 
 
 class Disk(Protocol):
-    """Who allows a statement's bytes on disk: the context."""
+    """The part of ``Context`` that a spill file needs: disk accounting and cancellation."""
 
     def write_to_disk(self, bytes: int) -> None:
-        """Account more; QueryMemoryExceeded beyond the limit."""
+        """Charge spill space; raise QueryMemoryExceeded if it exceeds the limit."""
         ...
 
     def forget_on_disk(self, bytes: int) -> None:
-        """Give accounted bytes back."""
+        """Release previously charged spill space."""
         ...
 
     def check(self) -> None:
-        """Stop where the statement was cancelled."""
+        """Raise if the statement was cancelled."""
         ...
 
 
 class Spill:
-    """Batches in one temporary file, which is made when the first is written."""
+    """Stores batches in a temporary file that is created on the first write."""
 
     def __init__(self, files: TemporaryFiles, disk: Disk) -> None:
         self._files = files
         self._disk = disk
         self._file: TemporaryFile | None = None
         self._shared: list[Dictionary | ZoneDictionary] = []
-        """Dictionaries stay in memory: they are the graph's, and codes refer to them."""
+        """The dictionaries that spilled codes refer to. They belong to the graph and stay in memory."""
         self.bytes = 0
 
     def __enter__(self) -> Spill:
@@ -210,11 +207,11 @@ class Spill:
         return self._file is not None
 
     def write(self, batch: Batch) -> Place:
-        """Append ``batch``: one of bounded size, since it is read back whole.
+        """Append ``batch`` and return its location. It is read back whole, so its size must be bounded.
 
         Raises:
-            DiskFull: the disk has no room.
-            QueryMemoryExceeded: the statement has written all that it may.
+            DiskFull: the disk is out of space.
+            QueryMemoryExceeded: the statement has reached its disk limit.
         """
         self._disk.check()
         parts = [(name, self._parts(column)) for name, column in batch.columns.items()]
@@ -228,28 +225,28 @@ class Spill:
         return place
 
     def read(self, place: Place) -> Batch:
-        """The batch at ``place``. CorruptionError where the disk does not give back what was written."""
+        """Read the batch at ``place``; raise CorruptionError on a checksum mismatch."""
         self._disk.check()
         assert self._file is not None
         data = self._file.read(place.offset, place.size)
         if crc32(data) != place.checksum:
             raise CorruptionError("A temporary file does not hold what was written to it.")
-        parts, length, row, weight = pickle.loads(data)  # its own bytes, checked, from a file nobody else can open
+        parts, length, row, weight = pickle.loads(data)  # safe: our own checksummed bytes from a private file
         return Batch({name: self._column(form) for name, form in parts}, length, row, weight)
 
     def read_all(self, places: Iterable[Place]) -> Iterator[Batch]:
-        """The batches at ``places``, one after the other."""
+        """Read the batches at ``places`` lazily, in order."""
         return map(self.read, places)
 
     def close(self) -> None:
-        """The file is gone. A second time is no error."""
+        """Delete the file and release its charged space; idempotent."""
         if self._file is not None:
             self._file.close()
             self._file = None
         self._disk.forget_on_disk(self.bytes)
         self.bytes = 0
 
-    # --- forms of columns
+    # --- column serialisation
 
     def _parts(self, column: Column) -> tuple[Any, ...]:
         if isinstance(column, TypedColumn):

@@ -1,4 +1,4 @@
-"""What every kind of expansion shares: slots of columns, uniqueness, weights, slices of bounded output."""
+"""Helpers for traversal operators: slot extraction, relationship uniqueness, weights and slicing by degree."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ from .context import Context
 from .operator import DEMAND_GROWTH
 
 Predicate: TypeAlias = Callable[[Batch, Context], IntArray]
-"""The positions of the rows of a batch on which something is true."""
+"""A compiled predicate, which returns the positions of the matching rows of a batch."""
 
 
 def element_slots(column: Column, kind: Kind) -> tuple[IntArray, IntArray | None]:
-    """(slots, positions of the rows that are not null; None for all)."""
+    """Return the slots of the non-null elements and their row positions (None if no row is null)."""
     if isinstance(column, TypedColumn) and column.kind == kind:
         if column.mask is None:
             return column.data, None
@@ -50,10 +50,10 @@ def element_slots(column: Column, kind: Kind) -> tuple[IntArray, IntArray | None
 
 
 def with_nodes(batch: Batch, *names: str) -> tuple[Batch, list[IntArray]]:
-    """The rows on which all of these variables are nodes, and their slots: null matches nothing.
+    """Drop the rows in which any named variable is null; return the batch and each variable's node slots.
 
     Raises:
-        TypeMismatch: one of them is neither a node nor null.
+        TypeMismatch: a value is neither a node nor null.
     """
     slots: list[IntArray] = []
     for name in names:
@@ -65,21 +65,21 @@ def with_nodes(batch: Batch, *names: str) -> tuple[Batch, list[IntArray]]:
 
 
 def labelled(labels: Sequence[str], view: GraphView) -> BitMap:
-    """The nodes with all of ``labels``; without any, all nodes."""
+    """Return the nodes that have all of ``labels``, or all nodes if ``labels`` is empty."""
     if not labels:
         return view.nodes()
     return reduce(and_, map(view.nodes_with_label, labels))
 
 
 def hop_test(predicate: Expr | None, variable: str | None) -> tuple[Predicate | None, tuple[str, ...]]:
-    """What each hop of a path is tested by, None where all may be taken, and the outer columns that this reads."""
+    """Compile an optional per-hop predicate and return it with the names of the outer columns that it reads."""
     if predicate is None:
         return None, ()
     return compile_predicate(predicate), tuple(sorted(free_variables(predicate) - {variable or ""}))
 
 
 def relationship_conflicts(batch: Batch, name: str, relationships: IntArray, positions: IntArray) -> BoolArray:
-    """True where ``relationships[i]`` is already in column ``name`` of row ``positions[i]``."""
+    """Return a mask that is true if ``relationships[i]`` occurs in column ``name`` of row ``positions[i]``."""
     column = batch.columns[name]
     if isinstance(column, TypedColumn):
         return column.data.take(positions) == relationships
@@ -98,7 +98,7 @@ def relationship_conflicts(batch: Batch, name: str, relationships: IntArray, pos
 
 
 def multiplied(weight: IntArray | None, factor: IntArray) -> IntArray | None:
-    """Products of weights, checked for overflow; None where all are 1."""
+    """Multiply row weights by ``factor``, checking for overflow. None stands for weights that are all 1."""
     if weight is None:
         return None if bool((factor == 1).all()) else factor
     if len(factor) and int(weight.max()) * int(factor.max()) > (1 << 63) - 1:
@@ -107,7 +107,7 @@ def multiplied(weight: IntArray | None, factor: IntArray) -> IntArray | None:
 
 
 def summed(values: IntArray, groups: IntArray, count: int) -> IntArray:
-    """Sums of ``values`` by group number, ``groups`` non-decreasing; checked for overflow."""
+    """Sum ``values`` by group, checking for overflow. ``groups`` must be non-decreasing."""
     out = np.zeros(count, np.int64)
     if not len(values):
         return out
@@ -122,14 +122,14 @@ def summed(values: IntArray, groups: IntArray, count: int) -> IntArray:
 
 
 def is_plain(column: Column) -> bool:
-    """Whether a column holds one relationship in every row."""
+    """Return whether ``column`` is a typed relationship column without nulls."""
     return isinstance(column, TypedColumn) and column.kind == Kind.RELATIONSHIP and column.mask is None
 
 
 def degree_slices(degrees: IntArray, rows_max: int, rows_first: int | None = None) -> Iterator[tuple[int, int]]:
-    """Ranges of sources whose relationships add up to at most ``rows_max``, one source at least.
+    """Yield ranges of sources with a total degree of at most ``rows_max``, or else of a single source.
 
-    With ``rows_first`` the first range has no more than that, and each has ``DEMAND_GROWTH`` times as many.
+    If ``rows_first`` is given, the budget starts there and grows by a factor of ``DEMAND_GROWTH`` per range.
     """
     start, count = 0, len(degrees)
     if rows_first is None and count and int(degrees.sum()) <= rows_max:
@@ -147,16 +147,16 @@ def degree_slices(degrees: IntArray, rows_max: int, rows_first: int | None = Non
 
 
 ROUND_NEIGHBOURS = 4
-"""Neighbours that a row is shown in the first round of an expansion that may stop early."""
+"""The number of neighbours per source in the first round of an expansion that can stop early."""
 
 
 def expansion_rounds(
     degrees: IntArray, wanting: Callable[[IntArray], IntArray], rows_max: int
 ) -> Iterator[tuple[IntArray, int, int]]:
-    """(sources, first neighbour, stop): a few neighbours of every source, then more of those that still want some.
+    """Schedule an expansion in growing rounds, yielding (sources, first neighbour index, stop index).
 
-    Over hubs most rows are satisfied by their first neighbours: 0.2 ms instead of 30 where half of them are, at worst
-    even (DESIGN 4.3). ``wanting``: of these sources, those whose argument row is not satisfied.
+    ``wanting`` narrows sources to those whose argument row needs more results. On high-degree nodes the first few
+    neighbours usually suffice: at 50% selectivity this takes 0.2 ms instead of 30 ms, and at worst it breaks even.
     """
     sources = np.arange(len(degrees))
     first, stop = 0, ROUND_NEIGHBOURS
@@ -173,7 +173,7 @@ def expansion_rounds(
 
 
 def counted_rows(batch: Batch, positions: IntArray) -> Batch:
-    """The rows at ``positions``, equal ones as one with a weight: what is left of hits that nothing reads."""
+    """Select the rows at ``positions``, collapsing repeated positions into one weighted row."""
     counts = np.bincount(positions, minlength=batch.length)
     rows = np.flatnonzero(counts)
     out = batch.take(rows)
@@ -181,11 +181,11 @@ def counted_rows(batch: Batch, positions: IntArray) -> Batch:
 
 
 class LabelledDegrees:
-    """For each node how many of its relationships lead to a node with all of ``labels``; each counted once a run.
+    """Counts and caches, per node, the relationships that lead to a node with all of ``labels``.
 
-    A dead target with labels needs only this number, and a node is met again as often as it has predecessors: two
-    hops over 2.4M relationships look at 2.4M neighbours, not at 57M. Statistics could prove labels needless, but they
-    are those of the newest commit: an older snapshot or an overlay with changes of its own would answer wrongly.
+    An expansion to an unused, labelled target needs only this count. A node recurs once per predecessor, so with the
+    cache two hops over 2.4M relationships examine 2.4M neighbours instead of 57M. Statistics cannot replace the label
+    check: they describe the latest commit, not an older snapshot or a transaction's own changes.
     """
 
     def __init__(self, types: tuple[str, ...], direction: Direction, labels: tuple[str, ...]) -> None:
@@ -195,7 +195,7 @@ class LabelledDegrees:
         self._known = np.full(1024, -1, np.int64)
 
     def of(self, sources: IntArray, context: Context) -> IntArray:
-        """The number for each of ``sources``."""
+        """Return the count for each node in ``sources``."""
         top = int(sources.max()) + 1 if len(sources) else 0
         if top > len(self._known):
             grown = np.full(max(top, 2 * len(self._known)), -1, np.int64)
@@ -224,7 +224,7 @@ def arrow(
     labels: tuple[str, ...] = (),
     length: str = "",
 ) -> str:
-    """A step as EXPLAIN shows it; dead variables are left out."""
+    """Format a traversal step for EXPLAIN, omitting unused variables."""
     inner = (relationship or "").strip() + (":" + "|".join(types) if types else "") + length
     left = "<-" if direction is Direction.IN else "-"
     right = "->" if direction is Direction.OUT else "-"

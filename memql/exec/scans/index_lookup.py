@@ -1,4 +1,4 @@
-"""What a plan asks of an index beyond one key's equality, range or prefix: conditions, as expressions to evaluate."""
+"""Templates for index conditions, whose operand values are filled in at run time."""
 
 from __future__ import annotations
 
@@ -19,11 +19,19 @@ from ...plan.printer import show
 
 
 class Lookup(Struct, frozen=True):
-    """The shape of a question; the values that it is about come in the order of the fields.
+    """The shape of an index lookup. Operand values are passed separately, in the order of these fields.
 
-    ``keys``: the index's. ``equal``: so many of them equal a value each, or (``many``) the first one of a list.
-    ``low``, ``high``: bounds of the next key, and whether they are included; ``prefix``: what it starts with. ``text``:
-    how a text index is asked. ``near``: a centre and a distance, included or not; ``box``: two corners.
+    Attributes:
+        index: the index name.
+        keys: the indexed properties.
+        equal: the number of leading keys with an equality condition.
+        many: the first key is matched against a list (IN).
+        low: whether the next key's lower bound is inclusive; None if it has none.
+        high: whether the next key's upper bound is inclusive; None if it has none.
+        prefix: the next key has a STARTS WITH condition.
+        text: the string operator, for a text index.
+        near: for a search by centre and radius, whether the radius is inclusive.
+        box: the search is for a bounding box, given by two corners.
     """
 
     index: str
@@ -38,7 +46,7 @@ class Lookup(Struct, frozen=True):
     box: bool = False
 
     def conditions(self, values: Sequence[Value]) -> list[Condition]:
-        """What is asked with these values: any of the conditions; none where nothing can be right."""
+        """Bind ``values`` and return the conditions to be ORed; an empty list means that nothing can match."""
         if self.many:
             from .index_scan import list_items
 
@@ -64,14 +72,14 @@ class Lookup(Struct, frozen=True):
         return [Keys(tuple(values[: self.equal]), low, high)]
 
     def slots(self, values: Sequence[Value], view: GraphView) -> IntArray:
-        """The elements found, ascending."""
+        """Run the lookup and return the matching slots in ascending order."""
         found = [view.index_search(self.index, condition) for condition in self.conditions(values)]
         if len(found) == 1:
             return found[0]
         return distinct(np.concatenate(found)) if found else np.zeros(0, np.int64)
 
     def describe(self, values: Sequence[Expr]) -> str:
-        """As EXPLAIN shows it."""
+        """Format the lookup for EXPLAIN."""
         shown = iter([show(value) for value in values])
         if self.many:
             return f"{self.index} {self.keys[0]} IN {next(shown)}"

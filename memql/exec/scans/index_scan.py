@@ -1,4 +1,4 @@
-"""Nodes by index or by id, for each input row."""
+"""Operators that look up nodes by id or in a single-property index, for each input row."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _VALUE = " value"
 
 
 def with_nodes(batch: Batch, positions: IntArray, variable: str, slots: IntArray) -> Batch:
-    """Rows ``positions`` of ``batch``, each with its node."""
+    """Select the rows at ``positions`` and bind ``variable`` to the nodes in ``slots``."""
     if batch.length == 1 and len(positions) == 1:
         return batch.with_columns({variable: node_column(slots)})
     return batch.take(positions).with_columns({variable: node_column(slots)})
@@ -35,7 +35,7 @@ def with_nodes(batch: Batch, positions: IntArray, variable: str, slots: IntArray
 def keep_labelled(
     positions: IntArray, slots: IntArray, labels: tuple[str, ...], context: Context
 ) -> tuple[IntArray, IntArray]:
-    """Only the nodes that have all of ``labels``."""
+    """Filter (position, slot) pairs to the nodes that have all of ``labels``."""
     for label in labels:
         kept = np.flatnonzero(context.view.has_label(slots, label))
         positions, slots = positions.take(kept), slots.take(kept)
@@ -43,7 +43,7 @@ def keep_labelled(
 
 
 def evaluated(batch: Batch, evaluate: Evaluator, context: Context) -> Iterator[tuple[Batch, Column]]:
-    """The batch with ``evaluate``'s column; on an error its error-free prefix first."""
+    """Yield (rows, evaluated column). If a row fails, yield the preceding rows before raising."""
     if batch.length == 1:
         yield batch, evaluate(batch, context)
         return
@@ -53,7 +53,7 @@ def evaluated(batch: Batch, evaluate: Evaluator, context: Context) -> Iterator[t
 
 
 def pieces(batch: Batch, positions: IntArray, variable: str, slots: IntArray, context: Context) -> Iterator[Batch]:
-    """Hits as batches of bounded size."""
+    """Join matching nodes to their input rows and yield batches of bounded size."""
     size = context.rows_max
     for start in range(0, len(slots), size):
         stop = start + size
@@ -63,13 +63,13 @@ def pieces(batch: Batch, positions: IntArray, variable: str, slots: IntArray, co
 def _for_all(
     batch: Batch, variable: str, slots: IntArray, labels: tuple[str, ...], context: Context
 ) -> Iterator[Batch]:
-    """Every row with the same hits: they were looked up once."""
+    """Cross-join ``batch`` with the result of a lookup that is the same for every row."""
     _, slots = keep_labelled(slots, slots, labels, context)
     return cross(batch, variable, slots, context.rows_max)
 
 
 def list_items(value: Value) -> list[Value]:
-    """What stands on the right of IN; TypeMismatch where it is no list."""
+    """Return the items of IN's right operand. Null has none; other non-lists raise TypeMismatch."""
     if value is None:
         return []
     if type(value) is not list:
@@ -78,7 +78,7 @@ def list_items(value: Value) -> list[Value]:
 
 
 def _spread(lists: list[Value]) -> tuple[IntArray, list[Value]]:
-    """(row, value) pairs of a column of lists."""
+    """Flatten one list per row into parallel sequences of row positions and values."""
     owners: list[int] = []
     values: list[Value] = []
     for i, found in enumerate(lists):
@@ -89,7 +89,7 @@ def _spread(lists: list[Value]) -> tuple[IntArray, list[Value]]:
 
 
 def ids_of(column: Column, many: bool) -> tuple[IntArray, IntArray]:
-    """(row, id) pairs of what may be an id in a column; each id once a row. Anything else equals no id."""
+    """Return (row positions, ids), deduplicated per row. Values that cannot be ids are skipped."""
     owners: list[int] = []
     ids: list[int] = []
     for i, found in enumerate(column.values()):
@@ -105,7 +105,7 @@ def ids_of(column: Column, many: bool) -> tuple[IntArray, IntArray]:
 
 
 class NodeIndexSeek(Operator):
-    """Nodes whose indexed property equals a value, or (``many``) one of a list."""
+    """Find nodes whose indexed property equals ``value`` or, with ``many``, any item of that list."""
 
     input: Operator
     variable: str
@@ -135,7 +135,7 @@ class NodeIndexSeek(Operator):
                     values = list_items(column.value) if self.many else [column.value]
                     _, slots = context.view.index_seek(self.index, values)
                     if self.many:
-                        slots = distinct(slots)  # [1, 1.0] names one node twice
+                        slots = distinct(slots)  # [1, 1.0] finds the same node twice
                     yield from _for_all(piece, self.variable, slots, self.labels, context)
                     continue
                 if self.many:
@@ -157,7 +157,7 @@ Bound = tuple[Expr, bool]
 
 
 class NodeIndexRange(Operator):
-    """Nodes whose indexed property lies in a range; bounds are (expression, inclusive)."""
+    """Find nodes whose indexed property lies in a range. Each bound is (expression, inclusive)."""
 
     input: Operator
     variable: str
@@ -200,7 +200,7 @@ class NodeIndexRange(Operator):
 
 
 class NodeIndexPrefix(Operator):
-    """Nodes whose indexed string starts with a prefix."""
+    """Find nodes whose indexed string property starts with ``prefix``."""
 
     input: Operator
     variable: str
@@ -234,7 +234,7 @@ class NodeIndexPrefix(Operator):
 
 
 class NodeById(Operator):
-    """The node with an id, or (``many``) with one of a list of ids."""
+    """Find the node whose id is ``value`` or, with ``many``, the nodes whose ids are in that list."""
 
     input: Operator
     variable: str

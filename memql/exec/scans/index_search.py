@@ -1,4 +1,4 @@
-"""Nodes, and relationships with their ends, by what a composite, text or point index is asked, for each input row."""
+"""Operators that run a general index ``Lookup`` for each input row, on nodes or relationships."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _SLOTS = " slots"
 def found(
     batch: Batch, lookup: Lookup, evaluators: tuple[Evaluator, ...], kind: Kind, context: Context
 ) -> Iterator[tuple[Batch, IntArray]]:
-    """The batch's rows with what each finds: pieces of bounded size, and the slots of their rows."""
+    """Run the lookup for each row and yield bounded chunks of (repeated input rows, matching slots)."""
     columns = [evaluate(batch, context) for evaluate in evaluators]
     if all(isinstance(column, ConstantColumn) for column in columns):
         slots = lookup.slots([column.item(0) for column in columns], context.view)
@@ -43,7 +43,7 @@ def found(
 
 
 class NodeIndexSearch(Operator):
-    """Nodes that meet what ``lookup`` asks with ``values``."""
+    """Find the nodes that match ``lookup``, with ``values`` as its operands."""
 
     input: Operator
     variable: str
@@ -68,7 +68,7 @@ class NodeIndexSearch(Operator):
 
 
 class RelationshipIndexSearch(Operator):
-    """Relationships that meet what ``lookup`` asks with ``values``, with their ends; None is a dead variable."""
+    """Find the relationships that match ``lookup`` and bind their endpoints. Unused variables are None."""
 
     input: Operator
     relationship: str | None
@@ -79,7 +79,7 @@ class RelationshipIndexSearch(Operator):
     lookup: Lookup
     values: tuple[Expr, ...]
     closed: bool = False
-    """Only relationships that lead back to where they start."""
+    """Whether only self-loops match."""
     _values: tuple[Evaluator, ...] = ()
 
     def __post_init__(self) -> None:

@@ -1,4 +1,4 @@
-"""Leaves: the frame's argument, and all nodes of a label."""
+"""Argument and label scans."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ..runtime.traversal import labelled, multiplied
 
 
 class ArgumentScan(Operator):
-    """The frame's own rows."""
+    """Emit the frame's argument rows."""
 
     variables: tuple[str, ...] = ()
 
@@ -45,7 +45,7 @@ def cross(
     kind: Kind = Kind.NODE,
     demand: Demand | None = None,
 ) -> Iterator[Batch]:
-    """Every row of ``batch`` with every element of ``slots``, in pieces of bounded size, row by row."""
+    """Yield the cross product of ``batch`` and ``slots`` in bounded batches, in row order unless on demand."""
     count = len(slots)
     if not count:
         return
@@ -78,10 +78,10 @@ def _array(slots: IntArray | range) -> IntArray:
 def _crossed_on_demand(
     batch: Batch, variable: str, slots: IntArray | range, rows_max: int, kind: Kind, demand: Demand
 ) -> Iterator[Batch]:
-    """Each round gives every argument row that still wants some the next few elements."""
+    """Yield the cross product in growing rounds, skipping argument rows that are already satisfied."""
     start, size = 0, demand.rows
     if len(demand.satisfied) == 1:
-        # One argument row: nothing to choose between, so rows keep their order.
+        # With a single argument row there is nothing to interleave, so preserve row order.
         for i in range(batch.length):
             row = batch.slice(i, i + 1)
             start = 0
@@ -102,9 +102,9 @@ def _crossed_on_demand(
 
 
 class NodeScan(Operator):
-    """All nodes with all of ``labels`` that satisfy ``test``, for each input row.
+    """Emit, for each input row, the nodes that have all of ``labels`` and satisfy ``test``.
 
-    ``variable`` None: nothing reads the node, so each row weighs as many times more as there are nodes.
+    If ``variable`` is None, the node is unused and row weights are multiplied by the node count instead.
     """
 
     input: Operator
@@ -129,7 +129,7 @@ class NodeScan(Operator):
         return len(labelled(self.labels, context.view)) if self.test is None else len(self._slots(context))
 
     def _slots(self, context: Context) -> IntArray | range:
-        """Ascending; a range where none is missing in between, so that no array is made of all nodes of a label."""
+        """Return the matching slots in ascending order, as a range if contiguous to avoid allocating an array."""
         found = labelled(self.labels, context.view)
         if self.test is None and (run := run_of(found)) is not None:
             return run

@@ -1,4 +1,4 @@
-"""Relationships by type or by id, with their ends: the start of a plan that no node makes selective."""
+"""Relationship access by type or id, which starts plans that have no selective node."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ def with_ends(
     direction: Direction,
     context: Context,
 ) -> Iterator[Batch]:
-    """``batch``, whose rows have the relationships ``slots``, with columns for what is read of them.
+    """Add the requested relationship and endpoint columns to ``batch``, given one slot per row.
 
-    BOTH gives a relationship from either end, a self-loop once.
+    With Direction.BOTH, each relationship appears in both orientations and a self-loop appears once.
     """
     starts, ends = context.view.endpoints(slots)
     ways = {Direction.OUT: ((starts, ends),), Direction.IN: ((ends, starts),)}.get(
@@ -61,7 +61,7 @@ def with_ends(
 
 
 class RelationshipScan(Operator):
-    """All relationships of ``types`` (none: all types), for each input row; None is a dead variable."""
+    """Emit all relationships of ``types`` (empty means any) for each input row. Unused variables are None."""
 
     input: Operator
     relationship: str | None
@@ -87,7 +87,7 @@ class RelationshipScan(Operator):
 
 
 class RelationshipById(Operator):
-    """The relationship with an id (``many``: with one of a list of ids), if it is of one of ``types``."""
+    """Find relationships of ``types`` by the id in ``value`` or, with ``many``, by a list of ids."""
 
     input: Operator
     relationship: str | None

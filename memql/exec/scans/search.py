@@ -1,4 +1,4 @@
-"""Vector and full-text search as sources of rows."""
+"""The vector and full-text search operators."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from ..runtime.operator import Frame, Operator
 
 
 def find_index(view: GraphView, name: str, kind: IndexKind) -> IndexDefinition:
-    """The index called ``name``; SchemaError where there is none of that kind."""
+    """Return the index called ``name``; raise SchemaError if it is missing, not online or of another kind."""
     for index in view.indexes():
         if index.name == name:
             if index.kind is kind:
@@ -44,7 +44,7 @@ def find_index(view: GraphView, name: str, kind: IndexKind) -> IndexDefinition:
 
 
 def index_failed(index: IndexDefinition, state: IndexState) -> SchemaError:
-    """What is said of an index that is ``FAILED``."""
+    """Build the error for an index in the ``FAILED`` state."""
     return SchemaError(
         f"The index `{index.name}` could not be built: {state.failure.rstrip('.')}.",
         hint="Drop it and create it again.",
@@ -53,7 +53,7 @@ def index_failed(index: IndexDefinition, state: IndexState) -> SchemaError:
 
 
 def wanted(value: Value, what: str = "LIMIT") -> int:
-    """How many hits are asked for."""
+    """Validate and return the requested number of search hits."""
     if type(value) is not int:
         raise TypeMismatch(f"{what} of a search takes a whole number, not {type_name(value)}.")
     if value < 0:
@@ -64,7 +64,7 @@ def wanted(value: Value, what: str = "LIMIT") -> int:
 
 
 def hit_batch(batch: Batch, position: int, hits: Scored, element: Element, variable: str, score: str | None) -> Batch:
-    """One input row with each of its hits."""
+    """Repeat the input row at ``position`` for each hit, adding element and score columns."""
     out = batch.take(np.full(len(hits.slots), position, np.int64))
     kind = Kind.NODE if element is Element.NODE else Kind.RELATIONSHIP
     columns = {variable: TypedColumn(kind, hits.slots)}
@@ -74,7 +74,7 @@ def hit_batch(batch: Batch, position: int, hits: Scored, element: Element, varia
 
 
 class VectorSearch(Operator):
-    """The ``limit`` elements most similar to ``query``, best first."""
+    """Emit the ``limit`` elements most similar to ``query``, best first."""
 
     input: Operator
     variable: str
@@ -102,7 +102,7 @@ class VectorSearch(Operator):
 
 
 class TextSearch(Operator):
-    """Full-text hits, best first."""
+    """Emit the elements that match a full-text query, best first."""
 
     input: Operator
     variable: str

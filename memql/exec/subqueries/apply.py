@@ -1,8 +1,8 @@
-"""Apply: an inner plan for each outer row, run once over slices of the outer batch (DESIGN 4.3).
+"""Batched Apply: run a correlated inner plan once per slice of outer rows instead of once per row.
 
-The inner plan starts from the columns it needs and a fresh ``row``, enters with weight 1, and joins back by
-position with a stable sort. On an error a read-only inner plan is replayed row by row, streaming, so that
-rows before the failing one go out first.
+The inner plan receives the outer columns that it needs, with new ``row`` numbers and weight 1. Its output is joined
+back by ``row`` with a stable sort. If a read-only inner plan raises, it is rerun one outer row at a time, so that the
+rows before the failing one are emitted first.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ from .output_slices import OutputSlices
 
 
 class Apply(Operator):
-    """All kinds of correlated subquery that are clauses.
+    """Run a correlated subquery clause and combine its rows with the outer rows according to ``kind``.
 
-    ``updating``: the inner plan writes, so it runs once for each row, whatever its weight, and is never replayed.
-    ``per_row``: it also reads what it writes, so each outer row must see what the ones before it did.
+    ``updating`` means that the inner plan writes, so outer weights are expanded and it is never rerun. ``per_row``
+    means that it also reads its own writes, so outer rows run one at a time.
     """
 
     outer: Operator
@@ -121,7 +121,7 @@ class Apply(Operator):
         return piece.with_columns({v: ConstantColumn(None, piece.length) for v in self.variables})
 
     def _join(self, piece: Batch, inner: Batch, optional: bool) -> Batch:
-        """The inner rows with their outer ones, in outer order; an outer row without any has nulls."""
+        """Join inner rows to outer rows, in outer order. With ``optional``, pad unmatched rows with nulls."""
         rows = inner.rows()
         if len(rows) > 1 and bool((rows[1:] < rows[:-1]).any()):
             order = np.argsort(rows, kind="stable")
@@ -134,7 +134,7 @@ class Apply(Operator):
             rows = np.repeat(np.arange(piece.length), shown)
             positions = np.full(len(rows), -1, np.int64)
             positions[np.repeat(hit, shown)] = np.arange(inner.length)
-        # Where each outer row is shown once, it is as it stands: all are there, in order.
+        # If every outer row appears exactly once, its columns can be reused without copying.
         once = len(rows) == piece.length and (piece.length == 1 or int(counts.max()) <= 1)
         out = piece if once else piece.take(rows)
         columns = dict(out.columns)
@@ -154,7 +154,7 @@ class Apply(Operator):
 
 
 class Foreach(Operator):
-    """Runs ``inner`` for each element of a list, for its effects; the rows pass unchanged."""
+    """Run ``inner`` for its side effects on each element of a list. Input rows pass through unchanged."""
 
     input: Operator
     variable: str

@@ -1,8 +1,8 @@
-"""Subqueries as values: EXISTS, COUNT, COLLECT, each run once over a slice of the batch.
+"""EXISTS, COUNT and COLLECT subqueries, evaluated once per slice of a batch.
 
-The inner plan starts from the columns it needs and a fresh ``row``; results come back by row. On an error in a slice
-its rows are run one by one, so that the first row in order that fails decides which error is raised (DESIGN 4.3). One
-that reads nothing of the row (``Once``) is run for one row, whose value all have.
+The inner plan receives the columns that it needs with new ``row`` numbers, by which its results are grouped. If a slice
+raises, its rows are rerun individually, so that the first failing row determines the error. An uncorrelated subquery
+(``Once``) is evaluated for one row and treated as a constant.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ if TYPE_CHECKING:
 
 
 def argument_frame(batch: Batch, names: tuple[str, ...]) -> Frame:
-    """A frame whose argument is these columns of ``batch``, each row its own."""
+    """Build a frame from the named columns of ``batch``, with one argument row per batch row."""
     row = None if batch.length == 1 else np.arange(batch.length)
     return Frame(Batch({n: batch.columns[n] for n in names}, batch.length, row), batch.length)
 
 
 def compile_subquery(expr: Subquery) -> Callable[[Batch, Context], Column]:
-    """The evaluator of a subquery whose plan is physical."""
+    """Compile a subquery expression, which must already have a physical plan."""
     plan = expr.plan
     assert isinstance(plan, Operator), "the planner makes subqueries physical"
     run = _RUNS[expr.kind]
@@ -63,7 +63,7 @@ def compile_subquery(expr: Subquery) -> Callable[[Batch, Context], Column]:
 
 
 Found: TypeAlias = tuple[Column, int]
-"""A value for each row, and how many inner rows were looked at for them."""
+"""A subquery's result column and the number of inner rows consumed to compute it."""
 
 _Run: TypeAlias = "Callable[[Operator, Subquery, Batch, Context], Found]"
 
@@ -80,7 +80,7 @@ def _joined(columns: list[Column]) -> Column:
 
 
 def _constant(plan: Operator, expr: Subquery, run: _Run) -> Callable[[Batch, Context], Column]:
-    """The value that every row has."""
+    """Return an evaluator that runs an uncorrelated subquery once and broadcasts its value."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
         if not batch.length:
@@ -113,7 +113,7 @@ def _count(plan: Operator, expr: Subquery, piece: Batch, context: Context) -> Fo
 
 
 def _collect(plan: Operator, expr: Subquery, piece: Batch, context: Context) -> Found:
-    """The lists as a ragged column: the inner rows sorted by row, where they do not come so."""
+    """Evaluate COLLECT by grouping the inner values into one list per outer row."""
     assert expr.result is not None
     parts: list[Column] = []
     owners: list[IntArray] = []
@@ -149,4 +149,4 @@ _RUNS: Final[dict[SubqueryKind, _Run]] = {
 }
 
 _COLLECTED_BYTES = 40
-"""A collected value: its place in the list, and a small object."""
+"""The estimated bytes per collected value: a list entry and a small object."""

@@ -1,4 +1,4 @@
-"""Cutting an outer batch by the output that its rows cause: what an Apply or a COLLECT holds stays bounded."""
+"""Adaptive slicing of outer batches, which bounds the inner rows that Apply and COLLECT buffer."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from ..runtime.context import Context
 from ..runtime.operator import Operator
 
 SLICE_ROWS = 4_096
-"""Outer rows run at a time at most."""
+"""The maximum number of outer rows per slice, if the inner plan can multiply rows."""
 
 
 class OutputSlices:
-    """Slices of outer batches, the first by what the planner expects of a row, later ones by what was seen.
+    """Sizes slices of outer rows by the inner plan's fan-out: first as estimated, then as observed.
 
-    A row that causes far more than those before it still runs alone with its slice: one row is the least.
+    The bound is approximate. A slice has at least one row and is not split if its fan-out is unexpectedly large.
     """
 
     def __init__(self, inner: Operator, context: Context) -> None:
@@ -30,7 +30,7 @@ class OutputSlices:
         self._size = self._bounded(self._rows_wanted / expected)
 
     def of(self, batch: Batch) -> Iterator[Batch]:
-        """``batch`` in pieces; ``caused`` tells of each piece what came of it."""
+        """Yield slices of ``batch``. The caller reports each slice's output size through ``caused``."""
         start = 0
         while start < batch.length:
             stop = start + self._size
@@ -38,11 +38,11 @@ class OutputSlices:
             start = stop
 
     def caused(self, rows_in: int, rows_out: int) -> None:
-        """A piece of ``rows_in`` rows made ``rows_out``."""
+        """Adapt the slice size after ``rows_in`` outer rows produced ``rows_out`` inner rows."""
         mean = max(rows_out, 1) / rows_in
         if not self._grows:
             return
-        # Not more than four times as many as went well: the next rows may be hubs.
+        # Grow at most fourfold, because the next rows may be high-degree nodes.
         self._size = self._bounded(min(self._rows_wanted / mean, 4 * self._size))
 
     def _bounded(self, size: float) -> int:

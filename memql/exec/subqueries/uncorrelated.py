@@ -1,8 +1,7 @@
-"""Once: an inner plan that reads nothing of the row that it is run for.
+"""Caching of uncorrelated subqueries.
 
-All rows get the same, so it is run for one of them (in a statement that only reads: once in all), and what it gives is
-shown to each. Unnesting has nothing easier (Neumann and Kemper 2015); without it a subquery that is not correlated
-costs as many scans as there are rows.
+An inner plan that reads no outer column has the same result for every outer row. It runs once per frame, or once per
+statement if the statement is read-only. This is the simplest case of unnesting (Neumann and Kemper 2015).
 """
 
 from __future__ import annotations
@@ -17,11 +16,11 @@ from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
 
 KEPT_BYTES_MAX = 64 << 20
-"""Rows beyond this are not kept: the plan is then run for each row, as if it were correlated."""
+"""The maximum size of a cached result, in bytes. Larger subqueries are rerun for each outer row."""
 
 
 class Result:
-    """What is kept of the plan's rows: ``rows`` None until all of them are known, or where there are none."""
+    """The cached output of a subquery. ``rows`` is None if the output is incomplete, empty or too large."""
 
     __slots__ = ("complete", "rows", "too_large")
 
@@ -31,7 +30,7 @@ class Result:
 
 
 class Once(Operator):
-    """The rows of ``input``, which reads no column of the argument, for each row of it."""
+    """Run the uncorrelated ``input`` once and repeat its rows for each argument row."""
 
     input: Operator
 
@@ -42,7 +41,7 @@ class Once(Operator):
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         result = context.kept(self, Result)
         if not result.complete and not result.too_large:
-            # For one row they are passed on as they come; several would have to be replayed should it fail.
+            # Stream the result to a single argument row; several rows need the complete result first.
             made = self._made(result, context)
             if frame.n == 1:
                 yield from made
@@ -57,7 +56,7 @@ class Once(Operator):
             yield from _shown(result.rows, frame.n, context)
 
     def _made(self, result: Result, context: Context) -> Iterator[Batch]:
-        """The rows for one row of the argument, noted in ``result``."""
+        """Run the input once, yielding its batches and caching them in ``result``."""
         held: list[Batch] = []
         bytes = 0
         for batch in context.batches(self.input, Frame.top()):
@@ -76,7 +75,7 @@ class Once(Operator):
 
 
 def _shown(rows: Batch, count: int, context: Context) -> Iterator[Batch]:
-    """``rows`` for each of ``count`` rows of an argument, in batches of bounded size."""
+    """Repeat ``rows`` for each of ``count`` argument rows, in batches of bounded size."""
     if count == 1:
         for start in range(0, rows.length, context.rows_max):
             yield rows.slice(start, start + context.rows_max)

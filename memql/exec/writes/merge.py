@@ -1,9 +1,9 @@
-"""MERGE: match the whole pattern, or else create all of it, each row seeing what earlier rows made.
+"""MERGE: match the whole pattern or create all of it. Each row sees what earlier rows created.
 
-Row by row that is what it says. A batch at a time it can be done for one node, or one directed relationship between
-bound ends, when nothing that the clause sets or reads is what it matches (the planner says so): rows are grouped by
-their keys, by equality, so NaN never groups; the first row of a group is matched, and where nothing is found it
-creates; the other rows of the group match what the first one found or made. ON MATCH runs last, in row order.
+The general case runs row by row. The planner allows batching for a single node, or a single directed relationship
+between bound nodes, if the clause's own reads and updates do not interfere with the match. Rows are then grouped by key
+equality, so NaN keys never share a group. The first row of each group matches or creates, and the others match its
+result. ON MATCH runs last, in row order.
 """
 
 from __future__ import annotations
@@ -31,10 +31,11 @@ from .update import Creation, Effect, apply_items, compile_items, holds_elements
 
 
 class Merge(Operator):
-    """``match`` starts from ``arguments``; ``variables`` are what the pattern adds.
+    """Match a pattern for each input row and create it if there is no match.
 
-    ``per_row``: rows must go one by one; also where a column of ``subjects`` holds elements. ``match_per_row``: ON
-    MATCH reads or doubly writes what it writes, so that rows that share an element must take turns.
+    The ``match`` plan reads ``arguments`` and binds ``variables``. Rows run one at a time if ``per_row`` is set or a
+    column in ``subjects`` holds graph elements. ``match_per_row`` means that ON MATCH reads or overwrites its own
+    writes, so rows that share an element must be updated sequentially.
     """
 
     input: Operator
@@ -100,7 +101,7 @@ class Merge(Operator):
                 )
 
     def _joined(self, batch: Batch, inner: Batch) -> Batch:
-        """Rows of ``batch`` with what ``inner`` found for them."""
+        """Join the matches in ``inner`` to their rows in ``batch``."""
         rows = inner.rows()
         columns = {name: column.take(rows) for name, column in batch.columns.items()}
         columns |= {v: inner.columns[v] for v in self.variables}
@@ -114,7 +115,7 @@ class Merge(Operator):
         leaders = batch.take(first)
         found = list(context.batches(self.match, argument_frame(leaders, self.arguments)))
         hit = np.zeros(len(first), np.bool_)
-        parts: list[tuple[IntArray, dict[str, Column]]] = []  # (leader of each element, elements by variable)
+        parts: list[tuple[IntArray, dict[str, Column]]] = []  # (group of each match, columns by variable)
         if found:
             inner = concat_batches(found).expanded()
             hit[inner.rows()] = True
@@ -126,7 +127,7 @@ class Merge(Operator):
             parts.append((missing, {v: made.columns[v] for v in self.variables}))
         out, leader, is_first = self._spread(batch, groups, first, parts)
         if self.on_match:
-            # The row that created is the only one of its group that does not match.
+            # ON MATCH applies to every row except those that created an element.
             matched = np.flatnonzero(~is_first | hit.take(leader))
             rows = out.take(matched)
             size = 1 if self.match_per_row and not _all_different(rows, self.variables) else max(1, rows.length)
@@ -135,7 +136,7 @@ class Merge(Operator):
         return out
 
     def _groups(self, batch: Batch, context: Context) -> tuple[IntArray, IntArray]:
-        """(group of each row, first row of each group), groups by equality of keys and identity of bound ends."""
+        """Group rows by property values and bound endpoints; return each row's group and each group's first row."""
         ends = [name for r in self.relationships for name in (r.source, r.target)]
         columns = [key(batch, context).values() for key in self._keys]
         columns += [_ends(batch.columns[name]) for name in ends]
@@ -157,7 +158,7 @@ class Merge(Operator):
     def _spread(
         self, batch: Batch, groups: IntArray, first: IntArray, parts: list[tuple[IntArray, dict[str, Column]]]
     ) -> tuple[Batch, IntArray, Any]:
-        """Every row with each element of its group; the group of each, and whether its row is the group's first."""
+        """Join each row to its group's elements; return the result, its groups and a first-in-group mask."""
         leader = np.concatenate([owner for owner, _ in parts])
         elements = {v: concat([columns[v] for _, columns in parts]) for v in self.variables}
         order = np.argsort(leader, kind="stable")
@@ -176,27 +177,27 @@ class Merge(Operator):
 
 
 def _ends(column: Column) -> list[Any]:
-    """Nodes, by their slots where all are there."""
+    """Return grouping keys for endpoint nodes: plain slots if the column is typed and has no nulls."""
     if isinstance(column, TypedColumn) and column.kind == Kind.NODE and column.mask is None:
         return column.data.tolist()
     return column.values()
 
 
 _OWN_KEYS: Final = frozenset((int, str))
-"""Types of values that are their own equivalence keys, each of which equals itself."""
+"""The types whose Python equality matches MemQL's, so that values can serve directly as dict keys."""
 
 
 def _numbered(keys: list[Any]) -> tuple[IntArray, IntArray]:
-    """(number of each key, first place of each number), in the order in which they come."""
+    """Number keys in order of first appearance; return each key's number and each number's first position."""
     numbers = {key: number for number, key in enumerate(dict.fromkeys(keys))}
     groups = np.fromiter(map(numbers.__getitem__, keys), np.int64, len(keys))
     first = np.empty(len(numbers), np.int64)
-    first[groups[::-1]] = np.arange(len(keys) - 1, -1, -1)  # of several the last one written, which is the first
+    first[groups[::-1]] = np.arange(len(keys) - 1, -1, -1)  # written in reverse, so the first position wins
     return groups, first
 
 
 def _key(row: tuple[Value, ...], position: int) -> Any:
-    """A key that is equal for rows whose values are equal; one that equals nothing, as NaN, is like no other row."""
+    """Return a grouping key for ``row``. A value unequal to itself, such as NaN, makes the key unique."""
     for value in row:
         kind = type(value)
         if kind is float or kind is list or kind is dict:
@@ -206,7 +207,7 @@ def _key(row: tuple[Value, ...], position: int) -> Any:
 
 
 def _all_different(rows: Batch, variables: tuple[str, ...]) -> bool:
-    """Whether no element is in two rows."""
+    """Return whether each variable is known to hold a different element in every row."""
     for name in variables:
         column = rows.columns[name]
         if not isinstance(column, TypedColumn) or len(np.unique(column.data)) < len(column.data):

@@ -1,4 +1,4 @@
-"""Schema commands as leaves of a plan."""
+"""Leaf operators for schema commands."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ..runtime.operator import Frame, Operator
 
 
 class CreateIndex(Operator):
-    """Creates an index or a constraint."""
+    """Create an index or a constraint."""
 
     definition: IndexDefinition
     if_not_exists: bool
@@ -28,7 +28,7 @@ class CreateIndex(Operator):
 
 
 class DropIndex(Operator):
-    """Drops an index or constraint."""
+    """Drop an index or a constraint."""
 
     index: str
     if_exists: bool
@@ -43,7 +43,7 @@ class DropIndex(Operator):
 
 
 class ShowIndexes(Operator):
-    """Indexes, or constraints, as rows. ``columns``: (field, variable)."""
+    """Emit one row per index or constraint. ``columns`` holds (field, output variable) pairs."""
 
     columns: tuple[tuple[str, str], ...]
     constraints: bool = False

@@ -1,7 +1,7 @@
-"""CREATE, SET, REMOVE, DELETE: rows into changes of the writer's overlay.
+"""CREATE, SET, REMOVE and DELETE, which write to the transaction's overlay.
 
-Everything goes by batch: a column of new nodes, a column of values. SET whose items read what they write runs row by
-row instead, as the planner says (``per_row``). Weights are expanded first: a row of weight two is updated twice.
+Writes are applied a column at a time. If a clause reads what it writes, the planner sets ``per_row`` and it runs row by
+row. Weights are expanded first, so a row of weight two is updated twice.
 """
 
 from __future__ import annotations
@@ -39,13 +39,13 @@ from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots
 
 Effect: TypeAlias = Callable[[Batch, "Context"], None]
-"""What one item of a SET or REMOVE does to every row of a batch."""
+"""A compiled SET or REMOVE item, which updates every row of a batch."""
 
 _PropertyColumns: TypeAlias = Callable[[Batch, "Context"], dict[str, Column]]
 
 
 def compile_properties(expr: Expr | None) -> _PropertyColumns:
-    """A callable that gives a map expression as a column for each key."""
+    """Compile a map expression into a function that returns one column per property key."""
     if expr is None:
         return lambda batch, context: {}
     if isinstance(expr, MapOf):
@@ -69,14 +69,14 @@ def compile_properties(expr: Expr | None) -> _PropertyColumns:
 
 
 class Creation:
-    """What is made for each row, compiled once."""
+    """A compiled CREATE pattern, shared by CREATE and MERGE."""
 
     def __init__(self, nodes: tuple[NewNode, ...] = (), relationships: tuple[NewRelationship, ...] = ()) -> None:
         self._nodes = [(node, compile_properties(node.properties)) for node in nodes]
         self._relationships = [(new, compile_properties(new.properties)) for new in relationships]
 
     def __call__(self, batch: Batch, context: Context) -> Batch:
-        """The batch with columns for its new elements; each is there for the expressions of those after it."""
+        """Create the elements for each row and add them as columns. Later elements can refer to earlier ones."""
         writer, columns = context.writer, dict(batch.columns)
         batch = Batch(columns, batch.length, batch.row, batch.weight)
         for node, properties in self._nodes:
@@ -90,7 +90,7 @@ class Creation:
 
 
 def _ends(columns: Mapping[str, Column], name: str) -> IntArray:
-    """The nodes that new relationships start or end at."""
+    """Return the slots of a new relationship's endpoint variable; raise if any value is null."""
     slots, live = element_slots(columns[name], Kind.NODE)
     if live is not None:
         raise MemQLError(
@@ -102,7 +102,7 @@ def _ends(columns: Mapping[str, Column], name: str) -> IntArray:
 
 
 class Create(Operator):
-    """New elements for each row. ``per_row``: a row's expressions see what earlier rows created."""
+    """Create nodes and relationships for each row. With ``per_row``, each row sees what earlier rows created."""
 
     input: Operator
     nodes: tuple[NewNode, ...]
@@ -131,11 +131,11 @@ class Create(Operator):
 
 
 WRITE_ROWS: Final = 8_192
-"""Rows that are written at once: some 20 ms."""
+"""The number of rows written between cancellation checks; about 20 ms of work."""
 
 
 def _in_pieces(batches: Iterator[Batch], context: Context) -> Iterator[Batch]:
-    """The rows with weights made into rows, no more at a time than may be written before the next look."""
+    """Expand weights and yield slices of up to ``WRITE_ROWS`` rows, checking for cancellation before each."""
     for batch in batches:
         batch = batch.expanded()
         for start in range(0, batch.length, WRITE_ROWS):
@@ -144,21 +144,21 @@ def _in_pieces(batches: Iterator[Batch], context: Context) -> Iterator[Batch]:
 
 
 def row_by_row(always: bool, subjects: tuple[str, ...] = ()) -> str:
-    """What EXPLAIN adds to an operator that may not take a batch at once."""
+    """Return the EXPLAIN suffix for an operator that may have to run row by row."""
     if always:
         return "  row by row"
     return f"  row by row where elements are in {', '.join(map(show_variable, subjects))}" if subjects else ""
 
 
 def holds_elements(column: Column) -> bool:
-    """Whether a node or relationship is in a column, or inside a list or map of it."""
+    """Return whether ``column`` contains a node, relationship or path, including inside lists and maps."""
     if isinstance(column, TypedColumn):
         return column.kind in (Kind.NODE, Kind.RELATIONSHIP)
     if isinstance(column, ConstantColumn):
         return _is_or_holds_element(column.value)
     values = column.values()
     kinds = set(map(type, values))
-    if dict in kinds:  # rows of an UNWIND: looked at together
+    if dict in kinds:  # typical for UNWIND over maps: check all their values in one pass
         maps = values if len(kinds) == 1 else [v for v in values if type(v) is dict]
         inner = set(map(type, chain.from_iterable(map(dict.values, maps))))
         kinds = kinds - {dict} if inner <= _SCALARS else kinds
@@ -178,7 +178,7 @@ def _is_or_holds_element(value: Value) -> bool:
 
 
 def _split(column: Column) -> list[tuple[Element, IntArray, IntArray | None]]:
-    """The elements in a column, by kind: (kind, slots, positions; None for all); nulls are left out."""
+    """Split the non-null elements by kind into (kind, slots, row positions or None for all rows)."""
     if isinstance(column, TypedColumn) and column.kind in (Kind.NODE, Kind.RELATIONSHIP):
         element = Element.NODE if column.kind == Kind.NODE else Element.RELATIONSHIP
         return [(element, *element_slots(column, column.kind))]
@@ -199,12 +199,12 @@ def _split(column: Column) -> list[tuple[Element, IntArray, IntArray | None]]:
 
 
 def compile_items(items: tuple[UpdateItem, ...]) -> tuple[Effect, ...]:
-    """All items of a SET or REMOVE as callables; ``apply_items`` runs them."""
+    """Compile the items of a SET or REMOVE for ``apply_items``."""
     return tuple(map(_compile_item, items))
 
 
 def apply_items(batch: Batch, effects: tuple[Effect, ...], context: Context) -> None:
-    """All items of a SET or REMOVE on every row of ``batch``, item by item."""
+    """Apply each compiled SET or REMOVE item, in order, to all rows of ``batch``."""
     for effect in effects:
         effect(batch, context)
 
@@ -252,7 +252,7 @@ def _set_labels(column: Column, labels: tuple[str, ...], remove: bool, context: 
 
 
 def _rows(slots: IntArray, positions: IntArray | None) -> Iterator[tuple[int, int]]:
-    """(slot, position) of each element."""
+    """Pair each slot with its row position."""
     rows: Sequence[int] = range(len(slots)) if positions is None else positions.tolist()
     return zip(slots.tolist(), rows, strict=True)
 
@@ -286,10 +286,10 @@ def _set_all(column: Column, values: Column, merge: bool, context: Context) -> N
 
 
 class Update(Operator):
-    """SET and REMOVE.
+    """Apply SET and REMOVE items.
 
-    ``per_row``: a row reads, or writes again, what another one writes. ``subjects``: that may also be so where one of
-    these columns holds elements, since what is written is read through them.
+    ``per_row`` forces row-by-row execution because a row may read or overwrite another row's writes. ``subjects`` names
+    the columns through which that can happen if they turn out to hold graph elements at run time.
     """
 
     input: Operator
@@ -314,7 +314,7 @@ class Update(Operator):
         read = [name for name in self.subjects if holds_elements(batch.columns[name])]
         if not read:
             return False
-        # Each row reads and changes one element of its own: then it matters to no other row.
+        # Rows are independent if each reads and updates only its own, distinct element.
         targets = {item.target for item in self.items}
         if len(read) == 1 and targets == {Variable(read[0])}:
             column = batch.columns[read[0]]
@@ -338,7 +338,7 @@ class Update(Operator):
 
 
 class Delete(Operator):
-    """Deletes nodes, relationships and paths, also inside lists and maps."""
+    """Delete nodes, relationships and paths, including those inside lists and maps."""
 
     input: Operator
     targets: tuple[Expr, ...]
