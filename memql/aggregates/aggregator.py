@@ -1,7 +1,7 @@
-"""What every aggregate is while it runs: the state of all groups, a batch at a time.
+"""The aggregator interface: one object holds the state of all groups and is updated a batch at a time.
 
-``update`` gets, for each row, the number of its group; rows with weight w count w times. min, max and DISTINCT
-aggregates ignore weights. Typed numbers run in numpy; everything else by scalar semantics.
+A row of weight w counts w times, except in min, max and DISTINCT aggregates. Typed numeric columns are aggregated with
+numpy, and all others value by value.
 """
 
 from __future__ import annotations
@@ -18,42 +18,42 @@ from memoradb.core.values import INTEGER_MAX
 Part = tuple["IntArray | None", Column, "IntArray | None"]
 
 ENTRY_BYTES: Final = 120
-"""One group in a dict: key, value and place."""
+"""The estimated size of one dict entry, including key and value, in bytes."""
 
 
 class Aggregator:
     """State of one aggregate for all groups."""
 
     check: Callable[[], None] = staticmethod(lambda: None)
-    """Called now and then where finishing takes long: it may stop the statement."""
+    """The cancellation check, called periodically during long operations."""
 
     def __init__(self) -> None:
         self.groups = 0
 
     def grow(self, groups: int) -> None:
-        """Make room for so many groups."""
+        """Raise the number of groups to at least ``groups``."""
         self.groups = max(self.groups, groups)
 
     def update(self, codes: IntArray | None, columns: list[Column], weights: IntArray | None, rows: int) -> None:
-        """Take a batch of ``rows`` rows: ``codes`` are group numbers, None where all rows are of group 0."""
+        """Accumulate a batch. ``codes`` gives each row's group, or is None if all rows belong to group 0."""
         raise NotImplementedError
 
     def result(self) -> Column:
-        """A value for each group."""
+        """Return the final value of each group."""
         raise NotImplementedError
 
     def part(self, groups: IntArray) -> Aggregator:
-        """The state of some groups alone, numbered anew in that order."""
+        """Return an aggregator with only the given groups, renumbered from 0 in that order."""
         raise NotImplementedError
 
     @property
     def bytes(self) -> int:
-        """The memory that the state takes."""
+        """The memory used by the state, in bytes."""
         raise NotImplementedError
 
 
 def present(codes: IntArray | None, column: Column, weights: IntArray | None) -> Part:
-    """Only the rows that are not null."""
+    """Drop the rows in which ``column`` is null from all three arguments."""
     mask = column.nulls()
     if mask is None:
         return codes, column, weights
@@ -66,12 +66,12 @@ def present(codes: IntArray | None, column: Column, weights: IntArray | None) ->
 
 
 def listed(codes: IntArray | None, rows: int) -> list[int]:
-    """The group of each row as a list."""
+    """Return each row's group number as a Python list."""
     return [0] * rows if codes is None else codes.tolist()
 
 
 def total_rows(weights: IntArray | None, rows: int) -> int:
-    """The rows that a batch stands for, exactly."""
+    """Return the sum of a batch's row weights, without overflow."""
     if weights is None:
         return rows
     small = not rows or int(weights.max()) < INTEGER_MAX // rows
@@ -79,11 +79,11 @@ def total_rows(weights: IntArray | None, rows: int) -> int:
 
 
 def grown(array: NDArray[Any], groups: int, empty: float = 0) -> NDArray[Any]:
-    """``array`` with room for so many groups, the new ones ``empty``."""
+    """Return ``array``, enlarged if needed to at least ``groups`` entries and padded with ``empty``."""
     if len(array) >= groups:
         return array
     room = max(groups, 2 * len(array))
-    # Memory that is zero from the start costs only when it is used.
+    # np.zeros is cheaper than np.full, because the OS allocates zeroed pages lazily.
     out = np.zeros(room, array.dtype) if empty == 0 else np.full(room, empty, array.dtype)
     out[: len(array)] = array
     return out

@@ -1,4 +1,4 @@
-"""min and max."""
+"""The min and max aggregates."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from .aggregator import ENTRY_BYTES, Aggregator, grown, listed, present
 
 
 class Extreme(Aggregator):
-    """min and max, by orderability: in an array while all values are integers, or all floats, else value by value."""
+    """Computes min or max in ORDER BY order; vectorised while the values are all integers or all floats."""
 
     def __init__(self, largest: bool) -> None:
         super().__init__()
@@ -51,7 +51,7 @@ class Extreme(Aggregator):
             return self._kind == kind
         self._kind = kind
         if kind == Kind.FLOAT:
-            # NaN is larger than every number: maximum passes it on, fmin passes it over.
+            # NaN sorts above every number: np.maximum propagates it and np.fmin ignores it.
             self._empty = -math.inf if self._largest else math.nan
         else:
             self._empty = INTEGER_MIN if self._largest else INTEGER_MAX
@@ -70,7 +70,7 @@ class Extreme(Aggregator):
                 self._has[codes] = True
 
     def _leave(self) -> None:
-        """Another type came: go on value by value."""
+        """Convert the numeric array state to the generic state, which accepts values of any type."""
         if self._best is None:
             held = np.flatnonzero(self._has)
             values = self._array.take(held).tolist()
@@ -78,7 +78,7 @@ class Extreme(Aggregator):
             self._array, self._has = self._array[:0], self._has[:0]
 
     def _candidates(self, codes: IntArray | None, column: Column, rows: int) -> Iterable[tuple[int, Value]]:
-        """(group, value) of the rows that can be the extreme of their group."""
+        """Return (group, value) pairs for the rows that may be their group's extreme."""
         found = order_codes(column, rows)
         if found is None:
             return zip(listed(codes, rows), column.values(), strict=True)
@@ -86,7 +86,7 @@ class Extreme(Aggregator):
             position = int(found[1].argmax() if self._largest else found[1].argmin())
             return [(0, column.item(position))]
         if self.groups <= 4 * rows:
-            # The best of each group in an array, then the first row that has it.
+            # Compute each group's best key, then find the first row with that key.
             keys = found[1] if self._largest else ~found[1]
             best = np.full(self.groups, INTEGER_MIN, np.int64)
             np.maximum.at(best, codes, keys)

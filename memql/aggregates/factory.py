@@ -33,7 +33,7 @@ _FINISH: Final[dict[str, Callable[[list[Value], Value], Value]]] = {
 
 
 def aggregator(function: str, distinct: bool) -> Aggregator:
-    """A fresh aggregator for an aggregate function in lower case."""
+    """Create an aggregator for ``function``, whose name must be in lower case."""
     if function == "count":
         return CountDistinct() if distinct else Count()
     if function in ("min", "max"):

@@ -19,7 +19,7 @@ from .aggregator import ENTRY_BYTES, Aggregator, listed, present, total_rows
 
 
 class Gathered(Aggregator):
-    """Aggregates of all values at once: collect, percentiles, deviations, and every DISTINCT aggregate."""
+    """Buffers each group's values, optionally deduplicated, and applies ``finish`` to them at the end."""
 
     def __init__(self, finish: Callable[[list[Value], Value], Value], distinct: bool) -> None:
         super().__init__()
@@ -85,7 +85,7 @@ class Gathered(Aggregator):
 
 
 class Percentile(Gathered):
-    """A percentile. Numbers of one type without groups are kept in sorted runs, from which it is selected."""
+    """Computes a percentile. Ungrouped numbers of one type take a fast path that selects from sorted runs."""
 
     def __init__(self, continuous: bool) -> None:
         super().__init__(interpolated if continuous else discrete, False)
@@ -141,9 +141,9 @@ class Percentile(Gathered):
 
 
 def select(runs: list[NDArray[Any]], place: int, check: Callable[[], None]) -> Any:
-    """The value at ``place`` of all that sorted arrays hold together.
+    """Return the value of zero-based rank ``place`` across sorted arrays, without merging them.
 
-    The middle of what is left of the longest run decides, by binary search, on which side the place is in every run
+    Each round takes the median of the largest remaining window as a pivot and narrows all windows by binary search
     (selection in sorted matrices: Frederickson and Johnson 1982).
     """
     windows = [(run, 0, len(run)) for run in runs]
@@ -151,7 +151,7 @@ def select(runs: list[NDArray[Any]], place: int, check: Callable[[], None]) -> A
         check()
         run, low, high = max(windows, key=lambda w: w[2] - w[1])
         pivot = run[(low + high) // 2]
-        # What was cut off in front of the windows is below the pivot, and counted with it.
+        # Values before a window are smaller than the pivot, so they count towards its rank.
         left = [low + int(np.searchsorted(r[low:high], pivot, "left")) for r, low, high in windows]
         right = [low + int(np.searchsorted(r[low:high], pivot, "right")) for r, low, high in windows]
         if sum(left) <= place < sum(right):
@@ -178,7 +178,7 @@ def _percentile(share: Value, name: str) -> float:
 
 
 def interpolated(values: list[Value], share: Value) -> Value:
-    """A percentile, between two values where it falls there."""
+    """Compute percentileCont, interpolating linearly between the two nearest values."""
     if not values:
         return None
     ordered = sorted(_numbers(values, "percentileCont"), key=order_key)
@@ -189,7 +189,7 @@ def interpolated(values: list[Value], share: Value) -> Value:
 
 
 def discrete(values: list[Value], share: Value) -> Value:
-    """A percentile that is one of the values."""
+    """Compute percentileDisc by the nearest-rank method."""
     if not values:
         return None
     ordered = sorted(_numbers(values, "percentileDisc"), key=order_key)
@@ -198,13 +198,13 @@ def discrete(values: list[Value], share: Value) -> Value:
 
 
 def deviation(values: list[Value], population: bool) -> Value:
-    """The standard deviation."""
+    """Compute the population or sample standard deviation."""
     numbers = _numbers(values, "stDev")
     count = len(numbers)
     if count < (1 if population else 2):
         return 0.0
     if not all(map(math.isfinite, numbers)):
-        return math.nan  # an infinite value is infinitely far from every mean
+        return math.nan  # undefined if any value is infinite or NaN
     try:
         mean = math.fsum(numbers) / count
         return math.sqrt(math.fsum((n - mean) ** 2 for n in numbers) / (count if population else count - 1))

@@ -19,11 +19,11 @@ from ..kernels.group_numbers import GroupNumbers
 from .aggregator import ENTRY_BYTES, Aggregator, grown, listed, present, total_rows
 
 COUNTED_SHARE: Final = 4
-"""Up to so many groups for each row all are added to at once, not each where it has rows."""
+"""The number of groups per batch row below which counting uses ``np.bincount`` instead of ``np.add.at``."""
 
 
 class Count(Aggregator):
-    """count(*) and count(x)."""
+    """Computes count(*) and count(x)."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -35,7 +35,7 @@ class Count(Aggregator):
             codes, column, weights = present(codes, columns[0], weights)
             rows = len(column)
         total = total_rows(weights, rows)
-        self._bound = checked(self._bound + total)  # of all groups together: no group can have more
+        self._bound = checked(self._bound + total)  # the total over all groups bounds each group's count
         self._counts = grown(self._counts, self.groups)
         if codes is None:
             self._counts[0] += total
@@ -59,9 +59,9 @@ class Count(Aggregator):
 
 
 class Sum(Aggregator):
-    """sum and avg: exact integers, checked once at the end, so that no order of rows decides about an overflow.
+    """Computes sum or avg. Integer overflow is checked only at the end, so it does not depend on row order.
 
-    Integers are added up in 64 bits for as long as no group can have left them, then as Python integers.
+    Integers are summed as int64 while no group can overflow, and as Python integers after that.
     """
 
     def __init__(self, mean: bool) -> None:
@@ -127,7 +127,7 @@ class Sum(Aggregator):
         if isinstance(value, Duration):
             held = self._durations.get(code)
             if held is None and self._counts[code]:
-                add(0, value)  # a number and a duration: the law says how that fails
+                add(0, value)  # raises the standard error for adding a number and a duration
             part = value if weight == 1 else value.times(weight)
             self._durations[code] = part if held is None else held.plus(part)
         elif code in self._durations:
@@ -159,7 +159,7 @@ class Sum(Aggregator):
         return arrays + ENTRY_BYTES * (len(self._large) + len(self._durations))
 
     def _number(self, code: int, integer: int) -> Value:
-        """The sum of one group's numbers."""
+        """Combine one group's int64, big-integer and float partial sums."""
         integer += self._large.get(code, 0)
         if self._has_float[code]:
             return float(self._floats[code]) + integer
@@ -178,7 +178,7 @@ class Sum(Aggregator):
                 totals = integers + grown(self._floats, count)[:count]
                 if not self._mean:
                     return TypedColumn(Kind.FLOAT, totals)
-                if self._bound < 1 << 53:  # beyond it a float has no room for every integer
+                if self._bound < 1 << 53:  # float64 represents integers exactly only up to 2^53
                     none = counts == 0
                     means = totals / np.where(none, 1, counts)
                     return TypedColumn(Kind.FLOAT, means, none if none.any() else None)
@@ -197,13 +197,13 @@ class Sum(Aggregator):
 
 
 SORTED_MAX: Final = 16_384
-"""Values of one group up to which they are kept sorted, and not numbered."""
+"""The maximum number of values that an ungrouped count(DISTINCT) keeps in a sorted array."""
 
 
 class CountDistinct(Aggregator):
-    """count(DISTINCT x): how many pairs of group and value there are.
+    """Computes count(DISTINCT x) with a hash table of (group, value) pairs.
 
-    Of one group alone, nodes and integers are sorted for as long as they are few: most counts end there.
+    The common case of a small, ungrouped count of nodes or integers uses a sorted array instead.
     """
 
     def __init__(self) -> None:
@@ -221,7 +221,7 @@ class CountDistinct(Aggregator):
         self._number(codes, column)
 
     def _sort(self, column: Column) -> bool:
-        """Put the values of one group to the sorted ones; False where they are numbered."""
+        """Merge ``column`` into the sorted array; return False if the hash table must be used instead."""
         known = self._sorted
         if self._pairs.count or not isinstance(column, TypedColumn) or column.data.dtype != np.int64:
             return False
@@ -235,7 +235,7 @@ class CountDistinct(Aggregator):
         return True
 
     def _number_sorted(self) -> None:
-        """Go on with numbers."""
+        """Move the values from the sorted array into the hash table."""
         known, self._sorted = self._sorted, None
         if known is not None:
             self._counts[0] = 0

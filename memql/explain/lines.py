@@ -18,9 +18,9 @@ from ..plan.transform import children
 class PlanLine(Struct, frozen=True):
     """One line of a plan tree.
 
-    ``cost_ns``: what all up to here is expected to cost. ``adjacency``: in which form relationships are read.
-    ``switches``: the physical alternatives (``rewrite.switches``) that were taken here, over ``alternatives`` among
-    others, where there was a choice by cost. ``is_operator``: False for the line that names a subquery.
+    ``cost_ns`` is the estimated cost including all inputs. ``adjacency`` names the structure that relationships are
+    read from. ``switches`` names the physical strategies used (``rewrite.switches``), and ``alternatives`` lists
+    candidates rejected by cost. ``is_operator`` is False for the heading of a subquery.
     """
 
     depth: int
@@ -36,9 +36,9 @@ class PlanLine(Struct, frozen=True):
 
     @property
     def q_error(self) -> float | None:
-        """The factor by which the estimate is off, in either direction (Moerkotte et al. 2009).
+        """The factor by which the row estimate is off, in either direction (Moerkotte et al. 2009).
 
-        None where that cannot be said: the operator did not run, or nobody asked for the rows that are missing.
+        None if the operator did not run, or was stopped early before reaching its estimate.
         """
         measured = self.measured
         if self.rows_estimated is None or measured is None or not measured.arguments:
@@ -50,7 +50,7 @@ class PlanLine(Struct, frozen=True):
 
 
 def logical_lines(root: nodes.LogicalNode) -> list[PlanLine]:
-    """The logical plan, a line a node."""
+    """Flatten a logical plan into one line per node, in pre-order."""
     lines: list[PlanLine] = []
 
     def visit(node: nodes.LogicalNode, depth: int) -> None:
@@ -67,16 +67,16 @@ def logical_lines(root: nodes.LogicalNode) -> list[PlanLine]:
 
 
 def _subquery_line(subquery: e.Subquery, depth: int) -> PlanLine:
-    """A subquery of an expression, above its own plan."""
+    """Return the heading shown above the plan of a subquery expression."""
     arguments = ", ".join(map(show_variable, subquery.arguments))
     return PlanLine(depth, subquery.kind.value, f"({arguments})", is_operator=False)
 
 
 def physical_lines(root: Operator, measured: Callable[[Operator], Measured | None] = lambda _: None) -> list[PlanLine]:
-    """The physical plan, a line an operator, with what was measured where it was."""
+    """Flatten a physical plan into one line per operator, with measurements if available."""
     lines: list[PlanLine] = []
     waiting: list[tuple[Operator | PlanLine, int]] = [(root, 0)]
-    while waiting:  # a pattern of ten thousand elements is a plan as deep
+    while waiting:  # iterative, because a long pattern can make the plan thousands of levels deep
         at, depth = waiting.pop()
         if isinstance(at, PlanLine):
             lines.append(at)

@@ -1,4 +1,4 @@
-"""What is to be said of a plan, before it is text or JSON."""
+"""Collects the content of EXPLAIN and PROFILE, independent of the output format."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from .lines import PlanLine, logical_lines, physical_lines
 from .wording import alternative_in_words, fact_in_words, rule_in_words, statistic_in_words
 
 WARNED_FROM: Final = 10.0
-"""The q-error from which on an estimate is warned of."""
+"""The q-error above which PROFILE warns about an estimate."""
 
 CHANGED_MAX: Final = 6
-"""Lines of the plan that are shown of what a rule took away, and of what it put there."""
+"""The maximum number of removed lines, and of added lines, shown per rule application."""
 
 _RULE_NAMES: Final = frozenset(rule.__name__ for rule in RULES)
 
 
 class Fired(Struct, frozen=True):
-    """A rule that fired, in a sentence; VERBOSE also says which lines of the logical plan it changed into which."""
+    """A rewrite rule that fired, with its summary and, for VERBOSE, the plan lines that it removed and added."""
 
     name: str
     sentence: str
@@ -34,18 +34,18 @@ class Fired(Struct, frozen=True):
 
 
 class Statistic(Struct, frozen=True):
-    """A number about the graph that the planner asked for."""
+    """A statistic that the planner used, with its subject and value formatted for display."""
 
     of: str
     known: str
 
 
 class Report(Struct, frozen=True):
-    """All that EXPLAIN or PROFILE says of one plan.
+    """The content of EXPLAIN or PROFILE for one plan.
 
-    ``rules``: rewrite rules in the order in which they fired (without VERBOSE each once). ``taken``: the physical
-    alternatives of the plan, by name. ``statistics``: only for VERBOSE. ``bytes_most`` and ``disk_bytes_most``: what
-    the whole statement held in memory and on disk at most, None unless it was run.
+    ``rules`` lists rewrite rules in firing order, deduplicated unless VERBOSE. ``taken`` maps the physical strategies
+    used to their descriptions. ``statistics`` is filled only for VERBOSE. ``bytes_most`` and ``disk_bytes_most`` are
+    the statement's peak memory and spill size, or None if it was not run.
     """
 
     verbose: bool
@@ -68,13 +68,13 @@ class Report(Struct, frozen=True):
 
     @property
     def surprises(self) -> list[tuple[int, PlanLine]]:
-        """The lines whose estimates were off by more than ``WARNED_FROM``, the worst first, with their numbers."""
+        """The (operator number, line) pairs whose q-error exceeds ``WARNED_FROM``, worst first."""
         found = [(n, x) for n, x in numbered(self.physical) if n and (x.q_error or 0.0) > WARNED_FROM]
         return sorted(found, key=lambda item: -(item[1].q_error or 0.0))
 
 
 def numbered(lines: list[PlanLine]) -> list[tuple[int, PlanLine]]:
-    """Lines with the numbers by which they are spoken of; 0 for what is no operator."""
+    """Number the operator lines from 1. Other lines get 0."""
     found: list[tuple[int, PlanLine]] = []
     number = 0
     for line in lines:
@@ -84,7 +84,7 @@ def numbered(lines: list[PlanLine]) -> list[tuple[int, PlanLine]]:
 
 
 def report(plan: PhysicalPlan, profile: Profile | None = None) -> Report:
-    """What is to be said of ``plan``, and of the run that ``profile`` has seen."""
+    """Build the report for ``plan``, including measurements if ``profile`` is given."""
     verbose = plan.reasons is not None
     taken = {name: alternative_in_words(name) for name in plan.rules if name in ALTERNATIVES}
     return Report(
@@ -134,7 +134,7 @@ def _statistics(plan: PhysicalPlan) -> tuple[Statistic, ...]:
 
 
 def why(line: PlanLine) -> str:
-    """Why an operator was taken over its alternatives, in a sentence; empty where there was no choice."""
+    """Return a sentence on why the operator was chosen, or an empty string if it had no alternatives."""
     if not line.alternatives or line.cost_ns is None:
         return ""
     best = min(line.alternatives, key=lambda other: other.cost)
@@ -146,6 +146,6 @@ def why(line: PlanLine) -> str:
 
 
 def times(cost: float, chosen: float) -> str:
-    """How many times ``chosen`` a cost is."""
+    """Format the ratio of ``cost`` to ``chosen``, such as "2.50 times"."""
     factor = cost / max(chosen, 1e-9)
     return f"{factor:,.2f} times" if factor < 10 else f"{min(factor, 1e9):,.0f} times"

@@ -1,7 +1,6 @@
-"""A report as text: plan trees with columns on the right, then what there is to say about them.
+"""Renders a report as text: indented plan trees with columns of figures, followed by notes.
 
-Children are indented below their parent. What is wider than its place goes on below: the tree on the left is at most
-``TREE_WIDTH`` columns wide, with what was measured beside it ``PROFILE_WIDTH``, other lines ``WIDTH_MAX``.
+The physical tree wraps at ``TREE_WIDTH`` terminal columns and other text at ``WIDTH_MAX``.
 """
 
 from __future__ import annotations
@@ -14,28 +13,28 @@ from .report import WARNED_FROM, Report, numbered, times, why
 from .wording import SWITCHED_OFF_NS, amount, clean, duration, padded, rows_in_words, width_of, wrapped
 
 WIDTH_MAX: Final = 120
-"""Columns of a line of text."""
+"""The maximum width of ordinary lines, in terminal columns."""
 
 TREE_WIDTH: Final = {False: 90, True: 60}
-"""Columns of the tree itself: of EXPLAIN, and of PROFILE, which has more beside it."""
+"""The maximum tree width in terminal columns, keyed by whether PROFILE's figures are shown beside it."""
 
 PROFILE_WIDTH: Final = 150
-"""Columns of a line of the tree with all that may stand beside it."""
+"""The maximum width of a tree line including PROFILE's figures, in terminal columns."""
 
 DEPTH_SHOWN: Final = 16
-"""Levels that are indented; what is deeper says how deep it is."""
+"""The maximum indentation level; deeper operators show their depth as a number."""
 
 STATISTICS_SHOWN: Final = 60
-"""Statistics that the text lists; the JSON has them all."""
+"""The maximum number of statistics listed in text output; JSON output has all of them."""
 
 SURPRISES_SHOWN: Final = 8
-"""Wrong estimates that the text warns of; the tree marks them all."""
+"""The maximum number of misestimates listed as warnings; the tree marks all of them."""
 
 _Column = tuple[str, int, Callable[[PlanLine], str]]
 
 
 def text_of(report: Report) -> str:
-    """All of a report."""
+    """Render the whole report as text."""
     parts = ["\n".join(_logical(report)), "\n".join(_physical(report))]
     if report.verbose:
         parts += ["\n".join(lines) for lines in _verbose(report) if lines]
@@ -56,13 +55,13 @@ def text_of(report: Report) -> str:
 
 
 def _indented(line: PlanLine) -> tuple[str, int]:
-    """A line of a tree, and how far what follows of it is indented."""
+    """Return the indented text of ``line`` and the indentation of its continuation lines."""
     head = "  " * line.depth if line.depth <= DEPTH_SHOWN else "  " * DEPTH_SHOWN + f"[{line.depth}] "
     return clean(f"{head}{line.name}  {line.details}".rstrip()), len(head) + 4
 
 
 def _how(line: PlanLine) -> str:
-    """The form of adjacency, and the physical alternatives that the operator's name does not say already."""
+    """Format the adjacency structure and any physical strategies that the operator's name does not imply."""
     taken = ", ".join(name for name in line.switches if name.replace("_", "") != line.name.lower())
     how = "; ".join(filter(None, (line.adjacency, taken)))
     return f"{{{how}}}" if how else ""
@@ -149,7 +148,7 @@ def _total_ms(line: PlanLine) -> str:
     return f"{line.measured.total_ns / 1e6:.3f}" if line.measured is not None and line.measured.arguments else ""
 
 
-# --- what was measured -------------------------------------------------------
+# --- measurements ------------------------------------------------------------
 
 
 def _memory(report: Report) -> str:

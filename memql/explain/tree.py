@@ -1,4 +1,4 @@
-"""A report as plain maps, lists, strings and numbers: what ``Summary.plan_tree`` holds and every protocol can send.
+"""Renders a report as JSON-compatible values, for ``Summary.plan_tree`` and the network protocols.
 
 ``docs/memql/explain-profile.md`` lists the fields.
 """
@@ -15,11 +15,11 @@ from .report import Report, numbered, why
 from .wording import SWITCHED_OFF_NS, clean
 
 NESTING_MAX: Final = 100
-"""Levels of maps in maps: what stands deeper is a sibling of the operator above it; see ``depth``."""
+"""The maximum nesting depth. Deeper operators become siblings; their ``depth`` field keeps the true level."""
 
 
 def tree_of(report: Report) -> dict[str, Value]:
-    """The root operator, its children nested below it; what concerns the whole statement under ``statement``."""
+    """Return the root operator as a nested map, with statement-wide information under ``statement``."""
     roots: list[Value] = []
     below: list[list[Value]] = [roots]
     for number, line in numbered(report.physical):
@@ -93,10 +93,10 @@ def _statement(report: Report) -> dict[str, Value]:
 
 
 def _cost(cost: float) -> Value:
-    """A cost in nanoseconds; None of what is switched off."""
+    """Return the cost in nanoseconds, or None for a disabled alternative."""
     return None if cost >= SWITCHED_OFF_NS else _finite(cost)
 
 
 def _finite(number: float) -> Value:
-    """JSON knows no infinity."""
+    """Replace infinity and NaN, which JSON cannot represent, with None."""
     return number if isfinite(number) else None

@@ -1,4 +1,4 @@
-"""Numbers, facts, statistics and rules in words; text in columns of a bounded width."""
+"""Formatting helpers for EXPLAIN: text wrapping, and descriptions of numbers, facts, statistics and rules."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from ..rewrite.rule import Rule
 from ..rewrite.switches import ALTERNATIVES
 
 SWITCHED_OFF_NS: Final = 1e15
-"""A cost that no plan has: the planner adds it to what is switched off, so that it is taken only where it must be."""
+"""The cost penalty, in nanoseconds, that makes the planner use a disabled strategy only as a last resort."""
 
 DETAILS_MAX: Final = 2_000
-"""Characters of one operator's details that are shown."""
+"""The maximum number of characters shown of an operator's details."""
 
 
 # --- text --------------------------------------------------------------------
 
 
 def clean(text: str) -> str:
-    r"""``text`` on one line, whatever it holds: what cannot be printed is escaped, what is very long is cut.
+    r"""Make ``text`` a single line by escaping unprintable characters, and truncate it if it is very long.
 
     >>> print(clean("a\nb"))
     a\nb
@@ -38,7 +38,7 @@ def clean(text: str) -> str:
 
 
 def width_of(text: str) -> int:
-    r"""The columns that ``text`` takes in a terminal: two for a wide character, none for a mark on another.
+    r"""Return the terminal width of ``text``. Wide characters take two columns and combining marks none.
 
     >>> width_of("abc"), width_of("名前"), width_of("e\u0301")
     (3, 4, 1)
@@ -50,12 +50,12 @@ def width_of(text: str) -> int:
 
 
 def padded(text: str, width: int) -> str:
-    """``text`` and spaces up to ``width`` columns."""
+    """Pad ``text`` with spaces to ``width`` terminal columns."""
     return text + " " * (width - width_of(text))
 
 
 def wrapped(text: str, width: int, indent: str = "") -> list[str]:
-    """``text`` in lines of at most ``width`` columns, at spaces where there are some; ``indent`` before all but one."""
+    """Wrap ``text`` to ``width`` columns, preferably at spaces. Continuation lines start with ``indent``."""
     lines: list[str] = []
     while width_of(text) > width:
         columns, cut, space = 0, 0, 0
@@ -76,7 +76,7 @@ def wrapped(text: str, width: int, indent: str = "") -> list[str]:
 
 
 def duration(ns: float) -> str:
-    """Nanoseconds for people.
+    """Format a time in nanoseconds with a readable unit.
 
     >>> duration(850.0), duration(12_300.0), duration(4_560_000.0), duration(2.5e9)
     ('850 ns', '12.3 us', '4.56 ms', '2.5 s')
@@ -90,7 +90,7 @@ def duration(ns: float) -> str:
 
 
 def amount(bytes: int) -> str:
-    """Bytes for people.
+    """Format a size in bytes with a readable unit.
 
     >>> amount(0), amount(900), amount(1_200_000)
     ('0 B', '900 B', '1.2 MB')
@@ -102,7 +102,7 @@ def amount(bytes: int) -> str:
 
 
 def rows_in_words(rows: float) -> str:
-    """A number of rows.
+    """Format a row count, which may be a fractional estimate.
 
     >>> rows_in_words(1.0), rows_in_words(0.25), rows_in_words(1234.5)
     ('1 row', '0.25 rows', '1,234 rows')
@@ -115,19 +115,19 @@ def rows_in_words(rows: float) -> str:
 
 
 def first_sentence(docstring: str | None) -> str:
-    """The first sentence of a docstring, on one line."""
+    """Return the first sentence of a docstring on one line."""
     text = " ".join((docstring or "").strip().split("\n\n")[0].split()).replace("``", "`")
     end = text.find(". ")
     return text if end < 0 else text[: end + 1]
 
 
 def alternative_in_words(name: str) -> str:
-    """What a physical alternative does, without the places in the code."""
+    """Return the description of a physical strategy without its trailing code reference."""
     return re.sub(r" \([^()]*\)\.$", ".", ALTERNATIVES[name])
 
 
 def rule_in_words(rule: Rule) -> str:
-    """What a rewrite rule does: the first sentence of its module."""
+    """Return a rewrite rule's summary: the first sentence of its module docstring."""
     return first_sentence(sys.modules[rule.__module__].__doc__)
 
 
@@ -135,7 +135,7 @@ def rule_in_words(rule: Rule) -> str:
 
 
 def fact_in_words(fact: Fact) -> str:
-    """A fact about the graph as a sentence."""
+    """Describe a fact about the graph in one sentence."""
     match fact:
         case NeverNull(label, key):
             return f"Every (:{label}) has the property {key}."
@@ -156,7 +156,7 @@ def _arrow(types: Sequence[str], direction: Direction) -> str:
 
 
 def statistic_in_words(asked: Asked) -> tuple[str, str] | None:
-    """(of what, what is known); None for what is no number about the graph."""
+    """Format a statistics lookup as (subject, value), or return None if it is not one that EXPLAIN shows."""
     arguments, answer = asked.arguments, asked.answer
     of: Any = answer
     match asked.method, arguments:

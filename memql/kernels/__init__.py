@@ -1,1 +1,12 @@
-"""Expression evaluation over batches."""
+"""Vectorised expression evaluation, grouping and sorting. Start with ``compile``.
+
+A *kernel* computes an operation on whole columns. It returns None for inputs that it does not support, and the caller
+falls back to row-by-row scalar evaluation, which defines the semantics.
+
+- ``compile``: turns expressions into closures; ``repeated`` finds common subexpressions.
+- ``boolean``: short-circuit evaluation of AND, OR, CASE and coalesce.
+- ``arithmetic``, ``compare``, ``strings``, ``temporal``, ``lists``, ``paths``: the kernels.
+- ``per_string``: evaluates string functions once per distinct string.
+- ``grouping``: groups and sorts one batch.
+- ``group_numbers``, ``integer_table``: hash tables that group across batches.
+"""

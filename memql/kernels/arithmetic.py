@@ -1,4 +1,4 @@
-"""Arithmetic kernels over typed numbers; None where the law must decide (overflow, zero divisors, other types)."""
+"""Arithmetic kernels. They defer to scalar evaluation for non-numeric columns and possible overflow."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def _bounds(data: Any) -> tuple[int, int]:
 
 
 def _integer_result_fits(name: str, x: Any, y: Any) -> bool:
-    """Whether no row can overflow, by the operands' extremes: cheaper than a check on every row."""
+    """Return whether the operands' ranges rule out overflow, which is cheaper than checking every row."""
     (a, b), (c, d) = _bounds(x), _bounds(y)
     if name == "+":
         low, high = a + c, b + d
@@ -47,7 +47,7 @@ ARITHMETIC = tuple(_COMPUTE)
 
 
 def arithmetic_kernel(name: str) -> Callable[[Column, Column], Column | None] | None:
-    """The kernel of ``+``, ``-`` or ``*``; None for other operators."""
+    """Return the kernel for ``+``, ``-`` or ``*``, or None for other operators."""
     compute = _COMPUTE.get(name)
     if compute is None:
         return None

@@ -1,4 +1,4 @@
-"""Selective evaluation: AND, OR, CASE, coalesce, and IS NULL."""
+"""Vectorised short-circuit evaluation of AND, OR, CASE and coalesce, and the IS NULL test."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ Evaluator = Callable[[Batch, "Context"], Column]
 
 
 def check(value: Value) -> None:
-    """TypeMismatch unless ``value`` is true, false or null."""
+    """Raise TypeMismatch unless ``value`` is true, false or null."""
     if value is not True and value is not False and value is not None:
         raise TypeMismatch(f"A predicate must be true, false or null, not {type_name(value)}.")
 
 
 def truth_arrays(column: Column) -> tuple[BoolArray, BoolArray | None]:
-    """Where a column is true, and where it is null; None where nothing is. The arrays may be the column's own."""
+    """Return masks of the true rows and the null rows (None if no nulls). They may alias the column's arrays."""
     if isinstance(column, TypedColumn) and column.kind == Kind.BOOLEAN:
         if column.mask is None:
             return column.data, None
@@ -45,13 +45,13 @@ def truth_arrays(column: Column) -> tuple[BoolArray, BoolArray | None]:
 
 
 class Operand(Struct, frozen=True):
-    """A part of an expression that is evaluated on some rows only: just the columns that it reads are taken there."""
+    """A compiled subexpression and its variables, so that running it on a row subset copies only those columns."""
 
     evaluate: Evaluator
     variables: tuple[str, ...]
 
     def on(self, batch: Batch, rows: IntArray, context: Context) -> Column:
-        """Its values on some rows of ``batch``, ascending."""
+        """Evaluate the operand on the given rows of ``batch``, which must be in ascending order."""
         if len(rows) == batch.length:
             return self.evaluate(batch, context)
         return self.evaluate(batch.only([v for v in self.variables if v in batch.columns]).take(rows), context)
@@ -62,10 +62,9 @@ def _either(a: BoolArray | None, b: BoolArray | None) -> BoolArray | None:
 
 
 def _combine(operands: tuple[Operand, ...], deciding: bool) -> Evaluator:
-    """AND (deciding False) or OR (deciding True): later operands only where the earlier have not decided.
+    """Build AND (``deciding`` False) or OR (True), evaluating each operand only on rows still undecided.
 
-    Before each operand: ``true`` where all before it were (AND) or one was (OR), ``null`` where one was null and none
-    decided.
+    The masks ``true`` and ``null`` hold the three-valued result of the operands evaluated so far.
     """
 
     def evaluate(batch: Batch, context: Context) -> Column:
@@ -103,13 +102,13 @@ def _combine(operands: tuple[Operand, ...], deciding: bool) -> Evaluator:
 def _decided(
     true: BoolArray, null: BoolArray | None, next_true: BoolArray, next_null: BoolArray | None, deciding: bool
 ) -> tuple[BoolArray, BoolArray | None]:
-    """``true`` and ``null`` of rows that waited for one more operand."""
+    """Combine the masks of undecided rows with those of the next operand."""
     unknown = _either(null, next_null)
-    if deciding:  # none was true yet
+    if deciding:  # OR: no earlier operand was true
         return next_true, None if unknown is None else unknown & ~next_true
     if unknown is None:
         return true & next_true, None
-    # Every row is true or null before; null now unless the operand is false.
+    # AND: a row that involves a null is null unless the new operand is false.
     passed = next_true if next_null is None else next_true | next_null
     return true & next_true, unknown & passed
 
@@ -133,17 +132,17 @@ def _combine_few(operands: tuple[Operand, ...], deciding: bool, batch: Batch, co
 
 
 def conjunction(operands: tuple[Operand, ...]) -> Evaluator:
-    """AND."""
+    """Return an evaluator for short-circuit, three-valued AND."""
     return _combine(operands, False)
 
 
 def disjunction(operands: tuple[Operand, ...]) -> Evaluator:
-    """OR."""
+    """Return an evaluator for short-circuit, three-valued OR."""
     return _combine(operands, True)
 
 
 def is_null(operand: Evaluator, negated: bool) -> Evaluator:
-    """IS NULL, IS NOT NULL."""
+    """Return an evaluator for IS NULL, or for IS NOT NULL if ``negated``."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
         column = operand(batch, context)
@@ -158,7 +157,10 @@ def is_null(operand: Evaluator, negated: bool) -> Evaluator:
 
 
 def assembled(parts: Sequence[tuple[IntArray | None, Column]], length: int, context: Context) -> Column:
-    """One column of ``length`` rows: each part at its rows (None: all), later parts over earlier ones, else null."""
+    """Scatter (positions, values) parts into one column of ``length`` rows.
+
+    Positions of None mean all rows. Later parts overwrite earlier ones, and unassigned rows are null.
+    """
     if length >= context.kernel_rows_min:
         typed = [(rows, _typed(column)) for rows, column in parts if not _is_null(column)]
         kinds = {column.kind for _, column in typed if column is not None}
@@ -176,7 +178,7 @@ def _is_null(column: Column) -> bool:
 
 
 def _typed(column: Column) -> TypedColumn | None:
-    """A column in typed form; a constant as one row, which stands for all."""
+    """Return ``column`` as a typed column, or None. A constant becomes one row for broadcasting."""
     if isinstance(column, ConstantColumn):
         column = lift([column.value])
     return column if isinstance(column, TypedColumn) else None
@@ -193,7 +195,7 @@ def _assembled_typed(kind: Kind, parts: Sequence[tuple[IntArray | None, TypedCol
 
 
 def coalesce(operands: tuple[Operand, ...]) -> Evaluator:
-    """The first value that is not null."""
+    """Return an evaluator that picks each row's first non-null operand."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
         first = operands[0].evaluate(batch, context)
@@ -217,7 +219,7 @@ def coalesce(operands: tuple[Operand, ...]) -> Evaluator:
 
 
 def case(branches: tuple[tuple[Operand, Operand], ...], otherwise: Operand) -> Evaluator:
-    """The value of the first branch whose condition is true."""
+    """Return an evaluator for CASE that runs each branch only on the rows that select it."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
         parts: list[tuple[IntArray | None, Column]] = []

@@ -1,4 +1,4 @@
-"""Comparison kernels over typed columns; None where the law must decide row by row."""
+"""Comparison kernels for typed columns. They return None to fall back to scalar evaluation."""
 
 from __future__ import annotations
 
@@ -37,10 +37,10 @@ _SCALAR: dict[str, Callable[[Any, Any], bool]] = {
 }
 
 RANKS_SHARE = 1
-"""Strings of a dictionary for each row, up to which they are sorted, once, to compare the rows by their places."""
+"""The maximum number of dictionary entries per row at which strings are compared by their sorted ranks."""
 
 TABLE_MIN, TABLE_SHARE = 1 << 16, 16
-"""Bytes that a table of members may always have, and for each member."""
+"""The size limit of a membership table, in bytes: the larger of a fixed and a per-member allowance."""
 
 
 def _joined(a: BoolArray | None, b: BoolArray | None) -> BoolArray | None:
@@ -48,7 +48,7 @@ def _joined(a: BoolArray | None, b: BoolArray | None) -> BoolArray | None:
 
 
 def _operand(column: Column, other: Column) -> tuple[Any, BoolArray | None] | None:
-    """A numeric side as array or scalar with its mask; None where it is no such thing."""
+    """Return a numeric operand as (array or scalar, null mask), or None if it is not numeric."""
     if isinstance(column, TypedColumn):
         return (column.data, column.mask) if column.kind in _NUMERIC else None
     if isinstance(column, ConstantColumn) and isinstance(other, TypedColumn):
@@ -60,7 +60,7 @@ def _operand(column: Column, other: Column) -> tuple[Any, BoolArray | None] | No
 
 
 def _mixed_is_exact(a: Column, b: Column) -> bool:
-    """Comparing integers with floats goes through float64, which is exact only for small integers."""
+    """Return whether numpy compares the operands exactly; it converts integers to float64 if types are mixed."""
     kinds = set()
     for column in (a, b):
         if isinstance(column, TypedColumn):
@@ -103,7 +103,7 @@ _order_kernels = {
 def _ordered(
     name: str, flipped: str, compare: Callable[[Any, Any], Any], kernel: Callable[[Column, Column], Column | None]
 ) -> Callable[..., Column | None]:
-    """The kernel of an order: of numbers and times by ``kernel``, of strings by each distinct one or by ranks."""
+    """Build an inequality kernel that handles strings itself and passes other types to ``kernel``."""
     scalar: Callable[[str, str], bool] = _SCALAR[name]
     mirrored: Callable[[str, str], bool] = _SCALAR[flipped]
     right = predicate(name, lambda strings, bound: map(scalar, strings, repeat(bound)))
@@ -130,7 +130,7 @@ _equal_strings = predicate("=", lambda strings, other: map(operator.eq, strings,
 
 
 def equal(a: Column, b: Column) -> Column | None:
-    """``=`` of numbers, dictionary strings, booleans, dates and times, elements."""
+    """Compute ``=`` on numbers, strings, booleans, temporal values, nodes or relationships."""
     if isinstance(a, ConstantColumn):
         a, b = b, a
     if isinstance(a, ListColumn):
@@ -151,20 +151,20 @@ def equal(a: Column, b: Column) -> Column | None:
 
 
 def not_equal(a: Column, b: Column) -> Column | None:
-    """``<>``."""
+    """Compute ``<>`` by negating ``equal``."""
     same = equal(a, b)
     return TypedColumn(Kind.BOOLEAN, ~same.data, same.mask) if isinstance(same, TypedColumn) else None
 
 
 def negated(a: Column) -> Column | None:
-    """``NOT``."""
+    """Compute ``NOT`` on a boolean column."""
     if isinstance(a, TypedColumn) and a.kind == Kind.BOOLEAN:
         return TypedColumn(Kind.BOOLEAN, ~a.data, a.mask)
     return None
 
 
 def in_constant(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
-    """``IN`` a constant list of integers, strings or temporal values without null."""
+    """Compute ``IN`` against a constant, null-free list of integers, strings or temporal values."""
     if not isinstance(b, ConstantColumn) or type(b.value) is not list or not b.value:
         return None
     if isinstance(a, TemporalColumn):
@@ -188,13 +188,13 @@ def in_constant(a: Column, b: Column, memo: Memo | None = None) -> Column | None
 
 
 def _only_type(items: Sequence[Any]) -> type:
-    """The type that all have; ``object`` where they differ."""
+    """Return the type shared by all items, or ``object`` if their types differ."""
     kinds = set(map(type, items))
     return kinds.pop() if len(kinds) == 1 else object
 
 
 class Members:
-    """A set of integers to look many up in: a table where they lie close together, else sorted."""
+    """An integer set for vectorised lookups: a direct-address table if dense, otherwise a sorted array."""
 
     __slots__ = ("_low", "_sorted", "_table")
 
@@ -208,7 +208,7 @@ class Members:
             self._table[members - self._low] = True
 
     def contain(self, values: IntArray) -> BoolArray:
-        """Whether each of ``values`` is a member."""
+        """Return a mask of the ``values`` that are in the set."""
         if self._table is None:
             places = np.minimum(np.searchsorted(self._sorted, values), len(self._sorted) - 1)
             return self._sorted.take(places) == values
@@ -229,4 +229,4 @@ KERNELS: dict[str, Callable[..., Column | None]] = {
 }
 
 REMEMBERING = frozenset(("<", "<=", ">", ">=", "IN"))
-"""Those that take, after their columns, the run's ``memo``."""
+"""The kernels that take the statement's ``memo`` after their column arguments."""

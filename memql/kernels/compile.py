@@ -1,9 +1,8 @@
-"""Bound expressions to callables over batches.
+"""Compiles bound expressions into closures that evaluate a batch at a time.
 
-``compile_expression`` turns a tree into closures once; running it makes no decision about the tree again. The law is
-scalar semantics over list columns; where a batch is large and its columns are typed, the kernels in ``compare``,
-``arithmetic`` and ``strings`` take over. Evaluation is selective: AND, OR, CASE and coalesce hand later operands only
-the rows that still need them, so ``x = 0 OR 1 / x > 2`` never divides by zero.
+The tree is inspected only once, at compile time. Scalar evaluation defines the semantics; vectorised kernels replace it
+for large batches of typed columns. AND, OR, CASE and coalesce evaluate later operands only on undecided rows, so ``x =
+0 OR 1 / x > 2`` never divides by zero.
 """
 
 from __future__ import annotations
@@ -48,7 +47,7 @@ T = TypeVar("T")
 
 
 def compile_all(exprs: Sequence[e.Expr]) -> list[Evaluator]:
-    """A callable for each of the expressions of one operator: parts that they share are evaluated once for a batch."""
+    """Compile an operator's expressions so that common subexpressions are evaluated once per batch."""
     parts = repeated(exprs)
     if not parts:
         return list(map(compile_expression, exprs))
@@ -60,7 +59,7 @@ def compile_all(exprs: Sequence[e.Expr]) -> list[Evaluator]:
 
 
 def compile_expression(expr: e.Expr) -> Evaluator:
-    """A callable that evaluates ``expr`` on every row of a batch."""
+    """Return a function that evaluates ``expr`` on every row of a batch."""
     shared = SHARED.get()
     if shared is not None and (key := key_of(expr)) in shared and key is not None:
         known = shared[key]
@@ -124,7 +123,7 @@ def _compiled(expr: e.Expr) -> Evaluator:
 
 
 def _remembered(evaluate: Evaluator) -> Evaluator:
-    """``evaluate``, whose column is kept for as long as the same batch is looked at."""
+    """Wrap ``evaluate`` to cache its result for the most recent batch."""
 
     def once(batch: Batch, context: Context) -> Column:
         if REPEATED in context.kernels_off:
@@ -142,7 +141,7 @@ def _operand(expr: e.Expr) -> boolean.Operand:
 
 
 def _is_constant(expr: e.Expr) -> bool:
-    """Whether ``expr`` has one value during a run: made of literals and parameters by what depends on nothing else."""
+    """Return whether ``expr`` consists only of literals, parameters and pure functions of them."""
     match expr:
         case e.Literal() | e.Parameter():
             return True
@@ -159,7 +158,7 @@ def _is_constant(expr: e.Expr) -> bool:
 
 
 def _once(evaluate: Evaluator) -> Evaluator:
-    """``evaluate`` for the first row that a run has, and its value for all others."""
+    """Wrap a constant expression's evaluator to run on one row and cache the value for the statement."""
 
     def constant(batch: Batch, context: Context) -> Column:
         if not batch.length:
@@ -173,7 +172,7 @@ def _once(evaluate: Evaluator) -> Evaluator:
 
 
 def _at(span: Span, evaluate: Evaluator) -> Evaluator:
-    """``evaluate``, whose errors know where in the text they come from: the innermost place that failed."""
+    """Wrap ``evaluate`` to attach ``span`` to errors that have no source position yet."""
     if span is NOWHERE:
         return evaluate
 
@@ -189,17 +188,17 @@ def _at(span: Span, evaluate: Evaluator) -> Evaluator:
 
 
 def compile_predicate(expr: e.Expr) -> Callable[[Batch, Context], IntArray]:
-    """A callable that gives the positions of the rows on which ``expr`` is true."""
+    """Return a function that finds the positions of the rows for which ``expr`` is true."""
     return _truth(expr, true_positions)
 
 
 def compile_count(expr: e.Expr) -> Callable[[Batch, Context], int]:
-    """A callable that counts the rows on which ``expr`` is true."""
+    """Return a function that counts the rows for which ``expr`` is true."""
     return _truth(expr, true_count)
 
 
 def _truth(expr: e.Expr, read: Callable[[Column], T]) -> Callable[[Batch, Context], T]:
-    """What ``read`` makes of a column of truth values; an error there is one of the whole predicate."""
+    """Compile ``expr`` and apply ``read`` to its result. Errors from ``read`` point at the whole predicate."""
     evaluate = compile_expression(expr)
     span = getattr(expr, "span", NOWHERE)
 
@@ -215,14 +214,14 @@ def _truth(expr: e.Expr, read: Callable[[Column], T]) -> Callable[[Batch, Contex
 
 
 def true_count(column: Column) -> int:
-    """On how many rows a column of truth values is true; TypeMismatch for anything else."""
+    """Count the true rows; raise TypeMismatch if a value is neither boolean nor null."""
     if isinstance(column, TypedColumn) and column.kind == Kind.BOOLEAN:
         return int(np.count_nonzero(column.data if column.mask is None else column.data & ~column.mask))
     return len(true_positions(column))
 
 
 def true_positions(column: Column) -> IntArray:
-    """Where a column of truth values is true; TypeMismatch for anything else."""
+    """Return the positions of the true rows; raise TypeMismatch if a value is neither boolean nor null."""
     if isinstance(column, TypedColumn) and column.kind == Kind.BOOLEAN:
         data = column.data if column.mask is None else column.data & ~column.mask
         return np.flatnonzero(data)
@@ -249,7 +248,7 @@ def _property(subject: Evaluator, key: str) -> Evaluator:
 
 
 def property_column(column: Column, key: str, context: Context) -> Column:
-    """``column.key`` row by row; elements are read from the view in one gather."""
+    """Evaluate ``value.key`` for a column. Node and relationship properties are fetched in one gather."""
     if isinstance(column, TypedColumn) and column.kind in (Kind.NODE, Kind.RELATIONSHIP):
         element = Element.NODE if column.kind == Kind.NODE else Element.RELATIONSHIP
         if column.mask is None:
@@ -271,7 +270,7 @@ def property_column(column: Column, key: str, context: Context) -> Column:
 
 
 def _scatter(column: Column, positions: IntArray, length: int) -> Column:
-    """``column`` at ``positions`` of a longer column that is null elsewhere."""
+    """Return a column of ``length`` rows with the values of ``column`` at ``positions`` and nulls elsewhere."""
     if isinstance(column, TypedColumn):
         data = np.zeros((length, *column.data.shape[1:]), column.data.dtype)
         data[positions] = column.data
@@ -293,7 +292,7 @@ def _scatter(column: Column, positions: IntArray, length: int) -> Column:
 
 
 def property_value(value: Value, key: str, context: Context) -> Value:
-    """``value.key`` of one value."""
+    """Evaluate ``value.key`` for a single value."""
     if isinstance(value, NodeRef):
         return context.view.property(Element.NODE, np.array([value.slot], np.int64), key).item(0)
     if isinstance(value, RelationshipRef):
@@ -316,7 +315,7 @@ def _has_labels(operand: Evaluator, test: e.LabelTest) -> Evaluator:
 
 
 def label_mask(test: e.LabelTest, slots: IntArray, context: Context) -> Any:
-    """Whether each node satisfies a label test."""
+    """Return a mask of the nodes that satisfy a label expression."""
     match test.operator:
         case e.LabelOperator.NAME:
             return context.view.has_label(slots, test.name)
@@ -345,7 +344,7 @@ def _labels_hold(test: e.LabelTest, value: Value, context: Context) -> bool | No
 
 
 def type_satisfies(test: e.LabelTest, type: str) -> bool:
-    """Whether one relationship type satisfies a label test."""
+    """Return whether a relationship type satisfies a label expression."""
     match test.operator:
         case e.LabelOperator.NAME:
             return test.name == type
@@ -363,7 +362,7 @@ def type_satisfies(test: e.LabelTest, type: str) -> bool:
 
 
 def _kernel(name: str) -> Callable[..., Column | None] | None:
-    """What may do all rows of a batch at once; it gives None for columns that it is not made for."""
+    """Return the vectorised kernel for an operator or function, or None if it has none."""
     if name == "IN":
         return lists.in_list
     for kernels in (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS):
@@ -376,7 +375,7 @@ _REMEMBERING = compare.REMEMBERING | strings.KERNELS.keys() | {"size"}
 
 
 def kernel_names() -> tuple[str, ...]:
-    """Every operator and function that ``_kernel`` knows, for tests that leave out one after the other."""
+    """Return the names that ``Context.kernels_off`` accepts, so that tests can disable each kernel in turn."""
     tables = (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, ARITHMETIC)
     return (*dict.fromkeys(name for table in tables for name in table), REPEATED)
 
@@ -401,11 +400,11 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
 
 
 CHECKED_ROWS: Final = 1_024
-"""Rows of scalar evaluation between two looks at the cancellation: a value takes microseconds, a long one many."""
+"""The number of rows evaluated between cancellation checks; each takes microseconds or more."""
 
 
 def apply_scalar(function: FunctionDefinition, columns: list[Column], length: int, context: Context) -> Column:
-    """The law: the function's scalar evaluation on every row."""
+    """Evaluate ``function`` row by row. This is the reference behaviour that kernels must match."""
     call = function.evaluate
     if not function.volatile and all(isinstance(c, ConstantColumn) for c in columns):
         values = [c.item(0) if length else None for c in columns]

@@ -1,10 +1,10 @@
-"""Groups over many batches: combinations of key values are numbered from 0 in order of first appearance.
+"""Assigns dense group numbers to keys across batches, in order of first appearance.
 
-Keys of slots, integers, booleans, string codes, dates and floats are packed into one integer, part by part, each with
-a place for null and for every value from the least to the greatest seen; parts grow as values come, by doubling. The
-packed key indexes an array of numbers where that is not much larger than the rows (a perfect hash; DESIGN 4.3), else an
-``IntegerTable``. Anything else, values of changing type and very few rows are numbered by a dict of equivalence keys,
-which is the law; packed keys move there when a batch comes that cannot be packed as they are.
+Keys made of slots, integers, booleans, string codes and dates are packed into one mixed-radix integer. Each column's
+digit covers null and the range of values seen so far, and that range doubles as needed. The packed key indexes an array
+directly (a perfect hash) if the key space is not much larger than the row count, and otherwise goes into an
+``IntegerTable``. Other types, mixed types and very small inputs use a dict of equivalence keys. Existing groups migrate
+to the dict if a later batch cannot be packed.
 """
 
 from __future__ import annotations
@@ -36,13 +36,13 @@ from .grouping import ROOM_MAX, dense_room, group_rows, row_keys
 from .integer_table import IntegerTable
 
 _ENTRY_BYTES: Final = 180
-"""One key of the dict: its tuple and place."""
+"""The estimated size of one dict entry, including its key tuple, in bytes."""
 
 _UPGRADE_GROUPS_MAX: Final = 4_096
-"""Groups numbered one by one at first that are packed when larger batches come."""
+"""The maximum number of groups that are migrated from the dict to packed keys when a large batch arrives."""
 
 Form: TypeAlias = Kind | TemporalKind | Dictionary
-"""What the integers of a key stand for."""
+"""The type or string dictionary needed to decode a key column's integers."""
 
 
 def _form(column: Column) -> Form | None:
@@ -57,7 +57,7 @@ def _form(column: Column) -> Form | None:
 
 def _integers(column: Column) -> tuple[IntArray, BoolArray | None]:
     if isinstance(column, StringColumn):
-        return column.codes.astype(np.int64), None  # the code of null, -1, is one below the least: its cell is 0
+        return column.codes.astype(np.int64), None  # null has code -1, which maps to cell 0 without a mask
     if isinstance(column, TemporalColumn):
         return column.arrays[0].astype(np.int64, copy=False), column.mask
     assert isinstance(column, TypedColumn)
@@ -65,7 +65,7 @@ def _integers(column: Column) -> tuple[IntArray, BoolArray | None]:
 
 
 def _constant(column: ConstantColumn, form: Form | None) -> Column:
-    """A column of one value in the form that the key has, where it can be."""
+    """Convert a constant to the key column's encoding if possible."""
     if form is not None and not isinstance(form, (Kind, TemporalKind)):
         code = -1 if column.value is None else form.code(column.value) if type(column.value) is str else -2
         if code > -2 and (code >= 0 or column.value is None):
@@ -78,7 +78,7 @@ def _constant(column: ConstantColumn, form: Form | None) -> Column:
 
 
 class _Part(Struct):
-    """One key: cell 0 is null, cell i is the value ``low + i - 1``."""
+    """The encoding of one key column: cell 0 is null and cell i is the value ``low + i - 1``."""
 
     form: Form | None
     low: int
@@ -102,7 +102,7 @@ class _Part(Struct):
 
 
 class GroupNumbers:
-    """Numbers combinations of key values, per row of the frame where ``per_row``."""
+    """A hash table that maps multi-column keys to dense group numbers."""
 
     def __init__(
         self,
@@ -110,10 +110,12 @@ class GroupNumbers:
         rows_min: int = GROUPING_ROWS_MIN,
         check: Callable[[], None] = lambda: None,
     ) -> None:
-        """``per_row``: how many rows the frame has, where each has groups of its own.
+        """Create an empty table.
 
-        Batches of fewer than ``rows_min`` rows do not begin to be packed. ``check`` is called now and then where much
-        has to be done at once: it may stop the statement.
+        Args:
+            per_row: the number of argument rows, if each has its own groups.
+            rows_min: the minimum batch size at which keys start to be packed.
+            check: the cancellation check, called periodically during rebuilds.
         """
         self._check = check
         self.count = 0
@@ -121,7 +123,7 @@ class GroupNumbers:
         self._per_row = per_row
         self._rows_seen = 0
         self._parts: list[_Part] | None = None
-        """Of packed keys; None while keys are numbered by ``_numbers``."""
+        """The layout of packed keys, or None while the ``_numbers`` dict is in use."""
         self._keys: IntArray = np.empty(0, np.int64)
         self._dense: IntArray | None = None
         self._table: IntegerTable | None = None
@@ -130,17 +132,17 @@ class GroupNumbers:
         self._kept_rows: list[IntArray] = []
         self._kept_bytes = 0
 
-    # --- what is known
+    # --- accessors
 
     @property
     def bytes(self) -> int:
-        """What it keeps."""
+        """The memory used by the table, in bytes."""
         total = self._keys.nbytes + self._kept_bytes + _ENTRY_BYTES * len(self._numbers)
         total += 0 if self._dense is None else self._dense.nbytes
         return total + (0 if self._table is None else self._table.bytes)
 
     def key_columns(self, start: int = 0, stop: int | None = None) -> list[Column]:
-        """The keys of a range of groups, or all, by number: the first value of each class that came."""
+        """Return the keys of groups ``start`` to ``stop``. Of equivalent values, the first one seen is used."""
         if self._parts is not None:
             parts = self._parts if self._per_row is None else self._parts[1:]
             cells = self._cells(start, stop)
@@ -154,7 +156,7 @@ class GroupNumbers:
         return columns if stop is None else [column.slice(start, stop) for column in columns]
 
     def rows(self) -> IntArray:
-        """The argument row of each group."""
+        """Return the argument row of each group."""
         if self._per_row is None:
             return np.zeros(self.count, np.int64)
         if self._parts is not None:
@@ -162,7 +164,7 @@ class GroupNumbers:
         return np.concatenate(self._kept_rows) if self._kept_rows else np.zeros(0, np.int64)
 
     def _cells(self, start: int = 0, stop: int | None = None) -> list[IntArray]:
-        """The packed keys of a range of groups taken apart."""
+        """Unpack the keys of a range of groups into one array of cells per column."""
         assert self._parts is not None
         rest, out = self._keys[start : self.count if stop is None else min(stop, self.count)], []
         for part in reversed(self._parts[1:]):
@@ -173,7 +175,7 @@ class GroupNumbers:
     # --- numbering
 
     def assign(self, columns: Sequence[Column], row: IntArray | None, length: int) -> tuple[IntArray, IntArray]:
-        """(the group of each row, positions of the first row of each new group, ascending)."""
+        """Insert the keys; return each row's group and the ascending positions of the rows that began a group."""
         self._rows_seen += length
         packed = self._packed(columns, row, length)
         if packed is not None:
@@ -194,7 +196,7 @@ class GroupNumbers:
         return numbers.take(codes), positions
 
     def find(self, columns: Sequence[Column], row: IntArray | None, length: int) -> IntArray:
-        """The group of each row, -1 where it has none; no group is made."""
+        """Return each row's group, or -1 for an unknown key, without creating groups."""
         packed = self._packed(columns, row, length)
         if packed is not None:
             if self._dense is not None:
@@ -227,7 +229,7 @@ class GroupNumbers:
         missing = true_positions(numbers == 0)
         wanted = keys.take(missing)
         marks = ~ascending(0, len(wanted))
-        dense[wanted[::-1]] = marks[::-1]  # the last to write is the first row
+        dense[wanted[::-1]] = marks[::-1]  # written in reverse, so the first row wins
         chosen = true_positions(dense.take(wanted) == marks)
         new = wanted.take(chosen)
         dense[new] = ascending(self.count + 1, self.count + len(new) + 1)
@@ -248,7 +250,7 @@ class GroupNumbers:
     # --- packing
 
     def _packed(self, columns: Sequence[Column], row: IntArray | None, length: int) -> IntArray | None:
-        """The packed key of each row; None where keys are numbered one by one, from now on."""
+        """Return each row's packed key, or switch to the dict and return None if the batch cannot be packed."""
         if not length or not columns:
             return None if self._parts is None else np.zeros(0, np.int64)
         if self._parts is None and not self._may_begin(length):
@@ -278,7 +280,7 @@ class GroupNumbers:
         return length >= self._rows_min and self.count <= _UPGRADE_GROUPS_MAX
 
     def _begin(self, forms: list[Form | None], columns: Sequence[Column]) -> bool:
-        """Start to pack; what was numbered one by one is packed, too. False where that cannot be."""
+        """Switch from the dict to packed keys; return False if the existing groups cannot be packed."""
         kept = self.key_columns()
         rows = self.rows()
         if kept and any(_form(c) is not f for c, f in zip(kept, forms, strict=True)):
@@ -306,7 +308,7 @@ class GroupNumbers:
         return True
 
     def _pack(self, arrays: Sequence[tuple[IntArray, BoolArray | None]]) -> IntArray | None:
-        """The keys of rows; parts grow to hold them. None where they do not fit one integer."""
+        """Pack keys, widening the layout as needed; return None if they do not fit in one integer."""
         assert self._parts is not None
         wanted = [_reaching(p, *a) for p, a in zip(self._parts, arrays, strict=True)]
         if any(a is not b for a, b in zip(wanted, self._parts, strict=True)):
@@ -339,13 +341,13 @@ class GroupNumbers:
         return keys
 
     def _index(self) -> None:
-        """An array of numbers where it pays for as many rows as were seen, else a hash table."""
+        """Build the lookup structure: a direct-address array if the key space is small, else a hash table."""
         assert self._parts is not None
         if self._dense is not None:
             return
         room = _room(self._parts)
         if room <= dense_room(self._rows_seen):
-            # One more than the number, so that 0 is none: memory that is zero from the start costs when it is used.
+            # Store number + 1 so that 0 means empty: the OS allocates zeroed pages lazily.
             self._dense = np.zeros(room, np.int64)
             for start in range(0, self.count, SORT_RUN_ROWS):
                 self._check()
@@ -357,7 +359,7 @@ class GroupNumbers:
             self._keys = self._table.keys
 
     def _leave(self) -> None:
-        """Go on one by one: keys came that cannot be packed as those before them."""
+        """Migrate all groups from packed keys to the dict."""
         if self._parts is None:
             return
         columns, rows = self.key_columns(), self.rows()
@@ -379,7 +381,7 @@ def _room(parts: Sequence[_Part]) -> int:
 
 
 def _reaching(part: _Part, data: IntArray, mask: BoolArray | None) -> _Part:
-    """``part``, or one that also holds ``data``: twice as wide as it must be, so that this is seldom."""
+    """Return ``part``, widened if needed to cover ``data``. The range doubles to keep repacking rare."""
     form = part.form
     if form is not None and not isinstance(form, (Kind, TemporalKind)):
         return part if part.high >= len(form) - 1 else _Part(form, 0, 2 * len(form))
@@ -390,7 +392,7 @@ def _reaching(part: _Part, data: IntArray, mask: BoolArray | None) -> _Part:
     least, most = int(data.min()), int(data.max())
     if part.low <= least and most <= part.high:
         return part
-    if part.high < part.low:  # nothing yet: small numbers and slots from 0, others from where they are
+    if part.high < part.low:  # empty range: start at 0 for small values, otherwise at the minimum
         low = 0 if least >= 0 and most < 4 * len(data) + 1024 else least
         return _Part(part.form, low, max(most, low))
     low, high = min(part.low, least), max(part.high, most)

@@ -1,8 +1,8 @@
-"""Grouping and sorting the rows of one batch by their values: equivalence and orderability over columns.
+"""Grouping and sorting within one batch, following Cypher's equivalence and orderability rules.
 
-Numbers, slots, string codes and dates become integers (``order_codes``) whose order is the values' order. Groups are
-then found by scattering into an array with a place for every combination, where that is not much larger than the rows;
-elsewhere by sorting. Groups over many batches: see ``group_numbers``.
+Numbers, slots, dictionary strings and dates are mapped to order-preserving integers (``order_codes``). Rows are then
+grouped with a direct-address array if the key space is not much larger than the row count, and otherwise by sorting.
+``group_numbers`` groups across batches.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ INTEGER_64_MAX: Final = np.iinfo(np.int64).max
 _NULL: Final = INTEGER_64_MAX
 _NAN: Final = INTEGER_64_MAX - 1
 ROOM_MAX: Final = 1 << 62
-"""Combined codes stay below: sums of two of them fit 64 bits."""
+"""The exclusive upper bound of combined codes, chosen so that the sum of two fits in int64."""
 
 
 def dense_room(rows: int) -> int:
-    """How many places an array by code may have that serves so many rows."""
+    """Return the largest direct-address array, in entries, that is worth allocating for ``rows`` rows."""
     return 8 * rows + 65_536
 
 
@@ -35,19 +35,19 @@ def dense_room(rows: int) -> int:
 
 
 def float_codes(data: FloatArray) -> IntArray:
-    """Integers that are equal for equivalent floats and sort as they do: -0.0 with 0.0, NaN last."""
+    """Map floats to order-preserving integers. -0.0 equals 0.0, and NaN sorts last."""
     bits = (data + 0.0).view(np.int64)  # adding zero makes -0.0 into 0.0
-    # The bits of a negative float fall as it rises; all but the sign turned around, they rise with it.
+    # Negative floats sort in reverse order of their bit patterns, so flip all their bits except the sign.
     codes = bits ^ ((bits >> 63) & INTEGER_64_MAX)
     nan = np.isnan(data)
     return np.where(nan, _NAN, codes) if nan.any() else codes
 
 
 def order_codes(column: Column, rows: int) -> tuple[object, IntArray] | None:
-    """(what they are codes of, integers that sort as the values do): comparable between columns of the same what.
+    """Return (domain, order-preserving integer codes), or None if the column has no cheap encoding.
 
-    ``rows``: how many rows such codes are wanted for in all; the ranks of a dictionary that is far larger do not pay.
-    None where values have no such codes.
+    Codes from different columns are comparable if their domains are equal. ``rows`` is the total number of rows to
+    encode; a dictionary that is much larger is not worth ranking.
     """
     if isinstance(column, TypedColumn):
         if column.kind == Kind.FLOAT:
@@ -73,7 +73,7 @@ def order_codes(column: Column, rows: int) -> tuple[object, IntArray] | None:
 
 
 def column_codes(column: Column) -> IntArray:
-    """An integer for each row, equal exactly for equivalent values within this column."""
+    """Return one integer per row, such that two rows get the same integer only if their values are equivalent."""
     if isinstance(column, ConstantColumn):
         return np.zeros(len(column), np.int64)
     if isinstance(column, StringColumn):
@@ -92,7 +92,7 @@ def column_codes(column: Column) -> IntArray:
 
 
 def dense_ranks(codes: IntArray) -> tuple[IntArray, int]:
-    """(the place of each code among the distinct ones, how many there are)."""
+    """Return each code's rank among the distinct codes, and the number of distinct codes."""
     order = np.argsort(codes, kind="stable")
     ordered = codes.take(order)
     steps = np.zeros(len(codes), np.int64)
@@ -104,7 +104,7 @@ def dense_ranks(codes: IntArray) -> tuple[IntArray, int]:
 
 
 def combined_codes(parts: Sequence[IntArray], length: int) -> tuple[IntArray, int]:
-    """(one code for each combination, one above the highest), below ``ROOM_MAX``; they sort as the parts do."""
+    """Combine code columns, preserving order; return the codes and their exclusive bound (below ``ROOM_MAX``)."""
     if not length or not parts:
         return np.zeros(length, np.int64), 1
     combined: IntArray | None = None
@@ -130,11 +130,11 @@ def combined_codes(parts: Sequence[IntArray], length: int) -> tuple[IntArray, in
 
 
 def firsts(codes: IntArray, room: int) -> IntArray:
-    """For each row the first one with its code; codes are from 0 to below ``room``."""
+    """Return, for each row, the position of the first row with the same code. Codes are in ``range(room)``."""
     length = len(codes)
     if room <= dense_room(length):
-        place = np.empty(room, np.int64)  # only what is written is read
-        place[codes[::-1]] = np.arange(length - 1, -1, -1)  # the last to write is the first row
+        place = np.empty(room, np.int64)  # uninitialised entries are never read
+        place[codes[::-1]] = np.arange(length - 1, -1, -1)  # written in reverse, so the first row wins
         return place.take(codes)
     order = np.argsort(codes, kind="stable")
     ordered = codes.take(order)
@@ -148,7 +148,7 @@ def firsts(codes: IntArray, room: int) -> IntArray:
 
 
 def group_rows(columns: Sequence[Column], row: IntArray | None, length: int) -> tuple[IntArray, IntArray]:
-    """(code of each row, position of each code's first row); codes are dense, in order of first appearance."""
+    """Return each row's group and each group's first row. Groups are numbered in order of first appearance."""
     if not length:
         return np.zeros(0, np.int64), np.zeros(0, np.int64)
     parts = [column_codes(c) for c in columns]
@@ -158,7 +158,7 @@ def group_rows(columns: Sequence[Column], row: IntArray | None, length: int) -> 
 
 
 def numbered(first: IntArray) -> tuple[IntArray, IntArray]:
-    """(number of each row's group, each group's first row), from the first row of each row's group."""
+    """Convert the result of ``firsts`` into each row's group number and each group's first row."""
     chosen = np.flatnonzero(first == np.arange(len(first)))
     number = np.empty(len(first), np.int64)
     number[chosen] = np.arange(len(chosen))
@@ -166,7 +166,7 @@ def numbered(first: IntArray) -> tuple[IntArray, IntArray]:
 
 
 def row_keys(columns: Sequence[Column], positions: IntArray, row: IntArray | None) -> list[tuple[Any, ...]]:
-    """Hashable keys of the rows at ``positions``: equal across batches for equivalent rows."""
+    """Return hashable keys for the rows at ``positions``. Equivalent rows have equal keys across batches."""
     lists: list[list[Any]] = [] if row is None else [row.take(positions).tolist()]
     lists.extend([equivalence_key(v) for v in c.take(positions).values()] for c in columns)
     return list(zip(*lists, strict=True)) if lists else [()] * len(positions)
@@ -175,13 +175,13 @@ def row_keys(columns: Sequence[Column], positions: IntArray, row: IntArray | Non
 # --- order ------------------------------------------------------------------
 
 RANGES_MIN: Final = 128
-"""Ranges whose least rows are compared, at least."""
+"""The minimum number of ranges that the top-k prefilter splits its input into."""
 
 RANGES_PER_ROW: Final = 8
-"""And so many for each row that is wanted."""
+"""The number of prefilter ranges per requested row."""
 
 RANGE_ROWS_MIN: Final = 16
-"""Rows in a range from which on that is less than to partition them all."""
+"""The minimum number of rows per range for the prefilter to be cheaper than partitioning all rows."""
 
 
 def _ranked(data: Any, mask: Any) -> IntArray:
@@ -190,18 +190,18 @@ def _ranked(data: Any, mask: Any) -> IntArray:
 
 
 def _temporal_ranks(column: TemporalColumn) -> IntArray:
-    """Integers that are equal, and sort, as the values do."""
+    """Map temporal values to integers that preserve equality and order."""
     arrays = [array.astype(np.int64) for array in column.order_arrays()]
     found = arrays[0] if len(arrays) == 1 else combined_codes(arrays, len(column))[0]
     return found if column.mask is None else np.where(column.mask, _NULL, found)
 
 
 KEYED_ROWS: Final = 2_048
-"""Sort keys made between two looks at the cancellation: those of lists and maps take microseconds each."""
+"""The number of sort keys built between cancellation checks; list and map keys take microseconds each."""
 
 
 def ranks(column: Column, check: Callable[[], None] = lambda: None) -> IntArray:
-    """Integers that sort as the column's values do, ascending. ``check`` may stop it where that takes long."""
+    """Map any column to order-preserving integers. ``check`` is called periodically for cancellation."""
     if isinstance(column, ConstantColumn):
         return np.zeros(len(column), np.int64)
     found = order_codes(column, len(column))
@@ -213,7 +213,7 @@ def ranks(column: Column, check: Callable[[], None] = lambda: None) -> IntArray:
         return _temporal_ranks(column)
     values = column.values()
     if all(type(v) is str for v in values):
-        keys: list[Any] = values  # strings sort as they are, and much faster than keys made of them
+        keys: list[Any] = values  # comparing strings directly is much faster than comparing order keys
     else:
         keys = []
         for start in range(0, len(values), KEYED_ROWS):
@@ -233,7 +233,7 @@ def ranks(column: Column, check: Callable[[], None] = lambda: None) -> IntArray:
 def sort_positions(
     keys: Sequence[tuple[Column, bool]], row: IntArray | None, check: Callable[[], None] = lambda: None
 ) -> IntArray:
-    """The positions of all rows in sorted order: by row, then by keys (column, descending); stable."""
+    """Return the stable permutation that sorts by argument row, then by the (column, descending) keys."""
     arrays = []
     for column, descending in reversed(keys):
         rank = ranks(column, check)
@@ -244,15 +244,15 @@ def sort_positions(
     packed = _packed_with_position(arrays[::-1])
     if packed is not None:
         codes, bits = packed
-        codes.sort()  # of plain integers: several times faster than to sort positions by them
+        codes.sort()  # several times faster than argsort
         return codes & ((1 << bits) - 1)
     return np.lexsort(arrays) if len(arrays) > 1 else np.argsort(arrays[0], kind="stable")
 
 
 def _packed_with_position(arrays: Sequence[IntArray]) -> tuple[IntArray, int] | None:
-    """(integers that sort as the rows do, first array first, then by position; the bits of the position).
+    """Pack each row's keys and position into one sortable integer; return these and the position's bit width.
 
-    None where they do not fit, or there are too few rows to be worth it.
+    Return None if they do not fit, or if there are too few rows to benefit.
     """
     length = len(arrays[0])
     if length < GROUPING_ROWS_MIN:
@@ -280,9 +280,9 @@ def _packed_with_position(arrays: Sequence[IntArray]) -> tuple[IntArray, int] | 
 
 
 def _near_first(rank: IntArray, count: int) -> IntArray | None:
-    """Positions among which the ``count`` least are; None where it is not worth a look.
+    """Return a superset of the positions of the ``count`` smallest values, or None if it would prune little.
 
-    The least of each of many ranges are as many rows: none of those wanted is above the ``count``-th of them.
+    The input is split into ranges. The ``count``-th smallest range minimum is an upper bound on the wanted values.
     """
     ranges = max(RANGES_MIN, RANGES_PER_ROW * count)
     size = len(rank) // ranges
@@ -295,10 +295,10 @@ def _near_first(rank: IntArray, count: int) -> IntArray | None:
 
 
 def least_positions(keys: Sequence[tuple[Column, bool]], count: int) -> IntArray:
-    """The positions of the first ``count`` rows in sorted order, in that order: ``sort_positions(...)[:count]``.
+    """Return ``sort_positions(keys, None)[:count]`` without sorting all rows.
 
-    A partition by the first key leaves the rows below its count-th value, and those that tie with it, among which the
-    next key decides (quickselect, key by key): nothing is sorted but what is chosen.
+    Quickselect on the first key accepts the rows below its ``count``-th value and passes ties on to the next key. Only
+    the selected rows are sorted.
     """
     if not count:
         return np.zeros(0, np.int64)

@@ -1,8 +1,8 @@
-"""A hash table from integers to their numbers, a batch at a time: open addressing with linear probing.
+"""A vectorised hash table for integer keys, using open addressing with linear probing.
 
-Every step handles all keys of the batch that are not placed yet: look where they hash to; who finds its own key is
-done, who finds another's goes on to the next place, who finds none claims it. Of several that claim one place one wins,
-and the others look again (Knuth 1973, section 6.4, algorithm L, on arrays).
+Each round probes one bucket for every unresolved key. A key is resolved if the bucket holds it, moves on if the bucket
+holds another key, and claims the bucket if it is empty. If several keys claim one bucket, one wins and the others keep
+probing (Knuth 1973, section 6.4, algorithm L).
 """
 
 from __future__ import annotations
@@ -15,33 +15,33 @@ import numpy as np
 from memoradb.core.columns import IntArray
 
 _MIX: Final = np.uint64(0x9E3779B97F4A7C15)
-"""2^64 over the golden ratio: multiplicative hashing."""
+"""The multiplier for Fibonacci hashing: 2^64 divided by the golden ratio."""
 
 FIRST_MAX: Final = 8_192
-"""Keys up to which it takes less to sort them than to place them: more than most queries have."""
+"""The number of keys up to which sorting is cheaper than building the table; most queries stay below it."""
 
 
 class IntegerTable:
-    """Numbers distinct integers from 0 in order of first appearance."""
+    """Assigns consecutive numbers to distinct integers, from 0 in order of first appearance."""
 
     def __init__(self, keys: IntArray | None = None, check: Callable[[], None] = lambda: None) -> None:
-        """``check`` is called now and then while the table grows: it may stop the statement."""
+        """Start with the distinct ``keys``, if given. ``check`` is called during rebuilds for cancellation."""
         self._check = check
         self.keys: IntArray = np.empty(1_024, np.int64) if keys is None else keys
-        """By number; what is beyond ``count`` has no meaning."""
+        """The keys, indexed by their number. Only the first ``count`` entries are valid."""
         self.count = 0 if keys is None else len(keys)
         self._bits = 11
         self._numbers: IntArray = np.zeros(0, np.int64)
         self._behind = True
-        """Whether there are keys that have no place yet."""
+        """Whether the bucket array has yet to be built."""
 
     @property
     def bytes(self) -> int:
-        """What it keeps."""
+        """The memory used by the table, in bytes."""
         return self.keys.nbytes + self._numbers.nbytes
 
     def assign(self, keys: IntArray) -> tuple[IntArray, IntArray]:
-        """(the number of each key, positions of the first row of each new one, ascending)."""
+        """Insert ``keys``; return their numbers and the ascending positions at which new keys first occur."""
         if self._behind and self.count + len(keys) <= FIRST_MAX:
             return self._sorted(keys)
         if self._behind or 2 * (self.count + len(keys)) > len(self._numbers):
@@ -49,11 +49,11 @@ class IntegerTable:
         numbers, claimed = self._place(keys)
         if not len(claimed):
             return numbers, claimed
-        # New keys went by the numbers of the rows that won them: number them anew, in order of first appearance.
+        # New keys have provisional numbers from ``_place``. Renumber them in order of first appearance.
         new = np.flatnonzero(numbers >= self.count)
         owner = numbers.take(new) - self.count
         first = np.full(len(keys), len(keys), np.int64)
-        first[owner[::-1]] = new[::-1]  # the last to write is the first row
+        first[owner[::-1]] = new[::-1]  # written in reverse, so the first row wins
         fresh = np.sort(first.take(claimed))
         rank = np.empty(len(keys), np.int64)
         rank[fresh] = np.arange(self.count, self.count + len(fresh))
@@ -63,7 +63,7 @@ class IntegerTable:
         return numbers, fresh
 
     def find(self, keys: IntArray) -> IntArray:
-        """The number of each key, -1 where it has none."""
+        """Return each key's number, or -1 if it is absent."""
         if self._behind:
             self._rebuild(self.count)
         numbers = np.full(len(keys), -1, np.int64)
@@ -82,7 +82,7 @@ class IntegerTable:
         return numbers
 
     def _sorted(self, keys: IntArray) -> tuple[IntArray, IntArray]:
-        """``assign`` of few keys, without a place for them."""
+        """Implement ``assign`` for small inputs by sorting, without building the bucket array."""
         known = self.count
         together = np.concatenate([self.keys[:known], keys]) if known else keys
         _, first, inverse = np.unique(together, return_index=True, return_inverse=True)
@@ -99,7 +99,10 @@ class IntegerTable:
         return (mixed >> np.uint64(64 - self._bits)).astype(np.int64)
 
     def _place(self, keys: IntArray) -> tuple[IntArray, IntArray]:
-        """(number of each key, where ``count + i`` stands for the new key of row i; the rows i that won a place)."""
+        """Probe and insert; return each key's number and the rows that claimed a bucket.
+
+        A new key claimed by row i gets the provisional number ``count + i``.
+        """
         numbers = np.empty(len(keys), np.int64)
         pending = np.arange(len(keys))
         places = self._hashed(keys)
@@ -143,10 +146,10 @@ class IntegerTable:
         self.count = count
 
     def _rebuild(self, room: int) -> None:
-        """Places for ``room`` keys, half of them free at least, and the known keys in them, run by run."""
+        """Allocate buckets for ``room`` keys at a load factor of at most 1/2, and reinsert the keys in chunks."""
         self._behind = False
         self._bits = max(11, (2 * room).bit_length())
-        # One more than the number, so that 0 is free: memory that is zero from the start costs when it is used.
+        # Store number + 1 so that 0 means empty: the OS allocates zeroed pages lazily.
         self._numbers = np.zeros(1 << self._bits, np.int64)
         mask = len(self._numbers) - 1
         for start in range(0, self.count, 1 << 16):

@@ -1,8 +1,7 @@
-"""Lists and maps: constructors, and what runs a body for each element.
+"""List and map constructors, comprehensions, quantifiers and ``reduce``.
 
-A comprehension, a quantifier and UNWIND run their body once over the flattened elements of all rows. Results are ragged
-columns: offsets and one column of elements. ``reduce`` goes along all lists in step: the first elements of every row,
-then the second ones.
+Comprehensions and quantifiers evaluate their body over the flattened elements of all rows. List results are ragged
+columns: offsets into one column of elements. ``reduce`` advances through all rows' lists in lockstep.
 """
 
 from __future__ import annotations
@@ -41,7 +40,7 @@ if TYPE_CHECKING:
 
 
 def list_of(items: tuple[Evaluator, ...]) -> Evaluator:
-    """``[a, b]``."""
+    """Return an evaluator for a list literal such as ``[a, b]``."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
         columns = [i(batch, context) for i in items]
@@ -53,7 +52,7 @@ def list_of(items: tuple[Evaluator, ...]) -> Evaluator:
 
 
 def map_of(entries: tuple[tuple[str, Evaluator], ...]) -> Evaluator:
-    """``{a: 1}``."""
+    """Return an evaluator for a map literal such as ``{a: 1}``."""
     keys = [k for k, _ in entries]
 
     def evaluate(batch: Batch, context: Context) -> Column:
@@ -67,7 +66,7 @@ def map_of(entries: tuple[tuple[str, Evaluator], ...]) -> Evaluator:
 
 
 def merged(parts: tuple[Evaluator, ...]) -> Evaluator:
-    """Maps one over the other; a projection of null is null, and the first part is the subject's own."""
+    """Return an evaluator that merges a map projection's parts. Later keys win; a null first part gives null."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
         columns = [p(batch, context).values() for p in parts]
@@ -89,11 +88,11 @@ def merged(parts: tuple[Evaluator, ...]) -> Evaluator:
 
 
 PIECE_MIN: Final = 32
-"""Items of lists that are looked at together whatever the size of batches is."""
+"""The minimum chunk size for list elements, regardless of the configured batch size."""
 
 
 class Flattened:
-    """The elements of a column of lists as rows, a bounded piece at a time; ``nulls``: where a list is null."""
+    """Presents a column of lists as one row per element. ``nulls`` masks the rows whose list is null."""
 
     def __init__(self, outer: Batch, column: Column, variable: str, context: Context) -> None:
         self.rows = outer.length
@@ -105,7 +104,7 @@ class Flattened:
         self._owners: IntArray = np.repeat(np.arange(outer.length), counts)
 
     def _elements(self, column: Column, context: Context) -> tuple[Column | list[Value], IntArray]:
-        """All elements, and how many each row has."""
+        """Return the concatenated elements and the length of each row's list."""
         if isinstance(column, RaggedColumn) and context.kernels != "never":
             if column.mask is None:
                 return column.child, np.diff(column.offsets)
@@ -132,7 +131,7 @@ class Flattened:
         return items, counts
 
     def pieces(self) -> Iterator[tuple[IntArray, Batch]]:
-        """(the row that each element belongs to, the elements as rows): a list may be of any length."""
+        """Yield bounded chunks of (outer row of each element, batch with the element variable bound)."""
         context, items = self._context, self._items
         step = max(context.expand_rows_max, PIECE_MIN)
         for start in range(0, len(self._owners), step):
@@ -144,7 +143,7 @@ class Flattened:
             yield owners, self._outer.take(owners).with_columns({self._variable: some})
 
     def gathered(self, owners: Sequence[IntArray], items: Sequence[Column]) -> RaggedColumn:
-        """Values of elements as lists, one for each row."""
+        """Regroup per-element results into one list per outer row."""
         offsets = np.zeros(self.rows + 1, np.int64)
         for some in owners:
             offsets[1:] += np.bincount(some, minlength=self.rows)
@@ -155,7 +154,7 @@ class Flattened:
 def comprehension(
     variable: str, source: Evaluator, test: Callable[[Batch, Context], IntArray] | None, body: Evaluator | None
 ) -> Evaluator:
-    """``[x IN source WHERE test | body]``."""
+    """Return an evaluator for ``[x IN source WHERE test | body]``."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
         elements = Flattened(batch, source(batch, context), variable, context)
@@ -174,7 +173,7 @@ def comprehension(
 
 
 def quantifier(kind: QuantifierKind, variable: str, source: Evaluator, predicate: Evaluator) -> Evaluator:
-    """``all``, ``any``, ``none``, ``single``: in three values."""
+    """Return an evaluator for ``all``, ``any``, ``none`` or ``single``, using three-valued logic."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
         column = source(batch, context)
@@ -196,7 +195,7 @@ def quantifier(kind: QuantifierKind, variable: str, source: Evaluator, predicate
 
 
 def _verdicts(kind: QuantifierKind, true: IntArray, null: IntArray, false: IntArray) -> tuple[BoolArray, BoolArray]:
-    """(true, unknown) of each list, by how many of its elements are true, null and false."""
+    """Return the quantifier's true and null masks, given each list's counts of true, null and false."""
     match kind:
         case QuantifierKind.ANY:
             return true > 0, (true == 0) & (null > 0)
@@ -211,7 +210,7 @@ def _verdicts(kind: QuantifierKind, true: IntArray, null: IntArray, false: IntAr
 def _quantify_one(
     kind: QuantifierKind, variable: str, batch: Batch, items: Value, predicate: Evaluator, context: Context
 ) -> Value:
-    """One row goes element by element and stops when decided: the lazy law."""
+    """Evaluate a quantifier for one row, element by element; ``all``, ``any`` and ``none`` short-circuit."""
     if items is None:
         return None
     if type(items) is not list:
@@ -230,7 +229,7 @@ def _quantify_one(
 
 
 def reduction(accumulator: str, initial: Evaluator, variable: str, source: Evaluator, step: Evaluator) -> Evaluator:
-    """``reduce(accumulator = initial, variable IN source | step)``."""
+    """Return an evaluator for ``reduce(accumulator = initial, variable IN source | step)``."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
         held = list(initial(batch, context).values())
@@ -263,7 +262,7 @@ def reduction(accumulator: str, initial: Evaluator, variable: str, source: Evalu
 
 
 def in_ragged(a: Column, b: Column) -> Column | None:
-    """``a IN b`` over ragged lists of what ``=`` has a kernel for."""
+    """Compute ``a IN b`` for a ragged column ``b`` whose elements the ``=`` kernel supports."""
     if not isinstance(b, RaggedColumn):
         return None
     counts = np.diff(b.offsets)
@@ -282,13 +281,13 @@ def in_ragged(a: Column, b: Column) -> Column | None:
 
 
 def in_list(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
-    """``a IN b`` for one list, or for a ragged column of them."""
+    """Compute ``a IN b`` for a constant list or a ragged column of lists."""
     found = in_constant(a, b, memo)
     return in_ragged(a, b) if found is None else found
 
 
 def size(column: Column, memo: Memo | None = None) -> Column | None:
-    """``size`` of ragged lists and of dictionary strings."""
+    """Compute ``size`` for ragged lists and dictionary-encoded strings."""
     if isinstance(column, RaggedColumn):
         return TypedColumn(Kind.INTEGER, np.diff(column.offsets), column.mask)
     return strings.size(column, memo) if isinstance(column, StringColumn) else None

@@ -1,4 +1,4 @@
-"""Paths as columns: two ragged arrays of slots, made into values only where somebody asks for a value."""
+"""Path construction and path kernels. Paths stay ragged arrays of slots until their values are needed."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 def path_of(elements: tuple[str, ...]) -> Evaluator:
-    """The path through columns of nodes and relationships in turn; a list of relationships adds all of its hops."""
+    """Return an evaluator that builds paths from alternating node and relationship (or list) variables."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
         columns = [batch.columns[name] for name in elements]
@@ -47,7 +47,7 @@ def _is_typed(column: Column) -> bool:
 
 
 def _path_column(columns: list[Column], rows: int, context: Context) -> PathColumn:
-    """Node columns stand at even places, those of relationships (one, or a list of them) at odd ones."""
+    """Build paths from typed columns: nodes at even indexes, relationships or lists of them at odd ones."""
     mask: BoolArray | None = None
     counts = np.zeros(rows, np.int64)
     for column in columns[1::2]:
@@ -81,7 +81,7 @@ def _slots(column: Column) -> IntArray:
 
 
 class _Walk:
-    """Where each row's path has got to: ``place`` is its next relationship, ``here`` the node it is at."""
+    """Fills in a path column. Per row, ``place`` is the next relationship offset and ``here`` the last node."""
 
     def __init__(
         self,
@@ -100,12 +100,12 @@ class _Walk:
         self._context = context
 
     def step(self, live: IntArray | None, slots: IntArray, ends: IntArray) -> None:
-        """One relationship, to a node that is known."""
+        """Append one relationship and its known end node to each live path."""
         rows = self._row if live is None else live
         self._put(rows, slots.take(rows), ends.take(rows))
 
     def follow(self, hops: RaggedColumn, live: IntArray | None) -> None:
-        """All relationships of a list, hop by hop: the next node is the end that the path is not at."""
+        """Append a list of relationships to each live path, looking up the opposite endpoint at every hop."""
         starts, counts = hops.offsets[:-1], np.diff(hops.offsets)
         slots = _slots(hops.child)
         rows, hop = self._row if live is None else live, 0
@@ -121,13 +121,13 @@ class _Walk:
     def _put(self, rows: IntArray, slots: IntArray, ends: IntArray) -> None:
         places = self._place.take(rows)
         self._relationships[places] = slots
-        self._nodes[places + rows + 1] = ends  # row i's nodes begin i places later than its relationships
+        self._nodes[places + rows + 1] = ends  # each earlier path has one more node than relationships
         self._place[rows] = places + 1
         self.here[rows] = ends
 
 
 def _path(row: tuple[Value, ...], context: Context) -> PathRef | None:
-    """A path through one row's values: the law."""
+    """Build the path for one row; the scalar counterpart of ``_path_column``."""
     if any(v is None for v in row):
         return None
     nodes = [row[0].slot]
@@ -148,21 +148,21 @@ def _path(row: tuple[Value, ...], context: Context) -> PathRef | None:
 
 
 def length(column: Column) -> Column | None:
-    """``length(path)``."""
+    """Compute ``length(path)`` from a path column's offsets."""
     if isinstance(column, PathColumn):
         return TypedColumn(Kind.INTEGER, np.diff(column.offsets), column.mask)
     return None
 
 
 def nodes(column: Column) -> Column | None:
-    """``nodes(path)``."""
+    """Compute ``nodes(path)`` as a ragged column."""
     if isinstance(column, PathColumn):
         return RaggedColumn(column.offsets + np.arange(len(column.offsets)), node_column(column.nodes), column.mask)
     return None
 
 
 def relationships(column: Column) -> Column | None:
-    """``relationships(path)``."""
+    """Compute ``relationships(path)`` as a ragged column."""
     if isinstance(column, PathColumn):
         return RaggedColumn(column.offsets, relationship_column(column.relationships), column.mask)
     return None

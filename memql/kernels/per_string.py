@@ -1,7 +1,7 @@
-"""Functions of strings, computed once for each distinct string that a run meets, not once for each row.
+"""Evaluates string functions once per distinct string instead of once per row.
 
-A dictionary-coded column shows the same few strings again and again, batch after batch. What a function gives for a
-string is kept by its code for the rest of the run: codes never change, so neither do results. Nothing outlives the run.
+Dictionary-encoded columns repeat the same strings across batches. Results are cached by dictionary code until the
+statement ends, which is safe because codes never change.
 """
 
 from __future__ import annotations
@@ -18,48 +18,49 @@ from memoradb.core.columns import Dictionary, IntArray, StringColumn
 
 
 def _go_on() -> None:
-    """Nobody can stop the run."""
+    """Do nothing; the default cancellation check."""
 
 
 class Memo(dict[Any, Any]):
-    """What kernels remember during one run. Keys hold what they are about, so that no identity is used twice."""
+    """A per-statement cache for kernels. Keys keep their objects alive, so that object ids are not reused."""
 
     __slots__ = ("check",)
 
     def __init__(self) -> None:
         self.check: Callable[[], None] = _go_on
-        """Raises where the run must stop: called between bounded pieces of work."""
+        """The cancellation check, called between chunks of work."""
 
 
 ENTRIES_MAX: Final = 64
-"""Functions, constants and dictionaries remembered at a time: what changes from row to row need not be."""
+"""The number of entries at which the memo is cleared, so that arguments varying by row cannot fill memory."""
 
 KEPT_MAX: Final = 1 << 20
-"""Strings of a dictionary up to which results are kept by code, one to eight bytes each; beyond it, from batch to
-batch too few strings come again."""
+"""The largest dictionary, in entries, whose results (1 to 8 bytes each) are cached; larger ones rarely hit."""
 
 SCATTER_MAX: Final = 16
-"""Up to so many codes for one row distinct ones are found by marking all that there are; else by sorting."""
+"""The maximum dictionary entries per row for deduplicating codes with a mask instead of by sorting."""
 
 FEW_STRINGS: Final = 256
-"""So many are all computed when the first is asked for: which of them a batch shows is not worth a look."""
+"""The dictionary size, in entries, up to which all results are computed on first use."""
 
 FEW_ROWS: Final = 64
-"""Of a larger dictionary the strings of so few rows are computed, and not remembered."""
+"""The batch size, in rows, below which strings from a large dictionary are evaluated without caching."""
 
 ALL_SHARE: Final = 4
-"""Where a batch needs at least one in so many of a dictionary's strings, all are computed at once: later batches will
-show most of the others, and a run over all strings is the fastest."""
+"""Compute all uncached strings once a batch needs 1/4 of them.
+
+Later batches are likely to need the rest, and a single pass is fastest.
+"""
 
 RUN_STRINGS: Final = 8_192
-"""Strings computed between two looks at the cancellation."""
+"""The number of strings evaluated between cancellation checks."""
 
 Compute: TypeAlias = Callable[[Sequence[str]], NDArray[Any]]
-"""Strings to results, one each. It never fails for a string: what cannot be computed is told by its value."""
+"""A function that maps each string to one result. It must report failures as values instead of raising."""
 
 
 class Identity:
-    """A key for an object that has no hash of its own: equal for the same object alone, which it keeps alive."""
+    """Wraps an unhashable object as a dict key that compares by identity and keeps the object alive."""
 
     __slots__ = ("item",)
 
@@ -74,7 +75,7 @@ class Identity:
 
 
 class Results:
-    """By code: a function's result, where it is known already. The last place, which code -1 finds, is null's."""
+    """A function's cached results, indexed by dictionary code. The last entry is for null, whose code is -1."""
 
     __slots__ = ("_compute", "_dictionary", "_known", "_null", "_open", "_values")
 
@@ -85,10 +86,10 @@ class Results:
         self._known = np.ones(1, np.bool_)
         self._values = np.array([null])
         self._open = 0
-        """Strings whose result is not known."""
+        """The number of strings whose result has not been computed yet."""
 
     def of(self, codes: NDArray[np.int32], check: Callable[[], None] = _go_on) -> NDArray[Any]:
-        """The results of rows with these codes."""
+        """Return the result for each code, computing those that are not cached."""
         size = len(self._dictionary)
         if size >= len(self._known):
             self._grow(size)
@@ -131,7 +132,7 @@ class Results:
 
 
 def remembered(memo: Memo | None, key: object, make: Callable[[], Any]) -> Any:
-    """What ``memo`` holds under ``key``, made if it holds nothing. Without a memo it is made each time."""
+    """Return ``memo[key]``, calling ``make`` on a miss. If ``memo`` is None, always call ``make``."""
     if memo is None:
         return make()
     found = memo.get(key)
@@ -145,7 +146,7 @@ def remembered(memo: Memo | None, key: object, make: Callable[[], Any]) -> Any:
 def per_string(
     column: StringColumn, key: object, compute: Compute, null: bool | int, memo: Memo | None
 ) -> NDArray[Any]:
-    """``compute`` of each row's string, ``null`` for null. ``key`` names the function and its constants."""
+    """Apply ``compute`` to a column, using ``null`` for nulls. ``key`` identifies the function and constants."""
     size = len(column.dictionary)
     if len(column) < FEW_ROWS and size > FEW_STRINGS:
         return _of_few(column, compute, null)
@@ -156,7 +157,7 @@ def per_string(
 
 
 def _of_few(column: StringColumn, compute: Compute, null: bool | int) -> NDArray[Any]:
-    """The same row by row."""
+    """Apply ``compute`` to every non-null row, without deduplicating or caching."""
     string, codes = column.dictionary.string, column.codes.tolist()
     texts = [string(code) for code in codes if code >= 0]
     if len(texts) == len(codes):
@@ -168,18 +169,18 @@ def _of_few(column: StringColumn, compute: Compute, null: bool | int) -> NDArray
 
 
 def _of_batch(column: StringColumn, compute: Compute, null: bool | int) -> NDArray[Any]:
-    """The same for the strings that one batch shows."""
+    """Apply ``compute`` to the distinct strings of one batch, without caching."""
     shown = distinct(column.codes)
     string = column.dictionary.string
     texts = [string(code) for code in shown.tolist() if code >= 0]
     found = compute(texts) if texts else np.array([null])[:0]
-    if len(texts) < len(shown):  # null's code is the least
+    if len(texts) < len(shown):  # null has code -1, which sorts first
         found = np.concatenate([np.array([null], found.dtype), found])
     return found.take(np.searchsorted(shown, column.codes))
 
 
 class DerivedDictionary:
-    """The distinct results of a function over another dictionary's strings: it grows as more of those are met."""
+    """An append-only ``core.columns.Dictionary`` for the results of a string function."""
 
     def __init__(self, strings: Sequence[str] = ()) -> None:
         self._strings = list(strings)
@@ -189,7 +190,7 @@ class DerivedDictionary:
         return len(self._strings)
 
     def intern_all(self, strings: Sequence[str]) -> IntArray:
-        """The codes of ``strings``, given now to those that have none."""
+        """Return the codes of ``strings``, adding those that are new."""
         codes, known = self._codes, self._strings
         fresh = [s for s in dict.fromkeys(strings) if s not in codes]
         codes.update(zip(fresh, range(len(known), len(known) + len(fresh)), strict=True))
@@ -197,19 +198,19 @@ class DerivedDictionary:
         return np.fromiter(map(codes.__getitem__, strings), np.int64, len(strings))
 
     def string(self, code: int) -> str:
-        """See ``core.columns.Dictionary``."""
+        """Return the string with the given code."""
         return self._strings[code]
 
     def strings(self) -> Sequence[str]:
-        """See ``core.columns.Dictionary``."""
+        """Return all strings in code order."""
         return self._strings
 
     def code(self, string: str) -> int:
-        """See ``core.columns.Dictionary``."""
+        """Return the code of ``string``, or -1 if it is absent."""
         return self._codes.get(string, -1)
 
     def ranks(self) -> IntArray:
-        """See ``core.columns.Dictionary``."""
+        """Return each string's rank in sort order, indexed by code."""
         order = sorted(range(len(self._strings)), key=self._strings.__getitem__)
         ranks = np.empty(len(order), np.int64)
         ranks[order] = np.arange(len(order))
@@ -217,7 +218,7 @@ class DerivedDictionary:
 
 
 class Translation:
-    """A function from strings to strings, of all strings of a small dictionary: by code the code of its result."""
+    """A string-to-string function, precomputed for a small dictionary as a mapping between codes."""
 
     __slots__ = ("_codes", "_convert", "_strings")
 
@@ -225,10 +226,10 @@ class Translation:
         self._convert = convert
         self._strings = DerivedDictionary()
         self._codes = np.array([-1], np.int32)
-        """The last place, which code -1 finds, is null's."""
+        """The output code for each input code. The last entry is for null, whose code is -1."""
 
     def of(self, column: StringColumn) -> StringColumn:
-        """The function of each row."""
+        """Apply the function to ``column``, first extending the mapping if the dictionary has grown."""
         size = len(self._codes) - 1
         if len(column.dictionary) > size:
             fresh = self._strings.intern_all(list(map(self._convert, column.dictionary.strings()[size:])))

@@ -1,7 +1,7 @@
-"""Which parts of an operator's expressions occur more than once: each is then evaluated once for a batch.
+"""Finds common subexpressions within an operator, so that each is evaluated once per batch.
 
-What decides is the batch that an expression is evaluated on, so evaluation stays as selective as the law has it: an
-operand of AND that sees fewer rows sees another batch, and computes its part anew.
+Results are cached by batch identity, which preserves short-circuiting: an AND operand that runs on fewer rows gets a
+different batch and recomputes the subexpression.
 """
 
 from __future__ import annotations
@@ -15,19 +15,19 @@ from ..plan import expr as e
 from ..plan.properties import is_volatile
 
 PARTS_MAX: Final = 400
-"""Expressions of more parts than this are left alone: they are lists of constants mostly."""
+"""The maximum number of expression nodes to analyse; larger expressions are mostly lists of constants."""
 
 REPEATED: Final = "repeated"
-"""The name of this among the kernels, for tests that leave it out."""
+"""The name that disables this optimisation in ``Context.kernels_off``."""
 
 SHARED: Final[ContextVar[dict[str, object] | None]] = ContextVar("SHARED", default=None)
-"""While an operator is compiled: its repeated parts by key, with their evaluators once they are made."""
+"""The common subexpressions of the operator being compiled, mapping keys to evaluators (None until built)."""
 
 
 def key_of(expr: e.Expr) -> str | None:
-    """What is equal for equal expressions alone (1, 1.0 and true are not); None for what is never shared.
+    """Return a key that identifies ``expr``, or None if it is never shared. 1, 1.0 and true are kept distinct.
 
-    A subquery is known by its plan: the planner makes one of two that are equal and not volatile.
+    Subqueries are identified by their plan object, which the planner shares between equal, non-volatile subqueries.
     """
     match expr:
         case e.Property() | e.Call() | e.ListComprehension() | e.Quantifier() | e.Reduce() | e.Case():
@@ -43,7 +43,7 @@ def _holds_subquery(expr: e.Expr) -> bool:
 
 
 def repeated(exprs: Sequence[e.Expr]) -> dict[str, object]:
-    """The keys of the parts that occur at least twice among ``exprs`` and give the same each time."""
+    """Return a dict whose keys identify the non-volatile subexpressions that occur more than once."""
     whole: list[e.Expr] = []
     waiting = list(exprs)
     while waiting:

@@ -1,6 +1,6 @@
-"""String kernels: over dictionary-coded columns once for each distinct string, over lists of strings in one pass.
+"""String kernels, which run once per distinct string on dictionary columns and in one pass on list columns.
 
-The other side is a constant; where it is none, or no string, the law decides row by row.
+Predicates need a constant string as their right operand and otherwise fall back to scalar evaluation.
 """
 
 from __future__ import annotations
@@ -27,17 +27,17 @@ from memoradb.core.semantics import compile_regex
 from .per_string import FEW_STRINGS, DerivedDictionary, Memo, Translation, per_string, remembered
 
 Test: TypeAlias = Callable[[Sequence[str], str], Iterable[bool]]
-"""Of many strings and a constant: whether the predicate holds, one truth value each."""
+"""A predicate that tests each string in a sequence against a constant."""
 
 
 def string_nulls(column: StringColumn) -> BoolArray | None:
-    """Like ``nulls``, in one cheap pass where there are none."""
+    """Return the null mask, or None without allocating one if the column has no nulls."""
     codes = column.codes
     return codes < 0 if len(codes) and int(codes.min()) < 0 else None
 
 
 def predicate(name: str, test: Test) -> Callable[..., Column | None]:
-    """The kernel of ``text <name> constant``."""
+    """Build the kernel for ``text <name> constant``."""
 
     def kernel(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
         if not isinstance(b, ConstantColumn) or type(b.value) is not str:
@@ -56,7 +56,7 @@ def predicate(name: str, test: Test) -> Callable[..., Column | None]:
 
 
 def _of_list(items: Sequence[Any], verdicts: Callable[[Sequence[str]], BoolArray]) -> Column | None:
-    """A predicate of values that are all strings or null."""
+    """Apply a predicate to a list of strings and nulls; return None if it holds other types or no string."""
     kinds = set(map(type, items))
     if kinds == {str}:
         return TypedColumn(Kind.BOOLEAN, verdicts(items))
@@ -74,12 +74,12 @@ def _matches(strings: Sequence[str], pattern: str) -> Iterable[bool]:
 
 
 def _mapped(convert: Callable[[str], str]) -> Callable[..., Column | None]:
-    """The kernel of a function from strings to strings, whose results are coded too."""
+    """Build the kernel for a string-to-string function. Its result is dictionary-encoded too."""
 
     def kernel(column: Column, memo: Memo | None = None) -> Column | None:
         if not isinstance(column, StringColumn):
             return None
-        # Decided once a run, so that all of its batches have one dictionary.
+        # Choose once per statement, so that all output batches share one dictionary.
         is_small = len(column.dictionary) <= FEW_STRINGS
         chosen: Translation | DerivedDictionary = remembered(
             memo, (convert, column.dictionary), lambda: Translation(convert) if is_small else DerivedDictionary()
@@ -102,7 +102,7 @@ def _lengths(strings: Sequence[str]) -> IntArray:
 
 
 def size(column: StringColumn, memo: Memo | None) -> Column:
-    """Characters of each string."""
+    """Return the length of each string in characters."""
     return TypedColumn(Kind.INTEGER, per_string(column, "size", _lengths, 0, memo), string_nulls(column))
 
 
@@ -116,4 +116,4 @@ KERNELS: dict[str, Callable[..., Column | None]] = {
     "toupper": _mapped(str.upper),
     "upper": _mapped(str.upper),
 }
-"""All take, after their columns, the run's ``memo``."""
+"""The string kernels by name. Each takes the statement's ``memo`` after its column arguments."""

@@ -1,6 +1,6 @@
-"""Kernels over columns of dates and times; None where the law must decide: other kinds, and null constants.
+"""Comparison kernels for temporal columns. Mixed types and null constants fall back to scalar evaluation.
 
-Equality, order and grouping read a column's arrays, which stand in the order of the law: ``core.temporal_columns``.
+Values compare lexicographically by their component arrays; see ``core.temporal_columns``.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _LAST: dict[str, Callable[[Any, Any], Any]] = {
 
 
 def _operands(a: Column, b: Column) -> tuple[TemporalColumn, TemporalColumn] | None:
-    """Two sides of one kind, a constant as one row that stands for all; None where they are no such thing."""
+    """Return both operands as temporal columns of one type, or None. A constant becomes one broadcast row."""
     if isinstance(a, TemporalColumn):
         right = _side(b)
         return (a, right) if right is not None and right.kind == a.kind else None
@@ -44,7 +44,7 @@ def _mask(a: TemporalColumn, b: TemporalColumn) -> BoolArray | None:
 
 
 def equal(a: Column, b: Column) -> Column | None:
-    """``=``: the same moment, by the same clock."""
+    """Compute ``=``. Zoned values must agree in both instant and zone."""
     sides = _operands(a, b)
     if sides is None:
         return None
@@ -56,7 +56,7 @@ def equal(a: Column, b: Column) -> Column | None:
 
 
 def ordered(operator: str) -> Callable[[Column, Column], Column | None]:
-    """The kernel of ``<``, ``<=``, ``>`` or ``>=``: array by array, the first that differs decides."""
+    """Build the kernel for ``<``, ``<=``, ``>`` or ``>=``, which compares components lexicographically."""
     strict, last = _STRICT[operator], _LAST[operator]
 
     def kernel(a: Column, b: Column) -> Column | None:
@@ -73,7 +73,7 @@ def ordered(operator: str) -> Callable[[Column, Column], Column | None]:
 
 
 def in_values(a: TemporalColumn, values: Sequence[Any]) -> Column | None:
-    """``IN`` a list of values of the column's kind."""
+    """Compute ``IN`` against a null-free list of values of the column's type."""
     wanted = lift(list(values))
     if not isinstance(wanted, TemporalColumn) or wanted.kind != a.kind or wanted.mask is not None:
         return None

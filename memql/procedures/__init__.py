@@ -1,1 +1,7 @@
-"""CALL: procedures and their registry."""
+"""The procedures that CALL can run. Start with ``registry``.
+
+- ``registry``: signatures, argument checks and the per-database registry.
+- ``builtin``: loads the built-in procedures, and defines those for the catalog and administration.
+- ``history``, ``indexes``, ``paths``, ``statistics``: the other built-in procedures, by topic.
+- ``weighted_search``: the Dijkstra, A* and Yen algorithms behind ``paths``.
+"""

@@ -1,4 +1,4 @@
-"""The procedures that every database has: what tools and drivers ask, and search by index name."""
+"""Catalog and administration procedures, and the entry point that loads all built-in procedures."""
 
 from __future__ import annotations
 

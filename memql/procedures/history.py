@@ -1,6 +1,6 @@
-"""``db.history`` and ``db.changes``: what became of an element, and what happened in a stretch of time.
+"""``db.history`` and ``db.changes``: the versions of one element, and the changes in a range of transactions.
 
-Both see what their statement sees: nothing later than its snapshot, nor than the moment of its AS OF.
+Neither reports anything later than the calling statement's snapshot or AS OF point.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 Rows = Iterator[dict[str, Value]]
 
 WHO_AND_WHY: Final = [("principal", "STRING?"), ("tool", "STRING?"), ("reason", "STRING?")]
-"""The origin of a transaction: see ``core.origin``."""
+"""The output columns that describe a transaction's origin; see ``core.origin``."""
 HISTORY_OUTPUTS: Final = [
     ("transaction", "INTEGER?"),
     ("time", "DATETIME?"),
@@ -90,12 +90,12 @@ def history(context: Context, element: Value) -> Rows:
 
 
 def _differ(held: Mapping[str, Value], now: Mapping[str, Value], key: str) -> bool:
-    """Whether a property was put, removed or changed: to the last bit, for 1 and 1.0 are two values."""
+    """Return whether a property was added, removed or changed. Encodings are compared, so 1 differs from 1.0."""
     return key not in held or key not in now or encode(held[key]) != encode(now[key])
 
 
 def _named(element: Value, context: Context, past: Past) -> tuple[Element, int]:
-    """Which element an argument names: one at hand, or one by its element id, which may be gone."""
+    """Resolve a node, relationship or element id to (kind, id). An element id may name a deleted element."""
     if isinstance(element, (NodeRef, RelationshipRef)):
         kind = Element.NODE if isinstance(element, NodeRef) else Element.RELATIONSHIP
         return kind, int(context.view.ids(kind, np.array([element.slot], np.int64))[0])
@@ -109,7 +109,7 @@ def _named(element: Value, context: Context, past: Past) -> tuple[Element, int]:
     return Element.NODE if found[1] == "n" else Element.RELATIONSHIP, int(found[3])
 
 
-# --- a stretch of time
+# --- a range of transactions
 
 
 def changes(context: Context, start: Value, end: Value = None) -> Rows:
@@ -137,7 +137,7 @@ def changes(context: Context, start: Value, end: Value = None) -> Rows:
 
 
 def _sides(change: Change, states: States) -> dict[str, Value]:
-    """Labels or type, and what changed: all properties of an element that comes or goes, else those that changed."""
+    """Return the ``labels``, ``type``, ``before`` and ``after`` columns, and apply the change to ``states``."""
     if change.kind == "index":
         return {"labels": None, "type": None, "before": None, "after": None}
     before, after = states.before(change), states.apply(change)
@@ -158,7 +158,7 @@ def _sides(change: Change, states: States) -> dict[str, Value]:
 
 
 def _before(start: Value, past: Past, newest: int) -> int:
-    """The position right before a transaction or a time; null is the oldest one that is kept."""
+    """Return the log position just before a transaction or time; null means the oldest retained position."""
     history = past.history
     if start is None:
         return history.horizon
@@ -168,7 +168,7 @@ def _before(start: Value, past: Past, newest: int) -> int:
 
 
 def _upto(end: Value, past: Past, newest: int) -> int:
-    """The position of a transaction or a time; what is yet to come ends with the newest."""
+    """Return the log position of a transaction or time; future values resolve to the latest position."""
     if type(end) is int:
         if end < 0:
             raise ArgumentError(f"A transaction has a number of 0 or more, not {end}.")

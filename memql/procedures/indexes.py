@@ -1,4 +1,4 @@
-"""Procedures about indexes: waiting until they can be asked, and searching them by name."""
+"""Procedures that wait for indexes to come online and search them by name."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 Rows = Iterator[dict[str, Value]]
 
 WAIT_SECONDS: Final = 300
-"""How long is waited where the call does not say."""
+"""The default timeout for waiting on indexes, in seconds."""
 
 _SLICE_SECONDS: Final = 0.1
-"""Between two looks at whether the statement was cancelled."""
+"""The interval between cancellation checks while waiting, in seconds."""
 
 
 def await_indexes(context: Context, seconds: Value = None) -> Rows:
@@ -51,7 +51,7 @@ def _await(context: Context, name: str | None, seconds: Value) -> Rows:
 
 
 def _check_failures(context: Context, name: str | None) -> None:
-    """SchemaError where waiting is in vain."""
+    """Raise SchemaError if an awaited index has failed to build."""
     from ..exec.scans.search import index_failed
 
     view = context.view

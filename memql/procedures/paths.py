@@ -1,4 +1,4 @@
-"""``db.path.cheapest`` and ``db.path.kCheapest``: paths between two nodes by the sum of their weights."""
+"""The weighted shortest-path procedures ``db.path.cheapest`` and ``db.path.kCheapest``."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def _row(found: CheapPath) -> dict[str, Value]:
 
 
 class _Asked:
-    """The options of a call, checked."""
+    """Validates the options of a call and builds the search's adjacency cache and heuristics."""
 
     def __init__(
         self,

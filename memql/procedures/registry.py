@@ -1,4 +1,4 @@
-"""Procedures: signatures that the binder checks, functions that CALL runs."""
+"""Procedure signatures, invocation and the per-database registry."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ _TYPES: Final = {
 
 @cache
 def parse_type(text: str) -> Type:
-    """``"INTEGER?"`` and kin: a question mark lets null in.
+    """Parse a signature type such as ``"INTEGER?"``. A trailing question mark makes it nullable.
 
     >>> parse_type("STRING?") == Type.STRING | Type.NULL
     True
@@ -71,9 +71,9 @@ _NAMED: Final = {
 
 
 def fits(value: Value, type: Type) -> bool:
-    """Whether a value that is not null is of a kind that ``type`` allows.
+    """Return whether the non-null ``value`` conforms to ``type``.
 
-    Literals are checked when a call is bound; this is for what shows its kind only when the statement runs.
+    The binder checks literals; this check covers arguments whose type is known only at run time.
 
     >>> fits("a", Type.INTEGER), fits([1], Type.LIST), fits(2, Type.NUMBER)
     (False, True, True)
@@ -96,13 +96,14 @@ ProcedureMode: TypeAlias = Literal["READ", "WRITE", "DEFAULT"]
 MODES: Final = ("READ", "WRITE", "DEFAULT")
 
 UNDECLARED: Final = "DEFAULT"
-"""The mode of a procedure that does not say whether it writes."""
+"""The mode of a procedure that does not declare whether it writes."""
 
 
 class Procedure(Struct, frozen=True):
-    """A procedure. ``function`` takes plain values (and, where ``wants_context``, the context first).
+    """A procedure's signature and implementation.
 
-    ``mode``: ``READ``, ``WRITE`` or ``DEFAULT``; what its statements may do follows from it: see ``memql.nested``.
+    ``function`` takes the argument values, preceded by the context if ``wants_context`` is set. ``mode`` (``READ``,
+    ``WRITE`` or ``DEFAULT``) determines what its nested statements may do; see ``memql.nested``.
     """
 
     name: str
@@ -113,22 +114,25 @@ class Procedure(Struct, frozen=True):
     description: str = ""
     wants_context: bool = False
     optional: int = 0
-    """How many of the last inputs may be left out."""
+    """The number of trailing inputs that may be omitted."""
 
     @property
     def is_void(self) -> bool:
-        """Whether it yields nothing and is called for its effect."""
+        """Whether the procedure has no outputs and is called only for its side effects."""
         return not self.outputs
 
     @property
     def signature(self) -> str:
-        """``name(inputs) :: (outputs)``."""
+        """The signature, formatted as ``name(inputs) :: (outputs)``."""
         inputs = ", ".join(f"{f.name} :: {f.type_text}" for f in self.inputs)
         outputs = ", ".join(f"{f.name} :: {f.type_text}" for f in self.outputs)
         return f"{self.name}({inputs}) :: ({outputs})"
 
     def call(self, arguments: Sequence[Value], context: Context) -> list[dict[str, Value]]:
-        """Run it once; rows by output name. References are made values first, unless it asks for the context."""
+        """Check the arguments, call the procedure and return its rows, keyed by output name.
+
+        Element references in the arguments are materialised unless ``wants_context`` is set.
+        """
         checked = [self._coerced(f, v) for f, v in zip(self.inputs, arguments, strict=False)]
         if context.engine is None:
             return self._run(checked, context)
@@ -149,7 +153,7 @@ class Procedure(Struct, frozen=True):
             rows = self.function(*plain)
             if rows is None or self.is_void:
                 return []
-            rows = list(rows)  # a generator runs here
+            rows = list(rows)  # run a generator inside the try block
         except MemoraDBError:
             raise
         except Exception as error:
@@ -175,7 +179,7 @@ class Procedure(Struct, frozen=True):
         return out
 
     def _reference(self, value: Any, view: GraphView) -> NodeRef | RelationshipRef | None:
-        """What stands for a node or relationship inside the engine; None for other values."""
+        """Convert a returned node or relationship to a slot reference; return None for other values."""
         if type(value) is not Node and type(value) is not Relationship:
             return None
         element, reference = (Element.NODE, NodeRef) if type(value) is Node else (Element.RELATIONSHIP, RelationshipRef)
@@ -204,21 +208,21 @@ class Procedure(Struct, frozen=True):
 
 
 class ProcedureRegistry:
-    """The procedures of one database: the built-in ones and its own."""
+    """The built-in and user-defined procedures of one database."""
 
     def __init__(self) -> None:
         self._known: dict[str, Procedure] | None = None
         self.further: dict[str, Callable[[], Iterable[Procedure]]] = {}
-        """What makes the procedures of upper layers, by the first part of their names; called when one is asked for."""
+        """Loaders for the procedures of higher layers, keyed by namespace and called on first use."""
         self._reading = threading.Lock()
         self.checkpoint: Callable[[], None] | None = None
-        """What ``db.checkpoint`` runs."""
+        """The callback that implements ``db.checkpoint``."""
         self.await_indexes: Callable[[str | None, float], bool] | None = None
-        """Waits for an index, or for all of them, for so many seconds, and tells whether they can be asked."""
+        """A callback that takes an index name (None for all) and seconds to wait, and returns True once online."""
 
     @property
     def _procedures(self) -> dict[str, Procedure]:
-        """By their names in lower case. The built-in ones are made when the first procedure is asked for."""
+        """The procedures by lower-case name. Built-in procedures are loaded on first access."""
         if self._known is None:
             from .builtin import builtin_procedures
 
@@ -237,10 +241,10 @@ class ProcedureRegistry:
         mode: str = UNDECLARED,
         description: str = "",
     ) -> None:
-        """Add or replace a procedure; types as in ``parse_type``.
+        """Add or replace a procedure. Types use the syntax of ``parse_type``.
 
         Raises:
-            ConfigurationError: no such type or mode.
+            ConfigurationError: a type or the mode is unknown.
         """
         if mode not in MODES:
             raise ConfigurationError(
@@ -249,13 +253,13 @@ class ProcedureRegistry:
         self._procedures[name.lower()] = make_procedure(name, inputs, outputs, function, mode, description)
 
     def _make_further(self, prefix: str) -> None:
-        """Two threads may do so at once: they make the same."""
+        """Load the procedures of a namespace. Loading is idempotent, so concurrent calls need no lock."""
         for procedure in self.further.get(prefix, tuple)():
             self._procedures.setdefault(procedure.name.lower(), procedure)
         self.further.pop(prefix, None)
 
     def lookup(self, name: str) -> Procedure | None:
-        """The procedure called ``name``, in any case."""
+        """Return the procedure called ``name``, ignoring case, or None if there is none."""
         name = name.lower()
         if self.further:
             self._make_further(name.partition(".")[0])
@@ -277,7 +281,7 @@ def make_procedure(
     wants_context: bool = False,
     optional: int = 0,
 ) -> Procedure:
-    """A procedure from (name, type text) pairs."""
+    """Build a procedure whose inputs and outputs are given as (name, type text) pairs."""
     return Procedure(
         name,
         tuple(Field(n, t, parse_type(t)) for n, t in inputs),

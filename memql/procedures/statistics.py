@@ -1,4 +1,4 @@
-"""``db.stats``: what the optimizer estimates by, of the state that the statement reads."""
+"""``db.stats``: the optimizer's statistics for the graph state that the statement reads."""
 
 from __future__ import annotations
 

@@ -1,10 +1,11 @@
-"""Cheapest paths by weight: Dijkstra's search, A* with places of nodes, and Yen's k cheapest paths without cycles.
+"""Weighted shortest paths: Dijkstra's algorithm, A* and Yen's k shortest loopless paths.
 
-Dijkstra 1959; Hart, Nilsson and Raphael 1968; Yen 1971. First a short search goes backwards from the target; what it
-found, and what it therefore did not, tells a search forwards the least that may be left from each node. A node is taken
-from a heap by the cost of the cheapest way to it plus that least, and a better way found later takes it again: so the
-search is right with any estimate that is not too high, also where some nodes have none. Relationships are read for a
-block of the nodes that are next in the heap, as reading a node by itself costs more than looking at it.
+A short backward search from the target first gives a lower bound on each node's remaining cost. The forward search
+orders its heap by cost so far plus that bound. It reopens a node when it finds a cheaper route, so any admissible
+heuristic is correct, even one that is missing for some nodes. Relationships are prefetched for a block of nodes from
+the top of the heap, because a single-node read costs more than processing the node.
+
+Dijkstra 1959; Hart, Nilsson and Raphael 1968; Yen 1971.
 """
 
 from __future__ import annotations
@@ -27,25 +28,25 @@ if TYPE_CHECKING:
     from ..exec.runtime.context import Context, Held
 
 BLOCK_NODES: Final = 64
-"""Nodes whose relationships are read at once."""
+"""The number of nodes whose relationships are fetched in one read."""
 
 CHECK_EVERY: Final = 256
-"""Nodes taken from the heap between two looks at whether the statement was cancelled: about a millisecond."""
+"""The number of nodes expanded between cancellation checks; about a millisecond of work."""
 
 _WAY_BYTES: Final = 200
-"""What one relationship takes in the lists of a search, roughly."""
+"""The approximate memory per cached relationship, in bytes."""
 
 _NODE_BYTES: Final = 400
-"""What one node takes: in the heap, with its cost and where it was reached from."""
+"""The approximate memory per visited node, in bytes: heap entry, cost and predecessor."""
 
 NODES_BACK_MAX: Final = 2_048
-"""Nodes that the search backwards from the target settles at most: some hundredths of a second."""
+"""The maximum number of nodes that the backward search settles; tens of milliseconds of work."""
 
 _ROUNDING: Final = 1e-9
-"""By how much sums of the same weights in another order may differ."""
+"""The relative tolerance for rounding differences between sums of the same weights."""
 
 Way: TypeAlias = tuple[int, int, float]
-"""(node, relationship, weight)."""
+"""An adjacency list entry: (neighbour slot, relationship slot, weight)."""
 
 _NO_RELATIONSHIPS: Final[frozenset[int]] = frozenset()
 
@@ -59,7 +60,7 @@ class CheapPath(Struct, frozen=True):
 
 
 class Ways:
-    """The weighted relationships of a view, read as a search gets to them."""
+    """Weighted adjacency lists, read from the view on demand and cached."""
 
     def __init__(
         self,
@@ -70,9 +71,9 @@ class Ways:
         types: Sequence[str] | None,
         direction: Direction,
     ) -> None:
-        """``weight``: the property that holds it, None where each relationship weighs 1.
+        """Read weights from the property ``weight``, or use 1 for every relationship if it is None.
 
-        ``default``: what one without the property weighs; None: it is not followed.
+        Relationships without the property weigh ``default``, or are skipped if that is None.
         """
         self.context = context
         self.memory = memory
@@ -84,11 +85,11 @@ class Ways:
         self._errors: dict[int, MemQLError] = {}
 
     def of(self, node: int, following: Callable[[], Iterator[int]]) -> list[Way]:
-        """The ways from one node; ``following`` are the nodes that will be asked for next.
+        """Return the adjacency list of ``node``. On a cache miss, also prefetch the nodes from ``following``.
 
         Raises:
-            ArgumentError: one of its weights is negative or not finite.
-            TypeMismatch: one is no number.
+            ArgumentError: a weight is negative or not finite.
+            TypeMismatch: a weight is not a number.
         """
         found = self._known.get(node)
         if found is None:
@@ -100,7 +101,7 @@ class Ways:
                     block.append(other)
             self._read(np.array(block, np.int64))
             found = self._known[node]
-        if node in self._errors:  # not before a search gets there
+        if node in self._errors:  # a prefetched error is raised only if the search reaches the node
             raise self._errors[node]
         return found
 
@@ -138,10 +139,10 @@ class Ways:
 
 
 class Places:
-    """The least that it can cost from a node to the target, by how far it is away: what makes Dijkstra's search A*."""
+    """The A* heuristic: a lower bound on a node's remaining cost, from its spatial distance to the target."""
 
     def __init__(self, context: Context, key: str, target: int, cost_per_unit: float) -> None:
-        """``key``: the property that holds a point; a node without one, or in another system, may be near or far."""
+        """Read points from the property ``key``. Nodes without a point in the target's system get no bound."""
         self._context = context
         self._key = key
         self._cost_per_unit = cost_per_unit
@@ -153,7 +154,7 @@ class Places:
         return value if isinstance(value, Point) else None
 
     def least(self, node: int) -> float | None:
-        """The least cost; None where nothing is known."""
+        """Return a lower bound on the cost from ``node`` to the target, or None if the distance is unknown."""
         if node not in self._known:
             point = None if self._target is None else self._point(node)
             apart = None if point is None or self._target is None else distance(point, self._target)
@@ -161,7 +162,7 @@ class Places:
         return self._known[node]
 
     def check(self, node: int, other: int, weight: float) -> None:
-        """ArgumentError where a relationship costs less than the distance that it covers: the estimate is too high."""
+        """Raise ArgumentError if a relationship weighs less than the heuristic says that it must."""
         here, there = self.least(node), self.least(other)
         if here is not None and there is not None and weight + there < here - 1e-9 * (1.0 + here):
             raise ArgumentError(
@@ -172,17 +173,17 @@ class Places:
 
 
 class Remaining:
-    """The least that it costs from a node to the target, by a search backwards from there that stops early.
+    """Lower bounds on the cost to the target, from a truncated backward Dijkstra search.
 
-    It ends with the source, or after some nodes. What it settled costs exactly that; all else at least as much as the
-    last. That is an estimate that is never too high, also of a graph with parts left out: what a search forwards needs
-    to leave out most of the graph. (Goldberg and Harrelson 2005 take such distances to a few landmarks.)
+    The search stops at the source or after ``nodes_max`` nodes. Settled nodes have exact costs, and all others cost at
+    least as much as the last one settled. The bounds stay admissible if nodes or relationships are excluded, and let
+    the forward search prune most of the graph. Goldberg and Harrelson 2005 use such distances to landmarks.
     """
 
     def __init__(self, back: Ways, source: int, target: int, nodes_max: int) -> None:
-        """``back``: the ways against the direction of the search."""
+        """Run the backward search over ``back``, the reversed adjacency lists."""
         self._known: dict[int, float] = {}
-        self._beyond = float("inf")  # where all is settled, the rest does not lead to the target
+        self._beyond = float("inf")  # if the heap runs empty, unsettled nodes cannot reach the target
         costs: dict[int, float] = {target: 0.0}
         heap: list[tuple[float, int]] = [(0.0, target)]
 
@@ -207,7 +208,7 @@ class Remaining:
                     heapq.heappush(heap, (reached, end))
 
     def least(self, node: int) -> float:
-        """The least cost; infinite where no path leads to the target."""
+        """Return a lower bound on the cost from ``node`` to the target; infinity means unreachable."""
         return self._known.get(node, self._beyond)
 
 
@@ -221,11 +222,11 @@ def cheapest(
     without_relationships: frozenset[int] = _NO_RELATIONSHIPS,
     without_nodes: frozenset[int] = _NO_RELATIONSHIPS,
 ) -> CheapPath | None:
-    """The cheapest path of at most ``cost_max``, None where there is none. Of equal ones, always the same."""
+    """Return the cheapest path that costs at most ``cost_max``, or None. Ties are broken deterministically."""
     bound = cost_max * (1 + _ROUNDING)
     known: dict[int, float] = {source: 0.0}
     before: dict[int, tuple[int, int]] = {}
-    # (cost and the least that may follow, node, cost): equal costs go by slot.
+    # Entries are (cost + lower bound, node, cost), so ties are broken by slot.
     heap: list[tuple[float, int, float]] = [(0.0, source, 0.0)]
 
     def following() -> Iterator[int]:
@@ -235,7 +236,7 @@ def cheapest(
     while heap:
         _, node, cost = heapq.heappop(heap)
         if cost > known[node]:
-            continue  # a better way was found since
+            continue  # stale entry: a cheaper route was found after it was pushed
         if node == target:
             return _walked(source, target, cost, before)
         taken += 1
@@ -279,11 +280,11 @@ def k_cheapest(
     places: Places | None = None,
     cost_max: float = float("inf"),
 ) -> Iterator[CheapPath]:
-    """The ``count`` cheapest paths that visit no node twice, cheapest first; fewer where there are no more.
+    """Yield up to ``count`` loopless paths, cheapest first, using Yen's algorithm.
 
-    Each next one leaves a path found before at some node: there it may take none of the relationships that paths with
-    the same beginning took, nor come back to that beginning. Where as many are waiting as are still wanted, it must be
-    as cheap as the last of these.
+    Each candidate deviates from an earlier path at a spur node. It avoids the nodes of the shared prefix, and the next
+    relationship of every found path with that prefix. Once enough candidates are queued, the cost of the last one
+    needed bounds further searches.
     """
     first = cheapest(ways, source, target, remaining, places, cost_max)
     found: list[CheapPath] = []
@@ -320,7 +321,7 @@ def k_cheapest(
 
 
 def _weight(ways: Ways, path: CheapPath, place: int, known: dict[int, float]) -> float:
-    """What one relationship of a path weighs."""
+    """Return the weight of the path's relationship at index ``place``, caching it in ``known``."""
     relationship = path.relationships[place]
     if relationship not in known:
         found = ways.of(path.nodes[place], lambda: iter(()))
