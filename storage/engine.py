@@ -48,7 +48,7 @@ from .store.index_builder import IndexBuilder
 from .store.replay import Replay
 from .store.snapshot import Snapshot
 from .transactions.disk_space import DiskSpace
-from .transactions.gil_handoff import Turns
+from .transactions.gil_handoff import GilHandoff
 from .transactions.sequencer import LocalSequencer, MemorySequencer, Sequencer
 from .transactions.transaction import Committed, ExplicitTransaction, Isolation, Transaction, check_begin
 from .transactions.validation import check_commit
@@ -111,7 +111,7 @@ class Engine:
         """Position of the newest commit that has both."""
         self._failed: BaseException | None = None
         self._closed = False
-        self._turns: Turns | None = None
+        self._gil_handoff: GilHandoff | None = None
         """Where there are other threads, and none of them waits for the disk."""
         self.commits = 0
         store.snapshot()
@@ -205,7 +205,7 @@ class Engine:
             )
             if background:
                 engine.store.builder = IndexBuilder(engine.store, engine._write_lock)
-                engine._turns = Turns(engine._clock)
+                engine._gil_handoff = GilHandoff(engine._clock)
             return engine
         path = path.rstrip("/") or "/"
         uuid, lock = open_directory(vfs, path, create, new_uuid, note=note, lock=lock)
@@ -234,7 +234,7 @@ class Engine:
             store.builder = IndexBuilder(store, engine._write_lock)
             engine._idle.start()
             engine.checkpointer.start()
-            engine._turns = Turns(engine._clock) if writer.is_relaxed else None
+            engine._gil_handoff = GilHandoff(engine._clock) if writer.is_relaxed else None
         return engine
 
     # --- reading
@@ -362,8 +362,8 @@ class Engine:
         if self._timed:
             self.expire(self._clock.monotonic_ns())
         if committed.transaction is not None:
-            if self._turns is not None:
-                self._turns.end()
+            if self._gil_handoff is not None:
+                self._gil_handoff.end()
             if self._idle is not None:
                 self._idle.touch()
                 assert self.checkpointer is not None

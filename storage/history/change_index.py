@@ -43,7 +43,7 @@ _ACTIONS: Final = {
 }
 
 
-class Touched(Struct, frozen=True):
+class ChangedIds(Struct, frozen=True):
     """The ids that a block touched."""
 
     nodes: BitMap
@@ -54,7 +54,7 @@ class Touched(Struct, frozen=True):
         return identity & _MASK in (self.nodes if element is Element.NODE else self.relationships)
 
 
-class TouchedBlocks:
+class ChangeIndex:
     """What is known of the blocks of one log. Any number of threads."""
 
     def __init__(self, records: Records, vfs: Vfs | None = None, directory: str = "") -> None:
@@ -62,7 +62,7 @@ class TouchedBlocks:
         self._records = records
         self._vfs = vfs
         self._directory = directory
-        self._known: dict[int, Touched] = {}
+        self._known: dict[int, ChangedIds] = {}
         self._looked: set[int] = set()
         """Files that were looked for."""
         self._lock = threading.Lock()
@@ -79,11 +79,11 @@ class TouchedBlocks:
             if known is None or known.names(element, identity):
                 entries = list(self._records.entries(after, end))
                 if known is None and (after, end) == (block * BLOCK, (block + 1) * BLOCK):
-                    self._learn(block, touched_by(entries))
+                    self._learn(block, changed_ids(entries))
                 yield from matching(entries, element, identity)
             after = end
 
-    def _block(self, block: int) -> Touched | None:
+    def _block(self, block: int) -> ChangedIds | None:
         with self._lock:
             number = block // FILE_BLOCKS
             if self._vfs is not None and number not in self._looked:
@@ -91,7 +91,7 @@ class TouchedBlocks:
                 self._known |= self._read(self._vfs, number)
             return self._known.get(block)
 
-    def _learn(self, block: int, touched: Touched) -> None:
+    def _learn(self, block: int, touched: ChangedIds) -> None:
         with self._lock:
             self._known[block] = touched
             first = block // FILE_BLOCKS * FILE_BLOCKS
@@ -114,7 +114,7 @@ class TouchedBlocks:
     def _path(self, number: int) -> str:
         return f"{self._directory}/touched-{number:06d}.bin"
 
-    def _read(self, vfs: Vfs, number: int) -> dict[int, Touched]:
+    def _read(self, vfs: Vfs, number: int) -> dict[int, ChangedIds]:
         """What a file says; nothing where there is none or it is damaged."""
         path = self._path(number)
         try:
@@ -133,10 +133,10 @@ class TouchedBlocks:
             end = at + 4 + int.from_bytes(raw[at : at + 4], "little")
             parts.append(BitMap.deserialize(raw[at + 4 : end]))
             at = end
-        return {first + i: Touched(*parts[2 * i : 2 * i + 2]) for i in range(len(parts) // 2)}
+        return {first + i: ChangedIds(*parts[2 * i : 2 * i + 2]) for i in range(len(parts) // 2)}
 
 
-def touched_by(entries: Iterable[Entry]) -> Touched:
+def changed_ids(entries: Iterable[Entry]) -> ChangedIds:
     """The ids of everything that was created, changed or deleted."""
     small, large = _by_shape(entries)
     found: dict[Element, list[BitMap]] = {Element.NODE: [BitMap()], Element.RELATIONSHIP: [BitMap()]}
@@ -149,7 +149,7 @@ def touched_by(entries: Iterable[Entry]) -> Touched:
             runs, single = _ids_of(entry.changeset(), element)
             found[element] += (BitMap(range(first & _MASK, (first & _MASK) + count)) for first, count in runs)
             found[element] += (bitmap_of(ids & _MASK) for ids in single if len(ids))
-    return Touched(*(BitMap.union(*found[element]) for element in (Element.NODE, Element.RELATIONSHIP)))
+    return ChangedIds(*(BitMap.union(*found[element]) for element in (Element.NODE, Element.RELATIONSHIP)))
 
 
 def matching(entries: Iterable[Entry], element: Element, identity: int) -> list[Entry]:

@@ -16,9 +16,9 @@ from ..disk.vfs import Vfs
 from ..store.graph_store import GraphStore
 from ..store.snapshot import Snapshot
 from ..view import Element, schema_number
-from .change_index import TouchedBlocks
+from .change_index import ChangeIndex
 from .records import Answered, Commit, Entry, Records
-from .replay_cursor import Line
+from .replay_cursor import ReplayCursor
 from .versions import Version, version_at, versions
 
 
@@ -50,12 +50,12 @@ class History:
         self._records = records
         self._present = present
         self._forgets = forgets
-        self._views: Cache[int, Line] = Cache(LruPolicy(bytes_max))
+        self._views: Cache[int, ReplayCursor] = Cache(LruPolicy(bytes_max))
         self._numbers = count(1)
         self._making = threading.Lock()
-        self._lines: dict[int, int] = {}
-        """By position: the number of the line that holds the state. Replaced, never changed."""
-        self._touched = TouchedBlocks(records, vfs, directory)
+        self._cursors: dict[int, int] = {}
+        """By position: the number of the cursor that holds the state. Replaced, never changed."""
+        self._change_index = ChangeIndex(records, vfs, directory)
         self._committed = threading.Condition()
         self._waiting = 0
         self.replayed = 0
@@ -85,24 +85,24 @@ class History:
             found = self._held(position)
             if found is not None:
                 return found
-            line = self._line_near(position) or self._new_line(position)
-            found, replayed = line.reach(position, self._records, lambda store: _name_schema(store, present))
+            cursor = self._cursor_near(position) or self._new_cursor(position)
+            found, replayed = cursor.reach(position, self._records, lambda store: _name_schema(store, present))
             self.replayed += replayed
-            self._views.put(line.number, line, line.bytes)
+            self._views.put(cursor.number, cursor, cursor.bytes)
             kept = set(self._views.keys())
-            lines = {at: number for at, number in self._lines.items() if number in kept}
-            self._lines = {**lines, position: line.number}
+            cursors = {at: number for at, number in self._cursors.items() if number in kept}
+            self._cursors = {**cursors, position: cursor.number}
         return found
 
     def _held(self, position: int) -> Snapshot | None:
         """A state that is in the cache."""
-        number = self._lines.get(position)
-        line = None if number is None else self._views.get(number)
-        if line is None:
+        number = self._cursors.get(position)
+        cursor = None if number is None else self._views.get(number)
+        if cursor is None:
             return None
-        found = line.snapshot(position)
-        if line.is_to_be_measured():  # columns are read when they are first used: it may have grown
-            self._views.put(line.number, line, line.bytes)
+        found = cursor.snapshot(position)
+        if cursor.is_to_be_measured():  # columns are read when they are first used: it may have grown
+            self._views.put(cursor.number, cursor, cursor.bytes)
         return found
 
     def _check(self, position: int, newest: int) -> None:
@@ -118,18 +118,18 @@ class History:
         if position > newest:
             raise HistoryUnavailable(f"There is no position {position} yet; the newest is {newest}.", horizon=horizon)
 
-    def _line_near(self, position: int) -> Line | None:
-        """A line from which the state is nearer than from the nearest checkpoint."""
+    def _cursor_near(self, position: int) -> ReplayCursor | None:
+        """A cursor from which the state is nearer than from the nearest checkpoint."""
         best, shortest = None, self._records.distance(position)
         for number in self._views.keys():  # noqa: SIM118
-            line = self._views.peek(number)
-            if line is not None and 0 <= position - line.position < shortest:
-                best, shortest = number, position - line.position
+            cursor = self._views.peek(number)
+            if cursor is not None and 0 <= position - cursor.position < shortest:
+                best, shortest = number, position - cursor.position
         return None if best is None else self._views.get(best)
 
-    def _new_line(self, position: int) -> Line:
-        self._views.get(0)  # counts as a miss: no line has the number 0
-        return Line(next(self._numbers), self._records.base(position))
+    def _new_cursor(self, position: int) -> ReplayCursor:
+        self._views.get(0)  # counts as a miss: no cursor has the number 0
+        return ReplayCursor(next(self._numbers), self._records.base(position))
 
     # --- positions
 
@@ -230,7 +230,7 @@ class History:
             first = version_at(self.at(start), element, identity, made)
         newest = self._present().position
         upto = newest if upto is None else min(upto, newest)
-        entries = self._touched.entries_of(element, identity, start, upto, check)
+        entries = self._change_index.entries_of(element, identity, start, upto, check)
         return versions(map(_commit, entries), element, identity, first)
 
     # --- waiting

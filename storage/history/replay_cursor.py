@@ -14,10 +14,10 @@ from .records import Records
 from .size import bytes_of
 
 SNAPSHOTS_MAX: Final = 16
-"""States of one line that stay readable without being made again; each older one costs undo."""
+"""States of one cursor that stay readable without being made again; each older one costs undo."""
 
 
-class Line:
+class ReplayCursor:
     """A store that starts at a checkpoint and is brought to later positions by the log.
 
     It is a store like the present one: moving on keeps undo for the states that are still held, so these stay as they
@@ -59,7 +59,7 @@ class Line:
             return found
 
     def reach(self, position: int, records: Records, prepare: Callable[[GraphStore], None]) -> tuple[Snapshot, int]:
-        """The state at ``position``, not before where the line is, and how many changesets led there.
+        """The state at ``position``, not before where the cursor is, and how many changesets led there.
 
         ``prepare`` may still change what tells readers of the store's schema before they see it.
         """

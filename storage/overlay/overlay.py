@@ -26,9 +26,9 @@ from ..memory_limit import NODE_BYTES, PATCH_BYTES, RELATIONSHIP_BYTES, VALUE_BY
 from ..store.constraints import check_view
 from ..view import Direction, Element, IndexDefinition
 from .changes import NodeChunk, RelationshipChunk, Savepoint
-from .resolve import changeset_of, touches_of
+from .resolve import changeset_of, write_set_of
 from .view import OverlayView
-from .write_set import Touches
+from .write_set import WriteSet
 
 
 class Overlay(OverlayView):
@@ -251,9 +251,9 @@ class Overlay(OverlayView):
         """All changes, by id. What was created and deleted again leaves no trace but its ids."""
         return changeset_of(self)
 
-    def touches(self) -> Touches:
+    def write_set(self) -> WriteSet:
         """What the transaction wrote of elements that were there before, by slot."""
-        return touches_of(self)
+        return write_set_of(self)
 
 
 def _checked_columns(properties: Mapping[str, Column]) -> dict[str, Column]:

@@ -99,7 +99,7 @@ class SlotSet:
             self._parts, self._rows = [], 0
 
 
-class Reads:
+class ReadSet:
     """Notes of one transaction. Its own new elements may be among them: validation asks for older ones only."""
 
     def __init__(self) -> None:

@@ -1,6 +1,6 @@
 """An overlay that notes what is read through it: the view of an explicit serializable transaction.
 
-Every answer rests on something that another transaction might change: that is noted in ``Reads`` before the overlay
+Every answer rests on something that another transaction might change: that is noted in ``ReadSet`` before the overlay
 answers. What never changes (a relationship's type and ends, an element's id) and what only chooses plans (statistics)
 is not. Writes go straight to the overlay, which reads for its own purposes without a note: an element that is written
 is checked at the commit anyhow. Only what was not written, for it was so already, or could not be, is a read.
@@ -37,7 +37,7 @@ from ..view import (
     Statistics,
 )
 from .overlay import Overlay
-from .read_set import Reads
+from .read_set import ReadSet
 
 SCORE_MARGIN: Final = 1e-6
 """Scores of one vector differ by so much at most, with the others that it is scored together with."""
@@ -48,7 +48,7 @@ class Recorder:
 
     is_writable = True
 
-    def __init__(self, overlay: Overlay, reads: Reads) -> None:
+    def __init__(self, overlay: Overlay, reads: ReadSet) -> None:
         self._overlay = overlay
         self._reads = reads
         self._definitions: dict[str, IndexDefinition] = {}

@@ -15,7 +15,7 @@ from memoradb.core.columns import IntArray, ListColumn, lift
 from ..changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProperties
 from ..graph.bitmaps import below, bitmap_of
 from ..view import Element
-from .write_set import Touches
+from .write_set import WriteSet
 
 if TYPE_CHECKING:
     from .view import OverlayView
@@ -100,7 +100,7 @@ def _living(start: int, count: int, dead: BitMap) -> list[tuple[int, int]]:
     return [(a + 1, b) for a, b in itertools.pairwise((-1, *gone, count)) if a + 1 < b]
 
 
-def touches_of(overlay: OverlayView) -> Touches:
+def write_set_of(overlay: OverlayView) -> WriteSet:
     """What the transaction wrote of elements that were there before, by slot."""
     changes = overlay.changes
     changed = {Element.NODE: BitMap(), Element.RELATIONSHIP: BitMap()}
@@ -109,7 +109,7 @@ def touches_of(overlay: OverlayView) -> Touches:
     nodes = changed[Element.NODE] | changes.relabelled
     ends = [part for chunk in changes.relationships.items for part in (chunk.sources, chunk.targets)]
     top, relationships_top = changes.nodes.base, changes.relationships.base
-    return Touches(
+    return WriteSet(
         below(nodes, top),
         below(changes.dead_nodes, top),
         below(bitmap_of(np.concatenate(ends)), top) if ends else BitMap(),

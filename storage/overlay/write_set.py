@@ -13,7 +13,7 @@ from pyroaring import BitMap
 from ..view import Element
 
 
-class Touches(Struct, frozen=True):
+class WriteSet(Struct, frozen=True):
     """What a transaction wrote of elements that were there before, by slot of its snapshot."""
 
     changed: BitMap
@@ -25,7 +25,7 @@ class Touches(Struct, frozen=True):
     relationships: BitMap
     """Relationships that it changed or deleted."""
 
-    def conflict_with(self, other: Touches) -> Element | None:
+    def conflict_with(self, other: WriteSet) -> Element | None:
         """What kind of element keeps the two from committing without one having seen the other."""
         written, theirs = self.changed | self.deleted, other.changed | other.deleted
         if (

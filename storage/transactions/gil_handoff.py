@@ -21,7 +21,7 @@ GIVE_WAY_NS: Final = 100_000
 """How long it sleeps then: enough for another thread to wake up, and 2 % of its time."""
 
 
-class Turns:
+class GilHandoff:
     """Of the writers of one database; any number of threads."""
 
     def __init__(self, clock: Clock, pause: Callable[[float], None] = time.sleep) -> None:

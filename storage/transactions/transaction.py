@@ -20,7 +20,7 @@ from memoradb.core.errors import ConfigurationError, DeadlineExceeded, Transacti
 from memoradb.core.origin import Origin
 
 from ..overlay import Overlay
-from ..overlay.read_set import Reads
+from ..overlay.read_set import ReadSet
 from ..overlay.recorder import Recorder
 from ..store.snapshot import Snapshot
 from ..view import Counters, GraphWriter
@@ -55,7 +55,7 @@ class Committed(msgspec.Struct, frozen=True):
 class Transaction:
     """What all transactions can. Used by one thread at a time. This one is a single statement's, run exclusively."""
 
-    reads: Reads | None = None
+    reads: ReadSet | None = None
     """What it read, where that is validated."""
     is_exclusive = True
     """Whether it holds the writer's lock."""
@@ -151,7 +151,7 @@ class ExplicitTransaction(Transaction):
         self, engine: Engine, snapshot: Snapshot, isolation: Isolation, timeout_ms: int | None, deadline_ns: int | None
     ) -> None:
         super().__init__(engine, snapshot)
-        self.reads = Reads() if isolation == "serializable" else None
+        self.reads = ReadSet() if isolation == "serializable" else None
         self._view: GraphWriter | None = None if self.reads is None else Recorder(self.overlay, self.reads)
         self._timeout_ms = timeout_ms
         self._deadline_ns = deadline_ns

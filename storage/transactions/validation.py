@@ -5,7 +5,7 @@ of the two snapshots, and the undo of the columns, which reaches back as far as 
 leaves no trace of its own for others to check, and a transaction that meets no other is not checked at all.
 
 What two transactions write is a conflict as ``touches`` says; what was read is one where reading it now would answer
-otherwise (``Reads``); with ``isolation="snapshot"`` there are no such notes.
+otherwise (``ReadSet``); with ``isolation="snapshot"`` there are no such notes.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ from memoradb.core.values import Value
 
 from ..changeset import Changeset
 from ..graph.bitmaps import below, bitmap_of, contained
-from ..overlay.read_set import IndexReads, Place, Reads, index_key
-from ..overlay.write_set import Touches
+from ..overlay.read_set import IndexReads, Place, ReadSet, index_key
+from ..overlay.write_set import WriteSet
 from ..properties.undo import UndoLog
 from ..store.apply import check
 from ..store.constraints import claimed_values
@@ -112,10 +112,10 @@ class Since:
         }
 
     @cached_property
-    def touches(self) -> Touches:
+    def write_set(self) -> WriteSet:
         """The same as one transaction's touches."""
         ends = self.head.endpoints(self.created_relationships)
-        return Touches(
+        return WriteSet(
             self.written(Element.NODE) | self.relabelled_nodes(),
             self.deleted(Element.NODE),
             below(bitmap_of(np.concatenate(ends)), self.base.nodes_top),
@@ -142,13 +142,13 @@ class Since:
         return any(new is not None and index_key(new) in values for _, new in self.index_changes(place))
 
 
-def validate(own: Touches, reads: Reads | None, since: Since) -> None:
+def validate(own: WriteSet, reads: ReadSet | None, since: Since) -> None:
     """Let a transaction commit, or not.
 
     Raises:
         WriteConflict: another transaction committed first what this one wrote or read.
     """
-    element = own.conflict_with(since.touches)
+    element = own.conflict_with(since.write_set)
     if element is not None:
         raise WriteConflict(
             f"Another transaction changed the same {element.value.lower()} first.", hint="Run the transaction again."
@@ -165,7 +165,7 @@ def validate(own: Touches, reads: Reads | None, since: Since) -> None:
 # --- what was read -----------------------------------------------------------
 
 
-def _elements_differ(reads: Reads, since: Since) -> bool:
+def _elements_differ(reads: ReadSet, since: Since) -> bool:
     for element in Element:
         gone = since.deleted(element)
         whole = reads.elements[element]
@@ -184,7 +184,7 @@ def _have_come(since: Since, element: Element, ids: set[int]) -> bool:
     return bool((slots >= top).any())
 
 
-def _labels_differ(reads: Reads, since: Since) -> bool:
+def _labels_differ(reads: ReadSet, since: Since) -> bool:
     gone = since.deleted(Element.NODE)
     if reads.all_labels.intersect(since.relabelled_nodes()) or reads.all_labels.intersect(gone):
         return True
@@ -193,14 +193,14 @@ def _labels_differ(reads: Reads, since: Since) -> bool:
     return any(slots.meets(since.relabelled_nodes(label)) or slots.meets(gone) for label, slots in reads.labels.items())
 
 
-def _scans_differ(reads: Reads, since: Since) -> bool:
+def _scans_differ(reads: ReadSet, since: Since) -> bool:
     if reads.all_nodes and since.head.nodes() != since.base.nodes():
         return True
     types = reads.scanned_types
     return bool(types) and any(None in types or type in types for type in since.links)
 
 
-def _expansions_differ(reads: Reads, since: Since) -> bool:
+def _expansions_differ(reads: ReadSet, since: Since) -> bool:
     gone = since.deleted(Element.NODE)
     for (type, outgoing), nodes in reads.expanded.items():
         if nodes.meets(gone):
@@ -211,7 +211,7 @@ def _expansions_differ(reads: Reads, since: Since) -> bool:
     return False
 
 
-def _indexes_differ(reads: Reads, since: Since) -> bool:
+def _indexes_differ(reads: ReadSet, since: Since) -> bool:
     return any(_index_differs(since, place, noted) for place, noted in reads.indexes.items())
 
 
@@ -228,19 +228,19 @@ def _index_differs(since: Since, place: Place, noted: IndexReads) -> bool:
     return False
 
 
-def _facts_differ(reads: Reads, since: Since) -> bool:
+def _facts_differ(reads: ReadSet, since: Since) -> bool:
     return not all(map(since.head.fact, reads.facts))
 
 
-def _names_differ(reads: Reads, since: Since) -> bool:
+def _names_differ(reads: ReadSet, since: Since) -> bool:
     return any(getattr(since.head, name)() != getattr(since.base, name)() for name in reads.names)
 
 
-def _schema_differs(reads: Reads, since: Since) -> bool:
+def _schema_differs(reads: ReadSet, since: Since) -> bool:
     return reads.schema_read and since.head.schema_version != since.base.schema_version
 
 
-_CHECKS: dict[str, Callable[[Reads, Since], bool]] = {
+_CHECKS: dict[str, Callable[[ReadSet, Since], bool]] = {
     "properties of an element": _elements_differ,
     "the labels of nodes": _labels_differ,
     "all nodes or relationships": _scans_differ,
@@ -320,7 +320,7 @@ def check_commit(store: GraphStore, transaction: Transaction, changeset: Changes
     since = Since(base, store.head(), store.undo)
     if (changeset.create_indexes or changeset.drop_indexes) and since.head.indexes() != base.indexes():
         raise WriteConflict("Another transaction changed the schema first.", hint="Run the transaction again.")
-    validate(transaction.overlay.touches(), transaction.reads, since)
+    validate(transaction.overlay.write_set(), transaction.reads, since)
     try:
         check(store, changeset)
     except UniqueViolation as violation:

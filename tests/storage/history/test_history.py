@@ -19,7 +19,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.history import History
 from memoradb.storage.history.log_records import NEWEST_BYTES_MAX, LogRecords
 from memoradb.storage.history.memory_records import MemoryRecords
-from memoradb.storage.history.replay_cursor import Line
+from memoradb.storage.history.replay_cursor import ReplayCursor
 from memoradb.storage.view import Element, IndexKind
 from tests.storage import workload
 from tests.storage.workload import commit, index, slots
@@ -87,7 +87,7 @@ def test_a_state_stays_as_it_was_while_later_ones_are_made_from_it() -> None:
     history = engine.history
     early = history.at(4)
     later = [history.at(position) for position in (5, 7, 8)]
-    assert history.metrics()["history_views"] == 1  # one line that moved on
+    assert history.metrics()["history_views"] == 1  # one cursor that moved on
     assert [v.property(Element.NODE, slots(0), "x").values() for v in (early, *later)] == [[100], [101], [103], [104]]
     assert history.at(7) is later[1]
     assert history.at(3).property(Element.NODE, slots(0), "x").values() == [0]
@@ -448,14 +448,14 @@ def test_a_state_whose_undo_later_ones_used_up_is_made_again(monkeypatch: pytest
     commit(engine, lambda view: view.create_nodes(50, ["A"], {"x": lift([0] * 50)}))
     for i in range(1, 12):
         commit(engine, lambda view, i=i: view.set_property(Element.NODE, slots(*range(50)), "x", lift([i] * 50)))
-    made = History._new_line
+    made = History._new_cursor
 
-    def with_little_undo(history: History, position: int) -> Line:
-        line = made(history, position)
-        line._store.undo._bytes_max = 20_000
-        return line
+    def with_little_undo(history: History, position: int) -> ReplayCursor:
+        cursor = made(history, position)
+        cursor._store.undo._bytes_max = 20_000
+        return cursor
 
-    monkeypatch.setattr(History, "_new_line", with_little_undo)
+    monkeypatch.setattr(History, "_new_cursor", with_little_undo)
     for position in (3, 11, 3, 3):
         view = engine.history.at(position)
         assert view.property(Element.NODE, slots(7), "x").values() == [position - 1]

@@ -11,7 +11,7 @@ from memoradb.storage.changeset import Changeset
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.history import Commit, History, Version
-from memoradb.storage.history.change_index import TouchedBlocks
+from memoradb.storage.history.change_index import ChangeIndex
 from memoradb.storage.history.memory_records import MemoryRecords
 from memoradb.storage.history.versions import version_at, versions
 from memoradb.storage.store.apply import apply
@@ -105,7 +105,7 @@ def test_blocks_name_every_element_that_they_touch(changesets: list[Changeset]) 
         for position, changeset in enumerate(changesets, 1):
             records.append(position, position, position, changeset)
         vfs = MemoryVfs()
-        plain, kept = TouchedBlocks(records), TouchedBlocks(records, vfs, "/kept")
+        plain, kept = ChangeIndex(records), ChangeIndex(records, vfs, "/kept")
         top = len(changesets)
         for element in Element:
             for identity in range(6):
@@ -114,7 +114,7 @@ def test_blocks_name_every_element_that_they_touch(changesets: list[Changeset]) 
                     for position, changeset in enumerate(changesets, 1)
                     if touches(changeset, element, identity)
                 ]
-                again = TouchedBlocks(records, vfs, "/kept")
+                again = ChangeIndex(records, vfs, "/kept")
                 for blocks in (plain, kept, plain, again):
                     found = [entry.position for entry in blocks.entries_of(element, identity, 0, top)]
                     assert found == expected
@@ -156,7 +156,7 @@ def test_blocks_that_have_nothing_of_an_element_are_not_read_and_files_keep_what
                 reads.append((after, upto))
                 return records.entries(after, upto)
 
-        blocks = TouchedBlocks(Counted(), vfs, f"{workload.PATH}/metadata")  # pyright: ignore[reportArgumentType]
+        blocks = ChangeIndex(Counted(), vfs, f"{workload.PATH}/metadata")  # pyright: ignore[reportArgumentType]
         assert [e.position for e in blocks.entries_of(Element.NODE, 3, 0, 65)] == [4, 65]
         assert reads == ([(0, 8), (8, 16), (16, 24), (24, 32), (64, 65)] if damage else [(0, 8), (64, 65)])
     engine.close()

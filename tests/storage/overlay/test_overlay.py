@@ -12,7 +12,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.overlay.changes import Chunks, NodeChunk
 from memoradb.storage.overlay.overlay import default_index_name
-from memoradb.storage.overlay.write_set import Touches
+from memoradb.storage.overlay.write_set import WriteSet
 from memoradb.storage.view import Counters, Direction, Element, IndexDefinition, IndexKind, RangeBound
 
 NODE, RELATIONSHIP = Element.NODE, Element.RELATIONSHIP
@@ -198,18 +198,18 @@ def test_touches_name_what_was_there_before(view: Overlay) -> None:
     view.add_labels(slots(1), ["B"])
     view.set_property(RELATIONSHIP, slots(1), "w", lift([5]))
     view.delete_relationships(slots(0))
-    touches = view.touches()
+    touches = view.write_set()
     top = view.changes.nodes.base
     assert touches.changed == BitMap([s for s in (0, 1, 3) if s < top])
     assert touches.connected == BitMap([2]) and touches.deleted == BitMap()
     assert touches.relationships == BitMap([0, 1])
     view.delete_nodes(slots(1), detach=True)
-    assert view.touches().deleted == BitMap([1])
+    assert view.write_set().deleted == BitMap([1])
 
 
-def touching(kind: str, slot: int) -> Touches:
+def touching(kind: str, slot: int) -> WriteSet:
     kinds = ("changed", "deleted", "connected", "relationships")
-    return Touches(*(BitMap([slot] if name == kind else []) for name in kinds))
+    return WriteSet(*(BitMap([slot] if name == kind else []) for name in kinds))
 
 
 @pytest.mark.parametrize(

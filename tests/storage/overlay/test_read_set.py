@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from pyroaring import BitMap
 
 from memoradb.storage.index.range_index import RangeBound, between
-from memoradb.storage.overlay.read_set import RUN_ROWS_MIN, TESTS_MAX, Reads, SlotSet, index_key
+from memoradb.storage.overlay.read_set import RUN_ROWS_MIN, TESTS_MAX, ReadSet, SlotSet, index_key
 from memoradb.storage.view import Direction, Element, IndexDefinition, IndexKind
 
 
@@ -46,7 +46,7 @@ def test_a_slot_set_keeps_a_bounded_number_of_batches(parts: int, rows: int) -> 
 
 
 def test_an_expansion_is_noted_by_type_and_by_direction() -> None:
-    reads = Reads()
+    reads = ReadSet()
     reads.expansion(slots(1), ["R"], Direction.OUT)
     reads.expansion(slots(2), ["R", "S"], Direction.BOTH)
     reads.expansion(slots(3), None, Direction.IN)
@@ -67,7 +67,7 @@ def test_keys_of_an_index_are_equal_where_its_values_are() -> None:
 
 
 def test_what_no_index_holds_is_no_read() -> None:
-    reads = Reads()
+    reads = ReadSet()
     definition = IndexDefinition("i", IndexKind.RANGE, Element.NODE, ("A",), ("x",))
     reads.index_keys(definition, [None, float("nan"), 1, object()])
     (noted,) = reads.indexes.values()
@@ -75,7 +75,7 @@ def test_what_no_index_holds_is_no_read() -> None:
 
 
 def test_more_ranges_than_are_worth_keeping_are_the_whole_index() -> None:
-    reads = Reads()
+    reads = ReadSet()
     definition = IndexDefinition("i", IndexKind.RANGE, Element.NODE, ("A",), ("x",))
     for low in range(TESTS_MAX):
         reads.index_test(definition, lambda values, low=low: between(values[0], RangeBound(low, True), None))
