@@ -1,91 +1,153 @@
-"""How much memory values take: what accounting goes by.
+"""Memory accounting: the size in bytes of values, columns, batches, arrays and bitmaps.
 
-Arrays are counted to the byte. Python objects are counted as the interpreter does, each once where one list holds it
-many times; of long lists a sample is measured, spread evenly, so that to count costs less than to have made them.
+Query memory budgets, the database's ``memory_limit`` and the history caches all count with these functions. Arrays are
+counted exactly and Python objects with ``sys.getsizeof``. Query intermediates are sampled, so that measuring them costs
+less than producing them. Stored values are not: storage keeps running totals, and must subtract exactly what it added.
 """
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value leaves unknown element types (lists of any values), so strict reports about them are only noise.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import repeat
 from sys import getsizeof
-from typing import Final
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
 
 from .batch import Batch
 from .columns import Column, ConstantColumn, ListColumn, PathColumn, RaggedColumn, StringColumn, TypedColumn
+from .regions import is_region
 from .temporal_columns import TemporalColumn
 from .values import NodeRef, RelationshipRef, Value
+from .vectors import Vector
+
+if TYPE_CHECKING:
+    from pyroaring import BitMap
+
+ENTRY_BYTES: Final = 100
+"""Estimated size of a dict entry, including an unshared key and an integer value."""
+
+NUMBER_BYTES: Final = 24
+"""Size of a boxed Python number."""
 
 _SAMPLE: Final = 256
-"""Objects of a list that are measured, at most."""
+"""Maximum number of list items measured when sampling."""
 
 _COLUMN_BYTES: Final = 200
-"""A column's own objects: its arrays' headers and itself."""
+"""Fixed overhead of a column: the object and its array headers."""
 
-_FLAT: Final = frozenset((type(None), bool, int, float, str, bytes))
 _REFERENCE_BYTES: Final = 80
-"""A reference: the object and its number."""
+"""Size of a node or relationship reference, including its slot number."""
 
 _FIELD_BYTES: Final = 32
-"""One number inside a date, point or vector."""
+"""Size of one component of a temporal value, point or path."""
+
+_NUMBERS: Final = frozenset((int, float, bool, type(None)))
+_STRINGS: Final = frozenset((str, type(None)))
 
 
-def value_bytes(value: Value) -> int:
-    """The memory of one value, with all that is inside."""
+def value_bytes(value: Value, stored: bool = False) -> int:
+    """Return the size of a value, including its contents.
+
+    ``stored`` measures a property value on the commit path. A number or null then costs nothing beyond its slot in the
+    column, a list is known to hold scalars of one type and is not sampled, and other scalars count at shallow size.
+    """
     kind = type(value)
-    if kind in _FLAT:
-        return getsizeof(value)
+    if kind in _NUMBERS:
+        return 0 if stored else getsizeof(value)
     if kind is list:
-        return getsizeof(value) + items_bytes(value)
+        if not stored:
+            return getsizeof(value) + items_bytes(value)
+        if value and type(value[0]) in _NUMBERS:
+            return getsizeof(value) + NUMBER_BYTES * len(value)
+        return getsizeof(value) + sum(map(getsizeof, value))
+    if kind is Vector:
+        return getsizeof(value.elements) + NUMBER_BYTES * len(value.elements)
+    if stored or kind is str or kind is bytes:
+        return getsizeof(value)
     if kind is dict:
         return getsizeof(value) + items_bytes(list(value)) + items_bytes(list(value.values()))
     if kind is NodeRef or kind is RelationshipRef:
         return _REFERENCE_BYTES
     parts = 0
-    for name in ("elements", "coordinates", "nodes", "relationships"):
+    for name in ("coordinates", "nodes", "relationships"):
         parts += len(getattr(value, name, ()))
     return getsizeof(value) + _FIELD_BYTES * (parts or 4)
 
 
+def stored_values_bytes(values: Sequence[Value]) -> int:
+    """Return the total size of property values, without sampling."""
+    if _STRINGS.issuperset(map(type, values)):
+        return sum(map(getsizeof, values))
+    return sum(map(value_bytes, values, repeat(True)))
+
+
 def items_bytes(items: Sequence[Value]) -> int:
-    """The memory of what a list holds, beside the list."""
+    """Estimate the size of a list's items from an evenly spaced sample. Shared objects count once."""
     count = len(items)
     if not count:
         return 0
     sample = items if count <= _SAMPLE else items[:: -(-count // _SAMPLE)]
     single = {id(v): v for v in sample}
     total = sum(map(value_bytes, single.values()))
-    # An object that the sample has more than once stands for one; others for as many as were left out.
+    # If the sample mostly repeats the same objects, assume that the rest does too and do not extrapolate.
     return total if len(single) < len(sample) // 2 else total * count // len(sample)
 
 
-def column_bytes(column: Column) -> int:
-    """The memory of a column's rows; not of a dictionary that it shares."""
+def column_bytes(column: Column, item_bytes: int | None = None) -> int:
+    """Return the size of a column, excluding a shared string dictionary.
+
+    If ``item_bytes`` is given, each row that is a Python object is charged that flat amount instead of being measured.
+    """
     if isinstance(column, TypedColumn):
         return _COLUMN_BYTES + column.data.nbytes + (0 if column.mask is None else column.mask.nbytes)
     if isinstance(column, StringColumn):
         return _COLUMN_BYTES + column.codes.nbytes
     if isinstance(column, ConstantColumn):
-        return _COLUMN_BYTES + value_bytes(column.value)
+        return _COLUMN_BYTES + (value_bytes(column.value) if item_bytes is None else item_bytes)
     if isinstance(column, TemporalColumn):
         mask = 0 if column.mask is None else column.mask.nbytes
         return _COLUMN_BYTES + sum(a.nbytes for a in column.arrays) + mask
     if isinstance(column, RaggedColumn):
         mask = 0 if column.mask is None else column.mask.nbytes
-        return _COLUMN_BYTES + column.offsets.nbytes + column_bytes(column.child) + mask
+        return _COLUMN_BYTES + column.offsets.nbytes + column_bytes(column.child, item_bytes) + mask
     if isinstance(column, PathColumn):
         mask = 0 if column.mask is None else column.mask.nbytes
         arrays = column.offsets.nbytes + column.nodes.nbytes + column.relationships.nbytes
         return _COLUMN_BYTES + arrays + mask
+    if item_bytes is not None:
+        return _COLUMN_BYTES + len(column) * item_bytes
     items = column.items if isinstance(column, ListColumn) else column.values()
     return _COLUMN_BYTES + 8 * len(items) + items_bytes(items)
 
 
 def batch_bytes(batch: Batch) -> int:
-    """The memory of a batch: its columns, rows and weights."""
+    """Return the size of a batch: its columns, row numbers and weights."""
     total = sum(map(column_bytes, batch.columns.values()))
     for array in (batch.row, batch.weight):
         total += 0 if array is None else array.nbytes
     return total
+
+
+def array_bytes(*arrays: NDArray[Any]) -> int:
+    """Return the private memory of the arrays. Arrays mapped from files count as zero."""
+    return sum(array.nbytes for array in arrays if _is_own(array))
+
+
+def _is_own(array: NDArray[Any]) -> bool:
+    if array.size and not any(array.strides):
+        return False  # a broadcast scalar
+    owner: Any = array
+    while isinstance(owner.base, np.ndarray):
+        owner = owner.base
+    return owner.base is None or is_region(array)
+
+
+def bitmap_bytes(bitmap: BitMap) -> int:
+    """Return the size of a roaring bitmap's containers plus a fixed overhead."""
+    held = bitmap.get_statistics()
+    return 64 + held["n_bytes_array_containers"] + held["n_bytes_run_containers"] + held["n_bytes_bitset_containers"]

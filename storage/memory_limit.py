@@ -20,9 +20,8 @@ from typing import TYPE_CHECKING, Final
 from memoradb.core.byte_sizes import parse_byte_size
 from memoradb.core.columns import Column, ConstantColumn, TypedColumn
 from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded
+from memoradb.core.footprint import stored_values_bytes, value_bytes
 from memoradb.core.temporal_columns import TemporalColumn
-
-from .footprint import value_bytes, values_bytes
 
 if TYPE_CHECKING:
     from .store.graph_store import GraphStore
@@ -168,7 +167,7 @@ class MemoryShare:
         """For new elements and their properties."""
         size = count * each
         for column in properties.values():
-            size += column_bytes(column)
+            size += reservation_for(column)
         self._pool.take(2 * size)
         self.written += size
 
@@ -182,14 +181,14 @@ class MemoryShare:
             self._pool.give_back(2 * self.written)
 
 
-def column_bytes(column: Column) -> int:
+def reservation_for(column: Column) -> int:
     """About what a column of properties takes in the graph."""
     if isinstance(column, ConstantColumn):
         value = column.value
         kind = value.__class__
-        beside = 0 if kind is int else sys.getsizeof(value) if kind is str else value_bytes(value)
+        beside = 0 if kind is int else sys.getsizeof(value) if kind is str else value_bytes(value, stored=True)
         return column.length * VALUE_BYTES + beside
     count = len(column)
     if isinstance(column, (TypedColumn, TemporalColumn)):
         return count * VALUE_BYTES
-    return count * VALUE_BYTES + values_bytes(column.values())
+    return count * VALUE_BYTES + stored_values_bytes(column.values())

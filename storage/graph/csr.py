@@ -11,10 +11,10 @@ from numpy.typing import NDArray
 
 from memoradb.core.arrays import ascending
 from memoradb.core.columns import IntArray
+from memoradb.core.footprint import array_bytes
 from memoradb.core.regions import allocate
 
 from ..disk.section import ReadLater, unverified
-from ..footprint import array_bytes
 from .row_gather import gather_rows
 
 Int32Array = NDArray[np.int32]

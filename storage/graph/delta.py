@@ -11,9 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import IntArray
+from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
-
-from ..footprint import array_bytes
 
 Int32Array = NDArray[np.int32]
 

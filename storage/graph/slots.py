@@ -21,12 +21,12 @@ from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.columns import IntArray
+from memoradb.core.footprint import array_bytes, bitmap_bytes
 from memoradb.core.growth import grown
 from memoradb.core.regions import CHUNK_ROWS, is_region
 from memoradb.core.values import Value
 
 from ..disk.section import ReadLater, Section, assembled, chunk_slice, chunks_of, place
-from ..footprint import array_bytes, bitmap_bytes
 
 
 @dataclass(frozen=True, slots=True)

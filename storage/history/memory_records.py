@@ -10,8 +10,8 @@ from itertools import islice
 
 from msgspec.structs import replace
 
-from memoradb.core.columns import Column, TypedColumn
 from memoradb.core.errors import HistoryUnavailable
+from memoradb.core.footprint import column_bytes
 from memoradb.core.limits import HISTORY_MEMORY_BYTES
 
 from ..changeset import Changeset, encode
@@ -136,10 +136,4 @@ def _bytes_of(changeset: Changeset) -> int:
     arrays = sum(16 * new.count for new in changeset.new_relationships)
     arrays += 8 * (sum(len(p.ids) for p in changeset.properties) + sum(len(x.ids) for x in changeset.labels))
     arrays += 8 * (len(changeset.delete_nodes) + len(changeset.delete_relationships))
-    return arrays + sum(map(_column_bytes, columns))
-
-
-def _column_bytes(column: Column) -> int:
-    if isinstance(column, TypedColumn):
-        return column.data.nbytes + (0 if column.mask is None else column.mask.nbytes)
-    return len(column) * VALUE_BYTES
+    return arrays + sum(column_bytes(column, VALUE_BYTES) for column in columns)

@@ -11,7 +11,9 @@ from ..store.graph_store import GraphStore
 from ..store.replay import Replay
 from ..store.snapshot import Snapshot
 from .records import Records
-from .size import bytes_of
+
+EMPTY_STORE_BYTES: Final = 64 << 10
+"""Fixed overhead charged for each cached store: its locks and dictionaries."""
 
 SNAPSHOTS_MAX: Final = 16
 """States of one cursor that stay readable without being made again; each older one costs undo."""
@@ -40,7 +42,8 @@ class ReplayCursor:
     @property
     def bytes(self) -> int:
         """About what it takes in memory; what is mapped from files is not counted."""
-        return bytes_of(self._store)
+        with self._lock:
+            return EMPTY_STORE_BYTES + self._store.memory_bytes
 
     def is_to_be_measured(self) -> bool:
         """Whether it was used so often since it was measured that it may have grown: the 1st, 2nd, 4th, ... time."""

@@ -16,10 +16,10 @@ from msgspec import Struct
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn
+from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.values import Value
 
-from ..footprint import ENTRY_BYTES, NUMBER_BYTES
 from ..view import IndexDefinition
 from .composite_run import CompositeRun, run_of_rows
 from .condition import Condition, Keys

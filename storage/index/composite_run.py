@@ -17,9 +17,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.values import Value
 
-from ..footprint import ENTRY_BYTES, array_bytes
 from .condition import Keys
 
 Stretch: TypeAlias = tuple[int, int]

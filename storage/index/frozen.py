@@ -22,11 +22,11 @@ from numpy.typing import NDArray
 
 from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.temporal import Date, LocalDateTime, LocalTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
 
-from ..footprint import ENTRY_BYTES, array_bytes
 from ..view import RangeBound
 
 FROZEN_ROWS_MIN: Final = 1_024

@@ -18,10 +18,10 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import Column, ConstantColumn, FloatArray, IntArray
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes, bitmap_bytes
 from memoradb.core.spatial import EARTH_RADIUS_M, WGS_84, WGS_84_3D, Point
 from memoradb.core.values import Value
 
-from ..footprint import ENTRY_BYTES, array_bytes, bitmap_bytes
 from ..view import IndexDefinition
 from .condition import Condition, InBox, Near
 from .rebuilt import RebuiltIndex

@@ -20,11 +20,11 @@ from msgspec import Struct, field
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
+from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.temporal_columns import KINDS
 from memoradb.core.values import Value
 
-from ..footprint import ENTRY_BYTES, NUMBER_BYTES
 from ..view import IndexDefinition, RangeBound
 from .condition import Condition, Keys, between
 from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN, Frozen, run_of

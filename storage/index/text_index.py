@@ -15,9 +15,9 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import run_starts, slots_of
 from memoradb.core.columns import Column, IntArray, StringColumn
+from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.values import Value
 
-from ..footprint import bitmap_bytes
 from ..graph.bitmaps import bitmap_of
 from ..view import IndexDefinition
 from .condition import Condition, TextMatch

@@ -13,6 +13,7 @@ from pyroaring import BitMap
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
 from memoradb.core.errors import DeleteConnectedNode, EntityNotFound, SchemaError, TypeMismatch
+from memoradb.core.footprint import value_bytes
 from memoradb.core.limits import PROPERTY_KEY_MAX
 from memoradb.core.origin import Origin
 from memoradb.core.semantics import check_storable, is_property_key
@@ -20,7 +21,6 @@ from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
 
 from ..changeset import Changeset
-from ..footprint import value_bytes
 from ..graph.bitmaps import bitmap_of
 from ..memory_limit import NODE_BYTES, PATCH_BYTES, RELATIONSHIP_BYTES, VALUE_BYTES, MemoryShare
 from ..store.constraints import check_view
@@ -49,7 +49,7 @@ class Overlay(OverlayView):
                 if value.__class__ is not int:
                     if value.__class__ is not str:
                         check_storable(value)
-                    size += value_bytes(value)
+                    size += value_bytes(value, stored=True)
                 size += VALUE_BYTES
                 columns[key] = ConstantColumn(value, 1)
         if self.memory is not None:

@@ -32,6 +32,7 @@ from memoradb.core.columns import (
     TypedColumn,
     lift,
 )
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes, stored_values_bytes, value_bytes
 from memoradb.core.growth import grown
 from memoradb.core.limits import MISFIT_FRACTION
 from memoradb.core.regions import CHUNK_ROWS, is_region
@@ -44,7 +45,6 @@ from memoradb.core.temporal_columns import (
 from memoradb.core.values import Value
 
 from ..disk.section import ReadLater, Section, chunk_slice, chunks_of, place
-from ..footprint import ENTRY_BYTES, array_bytes, value_bytes, values_bytes
 from .dictionary import StringDictionary
 from .forms import (
     EMPTY,
@@ -220,7 +220,7 @@ class PropertyColumn(ReadLater):
         if state.form is Form.LIST:
             items = values.values()
             state.data[start:stop] = items
-            self._value_bytes += values_bytes(items)
+            self._value_bytes += stored_values_bytes(items)
         elif form is state.form and isinstance(values, ConstantColumn) and form in VALUE_KINDS:
             state.data[start:stop] = values.value
             state.present[start:stop] = True
@@ -311,7 +311,8 @@ class PropertyColumn(ReadLater):
     def _put(self, slot: int, value: Value) -> None:
         state = self.state
         if state.form is Form.LIST:
-            self._value_bytes += value_bytes(value) - value_bytes(_in_memory(state.data, slot))
+            self._value_bytes += value_bytes(value, stored=True)
+            self._value_bytes -= value_bytes(_in_memory(state.data, slot), stored=True)
             state.data[slot] = value
         elif value is None:
             state.present[slot] = False
@@ -387,7 +388,7 @@ class PropertyColumn(ReadLater):
         self._dirty.update(chunks_of(self.length))
         self._mapped = set()
         values = [self.newest(slot) for slot in range(self.length)]
-        self._value_bytes = values_bytes(values)
+        self._value_bytes = stored_values_bytes(values)
         self.state = State(Form.LIST, values)
 
     @property

@@ -17,9 +17,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import IntArray
+from memoradb.core.footprint import ENTRY_BYTES
 
 from ..disk.section import Section
-from ..footprint import ENTRY_BYTES
 
 PART: Final = 1 << 13
 """Strings in one file."""

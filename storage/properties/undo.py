@@ -15,10 +15,9 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from memoradb.core.clock import Clock
+from memoradb.core.footprint import value_bytes
 from memoradb.core.limits import UNDO_AGE_MS_MAX, UNDO_BYTES_MAX
 from memoradb.core.values import Value
-
-from ..footprint import value_bytes
 
 if TYPE_CHECKING:
     from .column import PropertyColumn
@@ -31,7 +30,7 @@ _PLAIN = frozenset((int, float, bool, type(None)))
 
 
 def _size(old: Value) -> int:
-    return RECORD_BYTES + value_bytes(old)
+    return RECORD_BYTES + value_bytes(old, stored=True)
 
 
 class UndoLog:

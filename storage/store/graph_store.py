@@ -21,10 +21,10 @@ from pyroaring import BitMap
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import Column, ConstantColumn, IntArray
 from memoradb.core.errors import StorageError
+from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.limits import DELTA_EDGES_MAX
 from memoradb.core.values import Value
 
-from ..footprint import bitmap_bytes
 from ..graph.adjacency import Adjacency, AdjacencyState
 from ..graph.bitmaps import mask_of
 from ..graph.slots import ElementTable, RelationshipTable

@@ -16,11 +16,11 @@ from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.columns import Column, FloatArray, IntArray
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.growth import grown
 from memoradb.core.values import Value
 
 from ..disk.section import Section
-from ..footprint import ENTRY_BYTES, array_bytes
 from ..index.rebuilt import Fill, differences
 from ..view import ONLINE, IndexDefinition, IndexState, Scored
 from .analyzer import analyzer, origin_of_words

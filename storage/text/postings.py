@@ -15,9 +15,8 @@ from msgspec import Struct
 from numpy.typing import NDArray
 
 from memoradb.core.columns import FloatArray, IntArray, ListColumn, ragged_positions
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.serde import decode_column, encode_column
-
-from ..footprint import ENTRY_BYTES, array_bytes
 
 TERM_BYTES = 600
 """What a term takes that came since the base."""

@@ -20,13 +20,13 @@ from pyroaring import BitMap
 
 from memoradb.core.columns import Column, FloatArray, IntArray
 from memoradb.core.errors import ArgumentError
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.growth import grown
 from memoradb.core.limits import HNSW_ROWS_MIN
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 
 from ..disk.section import Section
-from ..footprint import ENTRY_BYTES, array_bytes
 from ..index.rebuilt import differences
 from ..view import ONLINE, IndexDefinition, IndexState, Scored
 from .hnsw import HnswGraph, available

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.storage.footprint import array_bytes, bitmap_bytes
+from memoradb.core.footprint import array_bytes, bitmap_bytes
 
 FOREIGN = (
     type, types.ModuleType, types.FunctionType, types.MethodType, types.BuiltinFunctionType, weakref.ref,

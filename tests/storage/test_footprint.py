@@ -10,12 +10,12 @@ import pytest
 import memoradb
 from memoradb.core.columns import ListColumn, lift
 from memoradb.core.errors import MemoryLimitExceeded
+from memoradb.core.footprint import array_bytes, value_bytes
 from memoradb.core.regions import CHUNK_ROWS, allocate
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.footprint import array_bytes, value_bytes
 from memoradb.storage.opening.check import check
 from memoradb.storage.view import Element
 from tests.storage.reachable import reachable_bytes
@@ -33,10 +33,11 @@ def test_an_array_takes_memory_where_it_is_the_process_that_has_it() -> None:
 
 def test_a_value_takes_what_its_objects_take() -> None:
     numbers = [i + 0.5 for i in range(100)]
-    assert value_bytes(numbers) == reachable_bytes(numbers)
-    assert value_bytes(Vector(tuple(numbers))) == reachable_bytes(tuple(numbers))
-    assert value_bytes(["one", "two"]) == reachable_bytes(["one", "two"])
-    assert value_bytes("text") == sys.getsizeof("text") and value_bytes(5) == value_bytes(None) == 0
+    assert value_bytes(numbers, stored=True) == reachable_bytes(numbers)
+    assert value_bytes(Vector(tuple(numbers)), stored=True) == reachable_bytes(tuple(numbers))
+    assert value_bytes(["one", "two"], stored=True) == reachable_bytes(["one", "two"])
+    assert value_bytes("text", stored=True) == sys.getsizeof("text")
+    assert value_bytes(5, stored=True) == value_bytes(None, stored=True) == 0
 
 
 CREATE = "UNWIND range(1, 1000) AS i CREATE (n:N {i: i, s: 'text ' + toString(i * 7919 % 1001), b: i % 7})"

@@ -8,7 +8,7 @@ from memoradb.core.columns import ConstantColumn, ListColumn, lift
 from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.memory_limit import column_bytes, parse_limit
+from memoradb.storage.memory_limit import parse_limit, reservation_for
 from memoradb.storage.view import Element
 from tests.storage.workload import PATH, UUID, commit
 
@@ -21,12 +21,12 @@ def a_database(limit: int | None, vfs: MemoryVfs | None = None) -> Engine:
 
 
 def test_a_column_takes_what_its_values_take() -> None:
-    assert column_bytes(lift(list(range(1_000)))) == 16_000
-    assert column_bytes(ConstantColumn(1, 10)) == 160
+    assert reservation_for(lift(list(range(1_000)))) == 16_000
+    assert reservation_for(ConstantColumn(1, 10)) == 160
     texts = ["x" * 1_000] * 1_000
-    assert 1_000_000 < column_bytes(ListColumn(texts)) < 1_100_000
+    assert 1_000_000 < reservation_for(ListColumn(texts)) < 1_100_000
     one_long = ["x" * 1_000_000, *("x" for _ in range(10_000))]
-    assert 1_000_000 < column_bytes(ListColumn(one_long)) < 2_000_000
+    assert 1_000_000 < reservation_for(ListColumn(one_long)) < 2_000_000
 
 
 def test_the_graph_takes_what_it_is_measured_to_take_and_a_transaction_gives_back_what_it_took() -> None:
