@@ -1,4 +1,13 @@
-"""Graph, vectors, text and log on one disk."""
+"""The storage engine: a multi-version graph in memory, made durable by a write-ahead log and checkpoints.
+
+Start with ``engine``, which opens a database and commits transactions, and ``view``, the interface that queries use.
+
+- ``overlay`` buffers a transaction's writes, ``transactions`` validates them, ``changeset`` encodes them for the log.
+- ``store`` holds the latest graph and its snapshots, built from ``graph`` (topology) and ``properties`` (values).
+- ``index``, ``text`` and ``vector`` are the secondary indexes.
+- ``log`` and ``checkpoint`` write to ``disk``; ``opening`` recovers from them, and ``history`` reads past states.
+- ``memory_limit`` enforces the memory budget, ``distributions`` builds histograms, ``arrow`` converts Arrow arrays.
+"""
 
 if __name__ != "memoradb.storage":
     raise ImportError("storage/ is the package memoradb.storage: write `import memoradb.storage`")

@@ -1,22 +1,22 @@
-"""Arrow arrays as columns: what each Arrow type becomes.
+"""Conversion of Arrow arrays to columns.
 
 ==============================  =========================================================================
 Arrow                           MemQL
 ==============================  =========================================================================
 integers                        INTEGER (an unsigned one beyond 63 bits is an error)
-floats, decimals                FLOAT (a decimal without places after the point: INTEGER)
+floats, decimals                FLOAT (a decimal with scale 0: INTEGER)
 booleans, strings, binaries     BOOLEAN, STRING, BYTES
 dates                           DATE
 times                           LOCAL TIME
 timestamps                      LOCAL DATETIME; with a zone ZONED DATETIME in that zone
 durations, intervals            DURATION
 lists of the above              LIST
-dictionaries, extensions        what they encode
+dictionaries, extensions        the underlying value type
 structs, maps, unions           none: no property can hold them
 ==============================  =========================================================================
 
-Numbers, dates and masks are taken from Arrow's buffers; pyarrow's own conversion to numpy would import pandas. This is
-the one module of the storage that knows pyarrow, and it imports it when called.
+Numbers, dates and masks are read directly from Arrow's buffers, because pyarrow's numpy conversion imports pandas.
+No other storage module uses pyarrow, and this one imports it lazily.
 """
 
 from __future__ import annotations
@@ -40,12 +40,12 @@ _UNIT_NS: Final = {"s": 1_000_000_000, "ms": 1_000_000, "us": 1_000, "ns": 1}
 
 
 def column_of(array: pyarrow.Array[Any], name: str) -> Column:
-    """The array's values; ``name`` is for errors.
+    """Convert an Arrow array to a column. ``name`` appears in error messages.
 
     Raises:
-        TypeMismatch: an Arrow type that MemQL has no property type for.
-        ArithmeticOverflow: an integer beyond 64 bits.
-        ArgumentError: an unknown time zone, or a date or time that MemQL has not.
+        TypeMismatch: the Arrow type has no MemQL property type.
+        ArithmeticOverflow: an integer does not fit in 64 bits.
+        ArgumentError: a time zone is unknown, or a date or time is out of range.
     """
     import pyarrow
 
@@ -97,7 +97,7 @@ def _bits(array: Any, buffer: int) -> BoolArray:
 
 
 def _nulls(array: Any) -> BoolArray | None:
-    """True where null; None where nothing is."""
+    """Return the null mask, or None if the array has no nulls."""
     return ~_bits(array, 0) if array.null_count and array.buffers()[0] is not None else None
 
 
@@ -134,18 +134,18 @@ def _decimals(array: Any, kind: Any, name: str) -> Column:
 
 
 def _temporals(array: Any, kind: Any, name: str) -> Column:
-    """Dates, times and timestamps: arithmetic on the stored integers, no object for a row."""
+    """Convert dates, times and timestamps by integer arithmetic, without creating per-row objects."""
     data = _data(array, f"i{kind.bit_width // 8}").astype(np.int64)
     mask = _nulls(array)
     if mask is not None:
-        data = np.where(mask, 0, data)  # Arrow leaves anything under a null
+        data = np.where(mask, 0, data)  # Arrow leaves the data of null rows undefined
     text = str(kind)
     if text.startswith("date"):
         days = data if kind.bit_width == 32 else data // 86_400_000
         column = TemporalColumn(TemporalKind.DATE, (days,), None, mask)
     elif text.startswith("time") and not text.startswith("timestamp"):
         unit = _UNIT_NS[kind.unit]
-        ns = np.clip(data, -1, DAY_NS // unit) * unit  # what is out of bounds stays so, without leaving 64 bits
+        ns = np.clip(data, -1, DAY_NS // unit) * unit  # avoids overflow; invalid values stay out of range
         column = TemporalColumn(TemporalKind.LOCAL_TIME, (ns,), None, mask)
     else:
         per_second = SECOND_NS // _UNIT_NS[kind.unit]
@@ -168,8 +168,8 @@ def _durations(data: IntArray, unit: int, mask: BoolArray | None) -> list[Value]
 
 
 def _lists(array: Any, kind: Any, name: str) -> Column:
-    """Lists: the values under them once, cut by their lengths."""
-    values = column_of(array.flatten(), name).values()  # `flatten` leaves out what null lists hide
+    """Convert the flattened values once, then slice them into one list per row."""
+    values = column_of(array.flatten(), name).values()  # `flatten` skips the values behind null lists
     mask = _nulls(array)
     count = len(array)
     size = getattr(kind, "list_size", None)

@@ -1,9 +1,9 @@
-"""What is known of many values or degrees at a glance: what estimates are made from.
+"""Value and degree distributions for cardinality estimation.
 
-The distribution of a property is kept as a compressed histogram (Poosala, Haas, Ioannidis and Shekita 1996): *frequent*
-values by themselves, with their shares, and the rest in buckets of equal weight, by kind of value, for only values of
-one kind compare. Where a property has few distinct values all of them are frequent, and every estimate is exact.
-Distinct values of a sample are scaled by the estimator of Haas and Stokes (1998).
+A property's distribution is a compressed histogram (Poosala, Haas, Ioannidis and Shekita 1996). Frequent values are
+listed with their frequencies. The rest go into equi-depth buckets, one histogram per type, because only values of the
+same type compare. If a property has few distinct values, all are listed and estimates are exact. Distinct counts are
+extrapolated from samples with the estimator of Haas and Stokes (1998).
 """
 
 from __future__ import annotations
@@ -27,21 +27,21 @@ if TYPE_CHECKING:
     from .view import RangeBound
 
 FREQUENT_MAX: Final = 128
-"""Distinct values up to which each is kept by itself."""
+"""Maximum number of distinct values for which every value is listed individually."""
 HEAVY_MAX: Final = 64
-"""Heavy hitters that are kept where there are more distinct values than that."""
+"""Maximum number of heavy hitters listed when there are more than ``FREQUENT_MAX`` distinct values."""
 HEAVY_SHARE: Final = 1 / 128
-"""Share of the values from which on one of them is a heavy hitter."""
+"""Minimum fraction of the values that makes a value a heavy hitter."""
 BUCKETS: Final = 64
-"""Buckets of a histogram."""
+"""Number of buckets per histogram."""
 PLAIN_ROWS: Final = 1_000
-"""Values that are looked at where they have no typed form."""
+"""Sample size, in rows, for columns without a typed representation."""
 
 
 class Histogram(Struct, frozen=True):
-    """Values of one kind in buckets of equal weight, between ``bounds``: order keys, ascending, one more than buckets.
+    """An equi-depth histogram over values of one type.
 
-    ``share``: of all rows, those whose values are in it.
+    ``bounds`` holds the bucket boundaries as ascending sort keys. ``share`` is the fraction of all rows covered.
     """
 
     share: float
@@ -50,7 +50,7 @@ class Histogram(Struct, frozen=True):
     """The values at the bounds."""
 
     def below(self, key: tuple[Any, ...]) -> float:
-        """About which share of its values is less than ``key``: numbers are taken to be spread evenly in a bucket."""
+        """Estimate the fraction of values below ``key``, interpolating linearly within numeric buckets."""
         bounds = self.bounds
         if key <= bounds[0]:
             return 0.0
@@ -65,27 +65,27 @@ class Histogram(Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class ValueSummary:
-    """The values of one property over ``rows`` elements."""
+    """The distribution of one property over ``rows`` elements."""
 
     rows: int
     null_share: float
     distinct: int
-    """Distinct values that are not null."""
+    """Number of distinct non-null values."""
     frequent: tuple[tuple[Value, float], ...] = ()
-    """Values with their shares of all rows, in ascending order."""
+    """(value, fraction of all rows) for the most common values, sorted by value."""
     histograms: tuple[tuple[int, Histogram], ...] = ()
-    """The other values, by the rank of their kind in the order of all values."""
+    """Histograms of the remaining values, keyed by their type's rank in the global sort order."""
     exact: bool = True
-    """Whether every row was looked at."""
+    """True if computed from all rows rather than a sample."""
     _keys: tuple[tuple[Any, ...], ...] = ()
     _sums: tuple[float, ...] = (0.0,)
     """Running sums of the frequent values' shares."""
     dictionary: Dictionary | None = field(default=None, repr=False, compare=False)
-    """Of strings: one that has no code is nowhere."""
+    """The dictionary of a string column. A string missing from it occurs in no row."""
 
     @property
     def heavy_hitters(self) -> list[tuple[Value, float]]:
-        """The values that stand out, the most frequent first."""
+        """The most common values, by descending frequency."""
         found = [item for item in self.frequent if item[1] >= HEAVY_SHARE]
         return sorted(found, key=lambda item: -item[1])[:HEAVY_MAX]
 
@@ -99,7 +99,7 @@ class ValueSummary:
         return (1.0 - self.null_share) / max(1, self.distinct)
 
     def equal_share(self, value: Value) -> float:
-        """Share of the rows that equal ``value``; for one that is not there, that of half a row."""
+        """Estimate the selectivity of equality with ``value``. An absent value counts as half a row."""
         least = 0.5 / max(1, self.rows)
         if value is None or value != value:
             return least
@@ -116,7 +116,7 @@ class ValueSummary:
         return least
 
     def range_share(self, low: RangeBound | None, high: RangeBound | None) -> float:
-        """Share of the rows whose value lies between the bounds and compares with them."""
+        """Estimate the selectivity of a range. Only values comparable with the bounds match."""
         bound = low or high
         if bound is None:
             return 1.0 - self.null_share
@@ -132,7 +132,7 @@ class ValueSummary:
         return min(1.0, share)
 
     def matching_share(self, test: Callable[[Value], bool]) -> float:
-        """Share of the rows whose value passes ``test``: tried on the frequent values, and where buckets end."""
+        """Estimate the selectivity of ``test`` by applying it to frequent values and bucket boundaries."""
         share = sum(part for value, part in self.frequent if test(value))
         for _, histogram in self.histograms:
             passing = sum(map(test, histogram.samples))
@@ -141,7 +141,7 @@ class ValueSummary:
 
 
 class DegreeSummary(Struct, frozen=True):
-    """How many relationships of one type, in one direction, nodes have."""
+    """The distribution of node degrees for one relationship type and direction."""
 
     nodes: int
     relationships: int
@@ -149,19 +149,19 @@ class DegreeSummary(Struct, frozen=True):
     """Sum of the squared degrees."""
     largest: int
     without: int
-    """Nodes without any."""
+    """Number of nodes with degree zero."""
     quantiles: tuple[int, ...]
-    """The least degree, eighth by eighth, to the largest."""
+    """Nine degrees: the minimum, the seven octiles and the maximum."""
     exact: bool = True
 
     @property
     def mean(self) -> float:
-        """Relationships of a node."""
+        """The mean degree."""
         return self.relationships / self.nodes if self.nodes else 0.0
 
 
 def summary_of_degrees(degrees: IntArray, nodes: int) -> DegreeSummary:
-    """The degrees of all ``nodes`` nodes, or of a sample of them, which is scaled up."""
+    """Summarize ``degrees``, scaling up to ``nodes`` nodes if they are a sample."""
     if not len(degrees):
         return DegreeSummary(nodes, 0, 0.0, 0, nodes, (0,) * 9)
     scale = nodes / len(degrees)
@@ -179,9 +179,9 @@ def summary_of_degrees(degrees: IntArray, nodes: int) -> DegreeSummary:
 
 
 def places_of(count: int, most: int) -> IntArray:
-    """At most ``most`` places of ``count``: one out of each of so many equal parts, where in it by a fixed hash.
+    """Return a deterministic stratified sample of at most ``most`` indexes below ``count``.
 
-    Every n-th would see one value only of data that repeat themselves.
+    A hash picks one index per stratum, because a fixed stride could see a single value in periodic data.
     """
     if count <= most:
         return np.arange(count)
@@ -191,7 +191,10 @@ def places_of(count: int, most: int) -> IntArray:
 
 
 def distinct_of_sample(seen: int, once: int, sample: int, rows: int) -> int:
-    """Distinct values among ``rows``: a ``sample`` has ``seen``, ``once`` of them once (Haas and Stokes 1998)."""
+    """Estimate the number of distinct values in ``rows`` rows (Haas and Stokes 1998).
+
+    The sample has ``sample`` rows and ``seen`` distinct values, of which ``once`` occur exactly once.
+    """
     if sample >= rows or not sample:
         return seen
     found = sample * seen / (sample - once + once * sample / rows)
@@ -199,7 +202,7 @@ def distinct_of_sample(seen: int, once: int, sample: int, rows: int) -> int:
 
 
 def summary_of(column: Column, rows: int) -> ValueSummary:
-    """The values of ``column``: of all ``rows`` elements, or of a sample of them."""
+    """Summarize ``column``, which holds all ``rows`` values or a sample of them."""
     length = len(column)
     if not length:
         return ValueSummary(rows, 1.0, 0)
@@ -228,14 +231,14 @@ def summary_of(column: Column, rows: int) -> ValueSummary:
 
 
 class _Counted(Struct):
-    """Distinct values and how often each was seen."""
+    """The value frequencies of a sample."""
 
     sample: int
     seen: int
     once: int
     frequent: list[tuple[Value, int]]
     rest: list[Value]
-    """Ascending, evenly spaced, among those that are not frequent: where buckets begin and end; by kind."""
+    """An evenly spaced sample of the non-frequent values, from which bucket boundaries are chosen."""
     rest_rows: int
 
     def summary(self, rows: int, present: int, null_share: float, exact: bool) -> ValueSummary:
@@ -269,7 +272,7 @@ def _first(item: tuple[Any, ...]) -> Any:
 
 
 def _frequent(counts: NDArray[Any], total: int) -> IntArray:
-    """The places of the values that are kept by themselves."""
+    """Return the indexes of the values to list individually."""
     if len(counts) <= FREQUENT_MAX:
         return np.arange(len(counts))
     heavy = np.flatnonzero(counts >= max(2, total * HEAVY_SHARE))
@@ -279,7 +282,7 @@ def _frequent(counts: NDArray[Any], total: int) -> IntArray:
 
 
 def _of_numbers(data: NDArray[Any], value: Callable[[Any], Value]) -> _Counted:
-    """Numbers, and what is kept as numbers."""
+    """Count a numeric array. ``value`` converts a stored number back to its value."""
     if data.dtype == np.float64:
         data = data.compress(data == data)
         if not len(data):
@@ -302,7 +305,7 @@ def _of_numbers(data: NDArray[Any], value: Callable[[Any], Value]) -> _Counted:
 
 
 def _counted(data: NDArray[Any]) -> tuple[NDArray[Any], IntArray]:
-    """Distinct numbers, ascending, and how often each is there."""
+    """Return the sorted distinct numbers and their counts."""
     if data.dtype != np.float64:
         low, high = int(data.min()), int(data.max())
         if high - low <= 2 * len(data):
@@ -315,7 +318,7 @@ def _counted(data: NDArray[Any]) -> tuple[NDArray[Any], IntArray]:
 
 
 def _of_codes(codes: NDArray[np.int32], column: StringColumn) -> _Counted:
-    """Strings by their codes, whose order is not the strings'."""
+    """Count dictionary-encoded strings. Code order differs from string order."""
     by_code = np.bincount(codes)
     values = np.flatnonzero(by_code)
     counts = by_code.take(values)
@@ -328,14 +331,14 @@ def _of_codes(codes: NDArray[np.int32], column: StringColumn) -> _Counted:
         by_code[values.take(kept)] = 0
         others = codes.take(places_of(len(codes), 16 * BUCKETS))
         others = others.compress(by_code.take(others) > 0)
-        if not len(others):  # so rare that the sample has none
+        if not len(others):  # the sample missed all non-frequent values
             others = np.flatnonzero(by_code)[: BUCKETS + 1]
         rest = [string(code) for code in others.tolist()]
     return _Counted(len(codes), len(values), int((counts == 1).sum()), frequent, rest, rest_rows)
 
 
 def _of_values(values: Sequence[Value]) -> _Counted:
-    """Values without a typed form, one by one."""
+    """Count arbitrary Python values one at a time."""
     counts: dict[Any, int] = {}
     held: dict[Any, Value] = {}
     for value in values:

@@ -1,15 +1,15 @@
-"""One open database directory: store, log, checkpoints, transactions. The place to start reading storage.
+"""The engine of one open database: it ties together the store, log, checkpoints and transactions.
 
     write:  begin -> overlay -> commit: validate, append to the log, apply; wait until committed; publish
     read:   snapshot
-    open:   lock, newest good checkpoint, replay the log after it
+    open:   lock, load the latest valid checkpoint, replay the log after it
 
-Four positions say how far a commit has come: *appended* to the log, *durable* on the disk, *committed* by the
-sequencer (the local one commits what is durable), *published* to readers. Only the writer sees what is not committed
-yet: the next statement builds on it, while the disk still works on it, and both share one sync (group commit). Where
-a sync fails nothing that waited for it is ever published, and the database takes no more writes.
+A commit passes four stages: *appended* to the log, *durable* on disk, *committed* by the sequencer (locally, as soon as
+it is durable) and *published* to readers. Only the writer sees uncommitted state. The next statement can therefore run
+during the previous one's disk write and share its sync (group commit). If a sync fails, the commits waiting for it are
+never published and the database becomes read-only.
 
-Without a path everything is in memory: no log, no files.
+Without a path the database lives in memory, with no log and no files.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ from .view import Statistics
 
 
 class Engine:
-    """Opens, reads, writes, closes. Use ``Engine.open``."""
+    """An open database. Create one with ``Engine.open``."""
 
     def __init__(
         self,
@@ -74,21 +74,21 @@ class Engine:
         log: LogWriter | None = None,
         members: Callable[[], str] = str,
     ) -> None:
-        """Use ``open`` for anything but a sequencer of one's own.
+        """Assemble an engine from its parts. Use ``open`` unless you supply a custom sequencer.
 
         Args:
-            store: as of the newest committed record.
-            sequencer: goes on after it.
-            vfs: the disk.
-            path: the data directory, None in memory.
-            lock: on the directory.
-            clock: tells idleness.
-            checkpointed: position of the newest checkpoint, None where there is none.
-            memory_limit: as in ``open``.
-            retention: what of the past is kept; all of it if None.
-            history_cache: as in ``open``.
-            log: what the sequencer writes to; None in memory.
-            members: what checkpoints are to remember of who shares the log.
+            store: the graph as of the latest committed record.
+            sequencer: orders the commits that follow that record.
+            vfs: the file system.
+            path: the data directory, or None for an in-memory database.
+            lock: the directory lock.
+            clock: the time source for commit timestamps, timeouts and idle detection.
+            checkpointed: log position of the latest checkpoint, if any.
+            memory_limit: see ``open``.
+            retention: how much history to keep; None keeps all of it.
+            history_cache: see ``open``.
+            log: the log that the sequencer writes to, or None in memory.
+            members: returns the cluster membership to record in checkpoints.
         """
         self.store = store
         self.path = path
@@ -102,17 +102,17 @@ class Engine:
         self._write_lock = WriterLock()
         self._publish_lock = threading.Lock()
         self._timed: set[ExplicitTransaction] = set()
-        """Open transactions that have a time-out: an abandoned one must not hold its snapshot for ever."""
+        """Open transactions with a timeout, tracked so that abandoned ones release their snapshots."""
         self._timing = threading.Lock()
-        """Held while a commit gets its time and its place in the log."""
+        """Held while a commit is assigned its timestamp and log position."""
         self._passed_us = -1
-        """No commit gets a time up to this one any more."""
+        """Closed timestamp: every future commit gets a later one."""
         self._appended = store.position
-        """Position of the newest commit that has both."""
+        """Log position of the latest appended commit."""
         self._failed: BaseException | None = None
         self._closed = False
         self._gil_handoff: GilHandoff | None = None
-        """Where there are other threads, and none of them waits for the disk."""
+        """Set if background threads are enabled and commits do not block on the disk."""
         self.commits = 0
         store.snapshot()
         store.undo.clock = self._clock
@@ -131,7 +131,7 @@ class Engine:
             directory=f"{path}/metadata",
             forgets=forgets,
         )
-        """The states and changes of the past."""
+        """Access to past states and changes."""
         self._idle: IdleWatch | None = None
         self.checkpointer: Checkpointer | None = None
         self._log = log
@@ -169,26 +169,26 @@ class Engine:
         note: str = "",
         lock: Lock | None = None,
     ) -> Engine:
-        """Open the database at ``path``, or one in memory.
+        """Open the database at ``path``, or an in-memory database if ``path`` is None.
 
         Args:
             path: the data directory.
-            vfs: the disk; the operating system's if None.
-            clock: tells idleness.
+            vfs: the file system; defaults to the operating system's.
+            clock: the time source for commit timestamps, timeouts and idle detection.
             durability: ``strict``, ``group`` or ``relaxed``; see ``log.durability``.
-            history: how much of the past is kept: ``all``, a duration (``7d``) or bytes of log (``10GB``).
-            create: make a database where there is none.
-            new_uuid: names a new database.
-            background: let a thread do what is due when nothing happens; else ``rest`` does it when called.
-            memory_limit: bytes that graph and open transactions may take together; None: as many as there are.
-            history_cache: bytes that states of the past may take while nobody reads them.
-            note: what others read who find the directory locked.
-            lock: on the directory, if it was taken before.
+            history: how much history to keep: ``all``, a duration (``7d``) or a log size (``10GB``).
+            create: whether to create the database if it does not exist.
+            new_uuid: generates the UUID of a new database.
+            background: whether to run maintenance threads. If not, call ``rest`` for idle maintenance.
+            memory_limit: maximum bytes for the graph plus open transactions; None is unlimited.
+            history_cache: maximum bytes of past states cached between reads.
+            note: text shown to other processes that find the directory locked.
+            lock: the directory lock, if the caller already holds it.
 
         Raises:
-            DatabaseLocked: another process has it open.
-            ForeignDirectory: not a directory of this program or version; nothing was touched.
-            CorruptionError: what must be there cannot be read.
+            DatabaseLocked: another process has the database open.
+            ForeignDirectory: the directory belongs to another program or version; it is left unchanged.
+            CorruptionError: a required file is missing or damaged.
         """
         check_durability(durability)
         retention = Retention.parse(history)
@@ -240,7 +240,7 @@ class Engine:
     # --- reading
 
     def snapshot(self) -> Snapshot:
-        """The newest committed state."""
+        """Return a snapshot of the latest committed state."""
         if self._closed:
             raise DatabaseClosed("The database is closed.")
         return self.store.snapshot()
@@ -252,16 +252,16 @@ class Engine:
 
     @property
     def uuid(self) -> str:
-        """The graph's identity."""
+        """The UUID of the graph."""
         return self.store.uuid
 
     @property
     def statistics(self) -> Statistics:
-        """Of the newest committed state."""
+        """Statistics of the latest committed state."""
         return self.store.snapshot().statistics
 
     def metrics(self) -> dict[str, int | float]:
-        """Counters for monitoring."""
+        """Return counters and gauges for monitoring."""
         found: dict[str, int | float] = {
             "nodes": self.statistics.nodes(),
             "relationships": self.statistics.relationships(),
@@ -292,18 +292,18 @@ class Engine:
         timeout_ms: int | None = None,
         origin: Origin | None = None,
     ) -> Transaction:
-        """A transaction on the newest state.
+        """Begin a transaction on the latest state.
 
         Args:
-            exclusive: hold the writer's lock until it commits or ends, and begin on what the writer before it left,
-                even while that is on its way to the disk: such transactions run one after another and never conflict.
-            isolation: of one that is not exclusive: ``serializable`` validates what it read, ``snapshot`` what it wrote
-                alone.
-            timeout_ms: roll it back after so many milliseconds; None: it may stay open.
-            origin: who asks for it, and why.
+            exclusive: hold the writer lock until the transaction ends, and start from the previous writer's state even
+                if it is not durable yet. Exclusive transactions run serially and never conflict.
+            isolation: for non-exclusive transactions. ``serializable`` validates reads and writes, ``snapshot`` only
+                writes.
+            timeout_ms: roll back after this many milliseconds; None disables the timeout.
+            origin: provenance to record with the commit.
 
         Raises:
-            ConfigurationError: no such isolation, or no such time.
+            ConfigurationError: the isolation level or timeout is invalid.
         """
         transaction = self._begin(exclusive, isolation, timeout_ms)
         if origin is not None:
@@ -331,32 +331,32 @@ class Engine:
         return transaction
 
     def answered(self, request: str, since_us: int) -> Answered | None:
-        """The transaction with a request's id that was committed at a time or later; None where there is none.
+        """Return the transaction committed for a request id at or after ``since_us``, or None.
 
         Args:
-            request: ``Origin.request``.
-            since_us: microseconds since 1970; the log is read from there.
+            request: the id given as ``Origin.request``.
+            since_us: where to start scanning the log, in microseconds since the epoch.
 
         Raises:
-            HistoryUnavailable: not all is kept that was committed since then.
+            HistoryUnavailable: the retained history does not reach back to ``since_us``.
         """
         return self.history.answered(request, since_us)
 
     def monotonic_ns(self) -> int:
-        """The clock that deadlines go by."""
+        """Read the monotonic clock used for deadlines."""
         return self._clock.monotonic_ns()
 
     def expire(self, now_ns: int) -> None:
-        """Roll back the transactions whose time is up."""
+        """Roll back all transactions that have timed out."""
         for transaction in list(self._timed):
             transaction.expire_if_due(now_ns)
 
     def forget(self, transaction: ExplicitTransaction) -> None:
-        """It is over; called by it."""
+        """Unregister a finished transaction."""
         self._timed.discard(transaction)
 
     def commit(self, transaction: Transaction) -> Committed:
-        """Validate, log, apply, wait, publish; called by ``Transaction.commit``. The transaction ends with it."""
+        """Validate, log and apply a transaction, wait for its commit, and publish it. Ends the transaction."""
         committed = self.submit(transaction)
         self._publish(committed.position)
         if self._timed:
@@ -371,15 +371,16 @@ class Engine:
         return committed
 
     def submit(self, transaction: Transaction) -> Committed:
-        """The first half of ``commit``: validate, log and apply. It stands in the order, and may yet be lost.
+        """Run the first half of ``commit``: validate, log and apply.
 
-        Nobody may be told that it happened, nor see it, before its position is committed: see ``publish``.
+        The transaction now has a log position but can still be lost. It must not be acknowledged or made visible until
+        that position is committed; see ``publish``.
         """
         overlay = transaction.overlay
         number = None
         try:
             changeset = overlay.changeset()
-            # A statement that changed nothing still answers from what it saw: that must be committed, too.
+            # Even without changes, the result depends on the state that was read, so wait for that to commit.
             position = overlay.base.position
             if not changeset.is_empty:
                 if transaction.is_exclusive:
@@ -392,7 +393,7 @@ class Engine:
         return Committed(position, number, overlay.counters)
 
     def _write(self, transaction: Transaction, overlay: Overlay, changeset: Changeset) -> tuple[int, int]:
-        """Check, log and apply; by who holds the writer's lock. Position and number of the transaction."""
+        """Validate, log and apply under the writer lock. Return (log position, transaction number)."""
         self._check_writable()
         check_commit(self.store, transaction, changeset)
         past, sequencer = self._past, self._sequencer
@@ -413,18 +414,19 @@ class Engine:
         return position, number
 
     def pass_time(self, time_us: int) -> None:
-        """Return once all commits up to a time, in microseconds since 1970, are visible; none will come with one later.
+        """Close a timestamp: wait until commits up to ``time_us`` are visible, and give new ones later times.
 
-        So the state at a moment that was read once stays what it was. What is yet to come is not passed.
+        This makes reads as of a time repeatable. ``time_us`` is in microseconds since the epoch; times in the future
+        are not closed.
         """
         with self._timing:
-            # The present microsecond goes on: what its clock says may be read, then written, then read again.
+            # Leave the current microsecond open: a caller may read, write and read again within one clock tick.
             self._passed_us = max(self._passed_us, min(time_us, self._clock.now_ns() // 1_000 - 1))
             position = self._appended
-        with suppress(ReadOnlyDatabase, OutcomeUnknown):  # then what was on its way does not become visible
+        with suppress(ReadOnlyDatabase, OutcomeUnknown):  # the pending commits will never become visible
             self._publish(position)
             while self.position < position and self._failed is None and not self._closed:
-                self.history.wait_beyond(position - 1, 1.0)  # its writer is about to apply it
+                self.history.wait_beyond(position - 1, 1.0)  # a writer is about to apply this position
 
     def _check_writable(self) -> None:
         if self._closed:
@@ -443,26 +445,26 @@ class Engine:
         try:
             apply(self.store, changeset, position)
         except BaseException as error:
-            self._failed = error  # the log has all of it, memory a half: only opening it again mends that
+            self._failed = error  # fully logged but partly applied: only reopening repairs the store
             raise
 
     def _publish(self, position: int) -> None:
-        """Wait until ``position`` is committed, and let readers see it."""
+        """Wait until ``position`` is committed, then publish it."""
         if self.store.snapshot().position >= position:
             return
         self.publish(self._sequencer.wait(position))
 
     def publish(self, position: int) -> None:
-        """Everything up to ``position`` is committed: let readers see it."""
+        """Make the changes up to ``position``, which must be committed, visible to readers."""
         with self._publish_lock:
             self.store.publish(position)
         self.history.published()
 
     def follow(self, changes: Iterable[tuple[int, bytes]]) -> None:
-        """Apply what others committed: positions and encoded changesets, in order; readers see them at once.
+        """Apply and publish commits replicated from elsewhere, given as ordered (position, payload) pairs.
 
         Raises:
-            CorruptionError: one cannot be understood. The database takes no more until it is opened again.
+            CorruptionError: a changeset cannot be decoded. The database refuses writes until it is reopened.
         """
         with self._write_lock:
             self._check_writable()
@@ -482,18 +484,18 @@ class Engine:
         self.history.published()
 
     def _measure_memory(self) -> None:
-        """A write does not fit as far as is known: see how much is taken, and let a checkpoint make files of more."""
+        """Handle memory pressure: re-measure the graph and request a checkpoint to move data into files."""
         with self._write_lock:
             self.memory.measure(self.store)
         if self.checkpointer is not None:
             self.checkpointer.hurry()
 
     def release_writer(self) -> None:
-        """An exclusive transaction is over; called by it."""
+        """Release the writer lock at the end of an exclusive transaction."""
         self._write_lock.release()
 
     def settle(self) -> None:
-        """After bulk loads: fold deltas into bases, seal indexes."""
+        """Merge adjacency deltas into their bases and seal the indexes. Call this after a bulk load."""
         with self._write_lock:
             self._check_writable()
             self.store.fold()
@@ -503,29 +505,29 @@ class Engine:
     # --- checkpoints
 
     def checkpoint(self) -> None:
-        """Write the newest state as files, so that opening need not replay the log up to here.
+        """Write the latest state to files, so that recovery can skip the log up to here.
 
-        Others read and write meanwhile.
+        Reads and writes continue concurrently.
 
         Raises:
-            DiskFull: no room; the log still tells everything.
-            ReadOnlyDatabase: the database takes no more writes.
+            DiskFull: the disk is full; the log still holds all data.
+            ReadOnlyDatabase: the database no longer accepts writes.
         """
         if self.checkpointer is not None:
             self._check_writable()
             self.checkpointer.checkpoint()
 
     def rest(self) -> None:
-        """Do what is due when nothing happens: see ``idle``. A thread does it unless ``open`` was told otherwise."""
+        """Expire transactions and run the idle maintenance that ``IdleWatch`` otherwise does in a thread."""
         self.expire(self._clock.monotonic_ns())
         if self._idle is not None:
             self._idle.rest()
 
     def await_indexes(self, name: str | None, seconds: float) -> bool:
-        """Wait until an index, or all of them, can be asked; whether they can within so many seconds.
+        """Wait for an index (all indexes if ``name`` is None) to come online. Return False on timeout.
 
         Raises:
-            EntityNotFound: there is no index of that name.
+            EntityNotFound: the index does not exist.
         """
 
         def online() -> bool:
@@ -537,13 +539,13 @@ class Engine:
         return online() if builder is None else builder.wait(online, seconds)
 
     def close(self) -> None:
-        """Checkpoint if anything changed, close the log, release the directory. A second time is no error.
+        """Checkpoint if anything changed, close the log and unlock the directory. Idempotent.
 
         Raises:
-            StorageError: the checkpoint or the last sync failed; the database is closed all the same.
+            StorageError: the checkpoint or the final sync failed. The database is closed anyway.
         """
         if self._lock is not None and self._lock.is_inherited:
-            self._closed = True  # the files are the parent's
+            self._closed = True  # in a forked child, the parent process owns the files
             return
         if self.store.builder is not None:
             self.store.builder.stop()
@@ -552,7 +554,7 @@ class Engine:
         if self.checkpointer is not None:
             self.checkpointer.stop()
         try:
-            # Not under the writer's lock: another thread's checkpoint may wait for it.
+            # Do not hold the writer lock here: a checkpoint in another thread may be waiting for it.
             stopped = self._log is not None and self._log.is_failed
             if not self._closed and not stopped and self._failed is None:
                 self.checkpoint()
@@ -560,7 +562,7 @@ class Engine:
             with self._write_lock:
                 closed, self._closed = self._closed, True
                 if not closed:
-                    self.history.published()  # whoever waits for more learns that there will be none
+                    self.history.published()  # wake threads that are waiting for commits
                     try:
                         self._sequencer.close()
                     finally:

@@ -1,12 +1,11 @@
-"""How much memory the graph and the open transactions take, and the limit on it.
+"""Enforcement of ``memory_limit`` for the graph and its open transactions.
 
-The graph keeps account of itself (``GraphStore.memory_bytes``): arrays that a checkpoint maps are the file's pages, not
-counted, as the system takes them back when it needs them. Between two looks at that what commits add is estimated from
-their data. A transaction *takes* from the pool before it keeps anything: what it wrote counts twice until it ends,
-since at commit the graph holds it as well. So a write that does not fit fails in its statement, before anything is
-logged or applied, and a commit never fails for memory.
+The graph reports its size through ``GraphStore.memory_bytes``. Pages mapped from checkpoints are excluded, because the
+operating system can reclaim them. Between measurements, growth is estimated from the committed data.
 
-Deletes take nothing: a graph that is at its limit can be made smaller.
+A transaction reserves memory before it buffers a write. It reserves twice the size, since both it and the graph hold
+the data at commit. An oversized write therefore fails in its statement, before anything is logged or applied, and a
+commit never fails for lack of memory. Deletes reserve nothing, so a graph at its limit can still shrink.
 """
 
 from __future__ import annotations
@@ -27,30 +26,32 @@ if TYPE_CHECKING:
     from .store.graph_store import GraphStore
 
 NODE_BYTES: Final = 64
-"""What a new node is taken to need, beside its properties."""
+"""Estimated size of a new node, excluding properties."""
 RELATIONSHIP_BYTES: Final = 64
-"""What a new relationship is taken to need, beside its properties."""
+"""Estimated size of a new relationship, excluding properties."""
 PATCH_BYTES: Final = 150
-"""What a changed value is taken to need: its place in the transaction's dictionary, and its undo."""
+"""Estimated overhead of an updated value: its entry in the transaction and its undo record."""
 VALUE_BYTES: Final = 16
-"""What a number, a boolean, a date or a null in a column is taken to need."""
+"""Estimated size of a column slot, enough for a number, boolean, date or null."""
 
 MEASURE_BYTES_MIN: Final = 16 << 20
 MEASURE_FRACTION: Final = 1 / 16
-"""The graph's own account is asked when it is estimated to have grown by so much, and at least by so many bytes."""
+"""Re-measure the graph after estimated growth of this fraction, but at least ``MEASURE_BYTES_MIN``."""
 
 
 DEFAULT_LIMIT: Final = "80%"
-"""Of the machine's memory, or of what the container may use: the rest is for statements and for everybody else."""
+"""Share of machine or container memory. The rest is left for queries and other processes."""
 
 _PERCENT: Final = re.compile(r"\s*(\d+(?:\.\d+)?)\s*%\s*", re.ASCII)
 
 
 def parse_limit(limit: int | str | None, machine: int | None) -> int | None:
-    """A limit in bytes, from a number of them, ``"4GB"``, ``"512MiB"`` or ``"80%"`` of ``machine``; None is none.
+    """Parse a limit into bytes: an integer, a size such as ``"4GB"``, or a percentage of ``machine``.
+
+    None means unlimited.
 
     Raises:
-        ConfigurationError: it is no such thing.
+        ConfigurationError: the limit is invalid.
 
     >>> parse_limit("512MiB", None), parse_limit("50%", 8_000_000_000)
     (536870912, 4000000000)
@@ -70,27 +71,27 @@ def parse_limit(limit: int | str | None, machine: int | None) -> int | None:
 
 
 class MemoryPool:
-    """The memory of one database. Any number of threads."""
+    """The memory budget of one database. Thread-safe."""
 
     def __init__(self, limit: int | None = None, measure_now: Callable[[], None] = lambda: None) -> None:
-        """``measure_now`` has ``measure`` called, by whoever may; any thread asks for it."""
+        """Create a pool. ``measure_now`` triggers ``measure`` and must be callable from any thread."""
         self._measure_now = measure_now
         self.limit = limit
-        """Bytes that graph and transactions may take together; None: as many as there are."""
+        """Maximum bytes for the graph plus transactions; None is unlimited."""
         self.transaction_bytes = 0
-        """What open transactions have taken."""
+        """Bytes reserved by open transactions."""
         self._measured = 0
         self._grown = 0
         self._measure_due: float = MEASURE_BYTES_MIN
-        self._lock = threading.RLock()  # a share that is collected while it is held gives back in the same thread
+        self._lock = threading.RLock()  # reentrant: MemoryShare.__del__ may run while the lock is held
 
     @property
     def graph_bytes(self) -> int:
-        """What the graph takes: by its own account, and what came since."""
+        """The last measured size of the graph plus its estimated growth since."""
         return self._measured + self._grown
 
     def metrics(self) -> dict[str, int | float]:
-        """For ``Engine.metrics``."""
+        """Return the memory gauges for ``Engine.metrics``."""
         return {
             "graph_bytes": self.graph_bytes,
             "transaction_bytes": self.transaction_bytes,
@@ -98,14 +99,14 @@ class MemoryPool:
         }
 
     def share(self) -> MemoryShare:
-        """For one transaction; what it took is given back when it is dropped."""
+        """Create a transaction's reservation, which is released when it is garbage-collected."""
         return MemoryShare(self)
 
     def take(self, size: int) -> None:
-        """Account ``size`` bytes to a transaction; MemoryLimitExceeded where they are not there."""
+        """Reserve ``size`` bytes, or raise MemoryLimitExceeded."""
         limit = self.limit
         if limit is not None and self._measured + self._grown + self.transaction_bytes + size > limit:
-            self._measure_now()  # estimates know of no memory that deletes and checkpoints gave back
+            self._measure_now()  # the estimate ignores memory freed by deletes and checkpoints
         with self._lock:
             if limit is not None and self._measured + self._grown + self.transaction_bytes + size > limit:
                 raise MemoryLimitExceeded(
@@ -119,19 +120,19 @@ class MemoryPool:
             self.transaction_bytes += size
 
     def give_back(self, size: int) -> None:
-        """The opposite of ``take``."""
+        """Release ``size`` reserved bytes."""
         with self._lock:
             self.transaction_bytes -= size
 
     def committed(self, share: MemoryShare | None, store: GraphStore) -> None:
-        """What a transaction wrote is the graph's now; by the writer. Measures the graph where that is due."""
+        """Transfer a committed transaction's reservation to the graph. Writer only."""
         if share is None:
             return
         written, share.written = share.written, 0
         self.grew(written, store, 2 * written)
 
     def grew(self, size: int, store: GraphStore, given_back: int = 0) -> None:
-        """The graph has about ``size`` bytes more, a transaction so many less; by the writer. Measures where due."""
+        """Record graph growth of ``size`` bytes, release ``given_back``, and re-measure if due. Writer only."""
         with self._lock:
             self.transaction_bytes -= given_back
             self._grown += size
@@ -139,7 +140,7 @@ class MemoryPool:
             self.measure(store)
 
     def measure(self, store: GraphStore) -> None:
-        """Ask the graph what it takes; by the writer, or before there is one."""
+        """Replace the estimate with the store's measured size. Must not run concurrently with a write."""
         found = store.memory_bytes
         with self._lock:
             self._measured, self._grown = found, 0
@@ -147,24 +148,24 @@ class MemoryPool:
 
 
 class MemoryShare:
-    """What one transaction took of the pool."""
+    """One transaction's reservation in the pool."""
 
     def __init__(self, pool: MemoryPool) -> None:
         self._pool = pool
         self.written = 0
-        """Bytes of what the transaction wrote, once."""
+        """Bytes written by the transaction. The reservation is twice this amount."""
 
     def take(self, size: int) -> None:
-        """For ``size`` bytes of data that are about to be written.
+        """Reserve memory for writing ``size`` bytes.
 
         Raises:
-            MemoryLimitExceeded: they do not fit; nothing was taken.
+            MemoryLimitExceeded: the write does not fit; nothing is reserved.
         """
         self._pool.take(2 * size)
         self.written += size
 
     def take_elements(self, count: int, each: int, properties: Mapping[str, Column]) -> None:
-        """For new elements and their properties."""
+        """Reserve memory for ``count`` elements of ``each`` bytes, plus their properties."""
         size = count * each
         for column in properties.values():
             size += reservation_for(column)
@@ -172,7 +173,7 @@ class MemoryShare:
         self.written += size
 
     def return_to(self, written: int) -> None:
-        """Give back what was taken since ``written`` was so much: a statement was rolled back."""
+        """Shrink the reservation to an earlier value of ``written`` after a statement rollback."""
         taken, self.written = 2 * (self.written - written), written
         self._pool.give_back(taken)
 
@@ -182,7 +183,7 @@ class MemoryShare:
 
 
 def reservation_for(column: Column) -> int:
-    """About what a column of properties takes in the graph."""
+    """Estimate how many bytes the graph grows by storing ``column``: a slot per row, plus the values."""
     if isinstance(column, ConstantColumn):
         value = column.value
         kind = value.__class__

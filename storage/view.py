@@ -1,9 +1,9 @@
-"""What the engine sees of the graph: a view to read, and a view to write.
+"""The interfaces through which queries read and write the graph.
 
-``GraphView`` is one consistent state: a ``Snapshot`` (committed, at a log position) or a writer's ``Overlay`` (the
-same plus its own uncommitted changes). Everything is by batch and by slot; names of labels, types and keys are
-strings, and one that the graph does not know behaves as empty. ``GraphWriter`` is the overlay's other half; nothing
-else changes a graph, and what it did becomes one changeset at commit.
+A ``GraphView`` is one consistent state: either a ``Snapshot`` of committed data at a log position, or a transaction's
+``Overlay``, which adds its uncommitted changes. Methods work on batches of *slots*, the dense internal numbers of nodes
+and relationships. Labels, types and keys are strings, and unknown names match nothing. ``GraphWriter`` is the only way
+to modify a graph; its changes become one changeset at commit.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     from .index.condition import Condition
 
 Number = TypeVar("Number", np.int64, np.float64)
-"""What may be added up over neighbours."""
+"""The numeric types that ``neighbour_sums`` supports."""
 
 
 class Direction(IntEnum):
-    """Which way a relationship is followed from its source row."""
+    """The direction in which a relationship is traversed from the source node."""
 
     OUT = 0
     IN = 1
@@ -43,17 +43,17 @@ class Direction(IntEnum):
 
     @property
     def reversed(self) -> Direction:
-        """The same as seen from the other end."""
+        """The opposite direction."""
         return (Direction.IN, Direction.OUT, Direction.BOTH)[self]
 
 
 class Element(Enum):
-    """What a property or an index belongs to."""
+    """The kind of graph element: node or relationship."""
 
     NODE = "NODE"
     RELATIONSHIP = "RELATIONSHIP"
 
-    __hash__ = object.__hash__  # members are unique; Enum's own hash is a call in Python for every look-up
+    __hash__ = object.__hash__  # members are singletons; Enum.__hash__ costs a Python call per lookup
 
 
 class IndexKind(Enum):
@@ -61,30 +61,30 @@ class IndexKind(Enum):
 
     RANGE = "RANGE"
     UNIQUE = "UNIQUE"  # the range index that enforces a uniqueness constraint
-    KEY = "KEY"  # the range index that enforces a key constraint: unique, and every key is there
+    KEY = "KEY"  # the range index that enforces a key constraint: unique and non-null
     TEXT = "TEXT"
     POINT = "POINT"
     FULLTEXT = "FULLTEXT"
     VECTOR = "VECTOR"
     LOOKUP = "LOOKUP"  # label and type look-ups, which need no structure of their own
-    EXISTENCE = "EXISTENCE"  # a constraint without an index: the property is there
-    TYPE = "TYPE"  # a constraint without an index: the property, if there, has a type
+    EXISTENCE = "EXISTENCE"  # a constraint without an index: the property must exist
+    TYPE = "TYPE"  # a constraint without an index: the property, if set, must have a given type
 
     def __init__(self, name: str) -> None:
         self.is_constraint = name in ("UNIQUE", "KEY", "EXISTENCE", "TYPE")
-        """Whether it says what data must be like."""
+        """Whether this kind constrains the data."""
         self.is_index = name not in ("EXISTENCE", "TYPE")
-        """Whether it can find elements: SHOW INDEXES lists it."""
+        """Whether this kind supports lookups and appears in SHOW INDEXES."""
         self.is_ordered = name in ("RANGE", "UNIQUE", "KEY")
-        """Whether it is a range index, by itself or for a constraint."""
+        """Whether this kind is, or is backed by, a range index."""
         self.is_unique = name in ("UNIQUE", "KEY")
-        """Whether no two elements may have the same values."""
+        """Whether this kind enforces uniqueness."""
 
 
 class IndexState(Struct, frozen=True):
-    """How far an index is: only one that is ``ONLINE`` answers; ``percent`` of the elements are in it.
+    """The build status of an index: ``POPULATING``, ``ONLINE`` or ``FAILED``.
 
-    ``POPULATING`` is one that is being built; where an error ended that it is ``FAILED``, and ``failure`` says why.
+    Only online indexes can be queried. ``percent`` is the build progress, and ``failure`` the error of a failed build.
     """
 
     name: str = "ONLINE"
@@ -93,7 +93,7 @@ class IndexState(Struct, frozen=True):
 
     @property
     def is_online(self) -> bool:
-        """Whether it can be asked."""
+        """Whether the index can be queried."""
         return self.name == "ONLINE"
 
 
@@ -101,16 +101,17 @@ ONLINE = IndexState()
 
 
 ANALYZERS: Final = ("english", "standard", "simple", "keyword")
-"""How a full-text index makes words of text, see ``text.analyzer``; the first one where nothing is said."""
+"""Names of the full-text analyzers (see ``text.analyzer``). The first is the default."""
 
 
 class IndexDefinition(Struct, frozen=True):
-    """An index or a constraint as declared. ``labels`` are relationship types where ``element`` says so.
+    """The declaration of an index or constraint. For relationships, ``labels`` holds their types.
 
-    RANGE, UNIQUE and KEY have one label and one or several keys; TEXT, POINT, VECTOR, EXISTENCE and TYPE one of each;
-    FULLTEXT one or more of each; LOOKUP none. ``options``: for VECTOR ``dimensions`` (int) and ``similarity``
-    (``cosine`` | ``euclidean``), ``m``, ``ef_construction``; for FULLTEXT ``analyzer``; for TYPE ``type``, as
-    ``core.property_type`` reads it.
+    RANGE, UNIQUE and KEY take one label and one or more keys. TEXT, POINT, VECTOR, EXISTENCE and TYPE take one of each,
+    FULLTEXT one or more of each, and LOOKUP none.
+
+    The ``options`` of VECTOR are ``dimensions`` (int), ``similarity`` (``cosine`` | ``euclidean``), ``m`` and
+    ``ef_construction``. FULLTEXT has ``analyzer``. TYPE has ``type``, in the syntax of ``core.property_type``.
     """
 
     name: str
@@ -122,7 +123,7 @@ class IndexDefinition(Struct, frozen=True):
 
 
 def definition_to_value(definition: IndexDefinition) -> Value:
-    """An index definition as a plain value, for the log and for checkpoints."""
+    """Convert an index definition to a plain value for the log and checkpoints."""
     return [
         definition.name,
         definition.kind.value,
@@ -134,13 +135,13 @@ def definition_to_value(definition: IndexDefinition) -> Value:
 
 
 def schema_number(definitions: Iterable[IndexDefinition]) -> int:
-    """A ``schema_version`` for indexes that no newest state has had: negative, and equal for equal ones alone."""
+    """Hash a past or uncommitted schema into a ``schema_version``. It is negative, unlike the store's."""
     own = sorted(definitions, key=lambda definition: definition.name)
     return ~int.from_bytes(digest(encode([definition_to_value(definition) for definition in own]))[:8], "big")
 
 
 def definition_from_value(value: Value) -> IndexDefinition:
-    """The inverse of ``definition_to_value``."""
+    """Rebuild an index definition from the output of ``definition_to_value``."""
     name, kind, element, labels, keys, options = value
     return IndexDefinition(
         name, IndexKind(kind), Element(element), tuple(labels), tuple(keys), tuple(sorted(options.items()))
@@ -180,11 +181,11 @@ class LoopFree(Struct, frozen=True):
 
 
 Fact: TypeAlias = NeverNull | EndsLabelled | LoopFree
-"""What may spare a query checks; ``storage.facts`` decides it."""
+"""An invariant of the data that lets a plan skip checks. ``store.facts`` evaluates it."""
 
 
 def part_of(neighbours: Neighbours, first: int, stop: int) -> Neighbours:
-    """Of each source's relationships those from ``first`` to ``stop``: the slow twin of ``expand_part``."""
+    """Slice each source's relationships to ``[first:stop]``. Reference implementation of ``expand_part``."""
     positions = neighbours.source_position
     starts = run_starts(positions)
     number = np.arange(len(positions)) - np.repeat(starts, np.diff(starts, append=len(positions)))
@@ -193,9 +194,9 @@ def part_of(neighbours: Neighbours, first: int, stop: int) -> Neighbours:
 
 
 def sums_of(neighbours: Neighbours, values: NDArray[Number], count: int) -> NDArray[Number]:
-    """For each of ``count`` sources the sum of ``values`` over its neighbours: the slow twin of ``neighbour_sums``.
+    """Sum ``values`` over the neighbours of ``count`` sources. Reference version of ``neighbour_sums``.
 
-    A neighbour beyond the values adds nothing: a deleted node that its relationships still name.
+    Neighbours beyond the end of ``values`` add nothing: they are deleted nodes that relationships still refer to.
     """
     sums = np.zeros(count, values.dtype)
     known = np.flatnonzero(neighbours.node < len(values))
@@ -218,80 +219,79 @@ class RangeBound(Struct, frozen=True):
 
 
 class Follows(Struct, frozen=True):
-    """Relationships as seen from a node: of these types (none named: of any), in this direction."""
+    """A traversal step: relationship types (empty means any) and a direction."""
 
     types: tuple[str, ...]
     direction: Direction
 
     @staticmethod
     def of(type: str | None, direction: Direction) -> Follows:
-        """Those of one type, None: of any."""
+        """Create a step over one type, or any type if ``type`` is None."""
         return Follows(() if type is None else (type,), direction)
 
 
 class Statistics(Protocol):
-    """What is known of one state of the graph, for estimates. Unknown names are those of nothing.
+    """Optimizer statistics for one state of the graph. Unknown names match nothing.
 
-    Counts are exact, but for very many relationships between two labels; ``DegreeSummary`` and ``ValueSummary`` say
-    whether they are, and may be of a state a little older.
+    Counts are exact, except that ``relationships_between`` samples large inputs. ``DegreeSummary`` and ``ValueSummary``
+    have an ``exact`` flag and may describe a slightly older state.
     """
 
     def labels(self) -> Sequence[str]:
-        """Labels in use, sorted."""
+        """Return the labels in use, sorted."""
         ...
 
     def nodes(self) -> int:
-        """Live nodes."""
+        """Count the live nodes."""
         ...
 
     def nodes_with_label(self, label: str) -> int:
-        """Live nodes with the label."""
+        """Count the live nodes that have the label."""
         ...
 
     def nodes_with_labels(self, labels: Sequence[str]) -> int:
-        """Live nodes with all of these labels."""
+        """Count the live nodes that have all the labels."""
         ...
 
     def relationships(self, type: str | None = None) -> int:
-        """Live relationships, of one type or all."""
+        """Count the live relationships, optionally of one type."""
         ...
 
     def relationships_between(self, source: str | None, type: str | None, target: str | None) -> int:
-        """Relationships (:source)-[:type]->(:target); None is any."""
+        """Count the matches of (:source)-[:type]->(:target). None matches anything."""
         ...
 
     def degrees(self, label: str | None, type: str | None, direction: Direction) -> DegreeSummary:
-        """How many relationships of one type (None: of any) the nodes with a label (None: all nodes) have."""
+        """Return the degree distribution for a node label and relationship type. None matches anything."""
         ...
 
     def degree_after(self, labels: Sequence[str], before: Follows, then: Follows) -> float:
-        """Mean number of ``then`` relationships of a node with the labels that a ``before`` relationship belongs to.
+        """Return the mean ``then`` degree of nodes with ``labels``, weighted by their ``before`` degree.
 
-        Both as seen from that node. A node of many relationships is met more often: where both are the same this is
-        E[d²] / E[d], not E[d], and the mean alone hides hubs.
+        Both directions are relative to the node. A traversal reaches high-degree nodes more often, so for equal steps
+        this is E[d²] / E[d]. The plain mean E[d] would hide hubs.
         """
         ...
 
     def values(
         self, label: str | None, key: str, element: Element = Element.NODE, met_by: Follows | None = None
     ) -> ValueSummary:
-        """The values of a property over the nodes with a label, or the relationships of a type; None is all.
+        """Return a property's distribution over a node label or relationship type (None means all).
 
-        ``met_by``: over nodes as such relationships (as seen from the node, of one type) meet them: each as often as
-        it has some.
+        With ``met_by``, each node is weighted by its degree for that step (one type, direction relative to the node).
         """
         ...
 
     def has_loops(self, type: str) -> bool:
-        """Whether a relationship of the type leads from a node to itself."""
+        """Return whether the relationship type has a self-loop."""
         ...
 
     def has_parallels(self, type: str) -> bool | None:
-        """Whether two relationships of the type have the same start and the same end. Looks at all of them, once."""
+        """Return whether the type has parallel relationships. The first call scans all of them."""
         ...
 
     def generation(self) -> int:
-        """Grows when the counts have changed enough that plans should be made again."""
+        """Return a counter that increases when the data has changed enough to replan queries."""
         ...
 
 
@@ -303,34 +303,34 @@ class GraphView(Protocol):
 
     @property
     def schema_version(self) -> int:
-        """Grows with every index created or dropped (cached plans ask)."""
+        """Changes whenever an index is created or dropped, which invalidates cached plans."""
         ...
 
     @property
     def generation(self) -> int:
-        """That of its statistics, which need not be made to tell it."""
+        """The value of ``statistics.generation()``, without building the statistics."""
         ...
 
     @property
     def statistics(self) -> Statistics:
-        """Of what is committed, for plans: no answer rests on them, so asking them is no read."""
+        """Statistics of the committed data. They affect only plans, so they are not tracked as reads."""
         ...
 
     def measured(self) -> Statistics:
-        """Of this very view, with a transaction's own changes; what they read is read like anything else."""
+        """Return statistics that include uncommitted changes. Their reads are tracked like any other."""
         ...
 
     # --- names
     def labels(self) -> Sequence[str]:
-        """Labels in use or once used, sorted."""
+        """Return the labels in use, sorted."""
         ...
 
     def relationship_types(self) -> Sequence[str]:
-        """Likewise."""
+        """Return all relationship types ever used, sorted."""
         ...
 
     def property_keys(self) -> Sequence[str]:
-        """Likewise."""
+        """Return all property keys ever used, sorted."""
         ...
 
     # --- nodes
@@ -338,190 +338,190 @@ class GraphView(Protocol):
 
     @property
     def nodes_top(self) -> int:
-        """One above the highest slot of any node, of deleted ones too: the size of an array by node."""
+        """Number of node slots, including deleted nodes: the length of an array indexed by slot."""
         ...
 
     def nodes(self) -> BitMap:
-        """Slots of all nodes. Read only."""
+        """Return the slots of all nodes. Do not modify the result."""
         ...
 
     def nodes_with_label(self, label: str) -> BitMap:
-        """Slots of the nodes with the label. Read only."""
+        """Return the slots of the nodes with the label. Do not modify the result."""
         ...
 
     def has_label(self, slots: IntArray, label: str) -> BoolArray:
-        """Whether each node has the label."""
+        """Return a mask of the nodes that have the label."""
         ...
 
     def node_labels(self, slot: int) -> tuple[str, ...]:
-        """The node's labels, in the order in which the graph first saw them."""
+        """Return a node's labels, in order of their first use in the graph."""
         ...
 
     def node_is_live(self, slot: int) -> bool:
-        """False once this view deleted it."""
+        """Return whether the node exists and is not deleted in this view."""
         ...
 
     # --- relationships
     def relationship_count(self) -> int: ...
 
     def relationships(self, types: Sequence[str] | None = None) -> IntArray:
-        """Slots of all relationships of these types (None: all), ascending."""
+        """Return the sorted slots of all relationships of these types (None means any)."""
         ...
 
     def relationship_type(self, slots: IntArray) -> list[str]:
-        """The type of each."""
+        """Return the type of each relationship."""
         ...
 
     def endpoints(self, slots: IntArray) -> tuple[IntArray, IntArray]:
-        """Start and end node slots of each."""
+        """Return the start and end node slots of each relationship."""
         ...
 
     def relationship_is_live(self, slot: int) -> bool:
-        """False once this view deleted it."""
+        """Return whether the relationship exists and is not deleted in this view."""
         ...
 
     # --- adjacency
     def expand(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> Neighbours:
-        """Every relationship of each source (None: any type). BOTH yields a self-loop once."""
+        """Return each source's relationships of ``types`` (None means any). BOTH yields a self-loop once."""
         ...
 
     def far_ends(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
-        """Where the relationships of the sources lead, in no order and as often as they do: a step of a frontier."""
+        """Return only the neighbour slots, unordered and with duplicates, to advance a search frontier."""
         ...
 
     def expand_part(
         self, sources: IntArray, types: Sequence[str] | None, direction: Direction, first: int, stop: int
     ) -> Neighbours:
-        """The relationships ``first`` to ``stop`` (excluded) of each source, in the order that ``expand`` has."""
+        """Return the slice ``[first:stop]`` of each source's relationships, in ``expand`` order."""
         ...
 
     def degrees(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
-        """How many relationships ``expand`` would yield for each source."""
+        """Count the relationships that ``expand`` would yield for each source."""
         ...
 
     def degree_max(self, types: Sequence[str] | None, direction: Direction) -> int | None:
-        """A number that none of all degrees is above, where one is at hand. Of no use but to choose how to read."""
+        """Return an upper bound on node degree, or None if not cheap. Use it only to pick an algorithm."""
         ...
 
     def neighbours(self, slot: int, types: Sequence[str] | None, direction: Direction) -> BitMap:
-        """The distinct neighbours of one node, as a set; lazily built and kept. Read only."""
+        """Return a node's distinct neighbours as a cached bitmap. Do not modify the result."""
         ...
 
     def neighbour_sums(
         self, sources: IntArray, values: NDArray[Number], types: Sequence[str] | None, direction: Direction
     ) -> NDArray[Number]:
-        """For each source the sum of ``values``, by node slot, over what ``expand`` would yield for it.
+        """Sum ``values``, indexed by node slot, over the neighbours that ``expand`` yields for each source.
 
-        Integers wrap around beyond 64 bits: who may get there looks before.
+        Integer sums wrap at 64 bits, so callers must check the range first.
         """
         ...
 
     def fact(self, fact: Fact) -> bool:
-        """Whether a fact is true of this view; False also where that is not cheap to say."""
+        """Return whether ``fact`` holds in this view. May return False if checking would be expensive."""
         ...
 
     # --- properties
     def property(self, element: Element, slots: IntArray, key: str) -> Column:
-        """The values of one key; null where missing. Elements that are not live raise EntityNotFound."""
+        """Read one property of each element, null if missing. Deleted elements raise EntityNotFound."""
         ...
 
     def item(self, element: Element, slot: int, key: str) -> Value:
-        """One value of one element: what ``property`` has of it."""
+        """Read one property of a single element."""
         ...
 
     def all_properties(self, element: Element, slots: IntArray) -> dict[str, Column]:
-        """Every key that any of these has, in the order in which the graph first saw the keys."""
+        """Return a column for every key that any of the elements has, in order of first use in the graph."""
         ...
 
     def labels_of(self, slots: IntArray) -> list[tuple[str, ...]]:
-        """``node_labels`` of each."""
+        """Return the labels of each node."""
         ...
 
     def properties(self, element: Element, slot: int) -> dict[str, Value]:
-        """All of one element, in the order in which the graph first saw the keys."""
+        """Return all properties of one element, with keys in order of first use in the graph."""
         ...
 
     # --- identity
     def ids(self, element: Element, slots: IntArray) -> IntArray:
-        """Ids of slots."""
+        """Map slots to ids."""
         ...
 
     def slots_of_ids(self, element: Element, ids: IntArray) -> IntArray:
-        """Slots of ids, -1 where this view has no such live element."""
+        """Map ids to slots, with -1 for ids that are unknown or deleted in this view."""
         ...
 
     def element_id(self, element: Element, slot: int) -> str:
-        """``"<kind>:<graph uuid>:<id>"``."""
+        """Return the element id, ``"<kind>:<graph uuid>:<id>"``."""
         ...
 
     # --- indexes
     def indexes(self) -> Sequence[IndexDefinition]:
-        """All indexes, by name."""
+        """Return all index and constraint definitions, sorted by name."""
         ...
 
     def index_seek(self, name: str, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
-        """Equality look-ups in a RANGE or UNIQUE index: (position in ``values``, slot) pairs, by position, then slot.
+        """Look up values in a RANGE or UNIQUE index. Return sorted (position in ``values``, slot) pairs.
 
-        ``1`` finds ``1.0``; null and NaN find nothing.
+        ``1`` matches ``1.0``; null and NaN match nothing.
         """
         ...
 
     def index_find(self, name: str, value: Value) -> Sequence[int]:
-        """The slots that ``index_seek`` finds for one value. Read only."""
+        """Look up a single value like ``index_seek``. Do not modify the result."""
         ...
 
     def index_range(self, name: str, low: RangeBound | None, high: RangeBound | None) -> IntArray:
-        """Slots whose value lies in the range, comparable with the bound, ascending by slot."""
+        """Return the sorted slots whose value is comparable with the bounds and lies between them."""
         ...
 
     def index_prefix(self, name: str, prefix: str) -> IntArray:
-        """Slots whose string value starts with ``prefix``, ascending by slot."""
+        """Return the sorted slots whose string value starts with ``prefix``."""
         ...
 
     def index_search(self, name: str, condition: Condition) -> IntArray:
-        """Slots whose values meet the condition, ascending: of indexes on several keys, TEXT and POINT indexes."""
+        """Return the sorted slots that satisfy ``condition`` in a composite, TEXT or POINT index."""
         ...
 
     def index_state(self, name: str) -> IndexState:
-        """Whether the index can be asked, or how far its building is."""
+        """Return the build status of an index."""
         ...
 
     def index_size(self, name: str) -> tuple[int, int]:
-        """(elements, distinct values) of a RANGE, UNIQUE or KEY index, roughly: for estimates."""
+        """Estimate the (element count, distinct value count) of a RANGE, UNIQUE or KEY index."""
         ...
 
     def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
-        """The ``k`` most similar elements. Scores as Neo4j: cosine (1+cos)/2, euclidean 1/(1+d^2)."""
+        """Find the ``k`` most similar elements. Scores follow Neo4j: cosine (1+cos)/2, euclidean 1/(1+d^2)."""
         ...
 
     def text_search(self, name: str, query: str, k: int | None = None, candidates: BitMap | None = None) -> Scored:
-        """BM25 hits for a query in the small Lucene-like syntax of ``storage.text.query_syntax``."""
+        """Return BM25-ranked hits for a query in the Lucene-like syntax of ``text.query_syntax``."""
         ...
 
 
 class GraphWriter(GraphView, Protocol):
-    """A view that can be changed; reads see the changes at once."""
+    """A writable view that reads its own writes."""
 
     def create_node(self, labels: Sequence[str], properties: Mapping[str, Value]) -> None:
-        """One new node, as most statements that create any do it; null values are left out."""
+        """Create a single node, omitting null properties. Fast path for the common case."""
         ...
 
     def create_nodes(self, count: int, labels: Sequence[str], properties: Mapping[str, Column]) -> IntArray:
-        """New nodes; null property values are left out. Returns their (provisional) slots."""
+        """Create nodes, omitting null properties, and return their provisional slots."""
         ...
 
     def create_relationships(
         self, type: str, sources: IntArray, targets: IntArray, properties: Mapping[str, Column]
     ) -> IntArray:
-        """New relationships. Both ends must be live: EntityNotFound otherwise."""
+        """Create relationships and return their slots. Raises EntityNotFound if an endpoint is deleted."""
         ...
 
     def set_property(self, element: Element, slots: IntArray, key: str, values: Column) -> None:
-        """Set one key, in order (the last wins); null removes. Values must be storable: TypeMismatch otherwise."""
+        """Set a property; the last write wins and null removes it. Unstorable values raise TypeMismatch."""
         ...
 
     def replace_properties(self, element: Element, slot: int, properties: Mapping[str, Value]) -> None:
-        """SET n = map."""
+        """Replace all properties of an element, as ``SET n = map`` does."""
         ...
 
     def add_labels(self, slots: IntArray, labels: Sequence[str]) -> None: ...
@@ -529,45 +529,45 @@ class GraphWriter(GraphView, Protocol):
     def remove_labels(self, slots: IntArray, labels: Sequence[str]) -> None: ...
 
     def delete_relationships(self, slots: IntArray) -> None:
-        """Deleting twice is no error."""
+        """Delete relationships, ignoring those already deleted."""
         ...
 
     def delete_nodes(self, slots: IntArray, detach: bool) -> None:
-        """Deleting twice is no error. Without ``detach`` connected nodes are an error at ``check_deletes``."""
+        """Delete nodes; idempotent. Without ``detach``, remaining relationships fail ``check_deletes``."""
         ...
 
     def check_deletes(self) -> None:
-        """At the end of a statement: DeleteConnectedNode where a deleted node still has relationships."""
+        """Raise DeleteConnectedNode if a deleted node still has relationships. Runs after each statement."""
         ...
 
     def create_index(self, definition: IndexDefinition, if_not_exists: bool = False) -> bool:
-        """Whether it was created. SchemaError where the name or the same index exists."""
+        """Create an index and return whether it is new. A duplicate name or definition raises SchemaError."""
         ...
 
     def drop_index(self, name: str, if_exists: bool = False) -> bool: ...
 
     def put_note(self, name: str, note: Value) -> None:
-        """A fact about the graph itself, committed with everything else; None forgets it."""
+        """Set a metadata entry that commits with the transaction. None deletes the entry."""
         ...
 
     def put_origin(self, origin: Origin) -> None:
-        """Who asked for the transaction, and why; what ``origin`` leaves out stays as it is known."""
+        """Update the transaction's provenance. Fields that ``origin`` leaves unset keep their values."""
         ...
 
     def statement_counters(self, before: Counters | None = None) -> Counters:
-        """What was changed so far, or since ``before``."""
+        """Return a copy of the update counters, minus ``before`` if given."""
         ...
 
     def savepoint(self) -> object:
-        """A mark for ``rollback_to``."""
+        """Create a savepoint for ``rollback_to``."""
         ...
 
     def rollback_to(self, mark: object) -> None:
-        """Forget what was changed since ``mark``."""
+        """Undo all changes made since the savepoint ``mark``."""
         ...
 
     def nested(self) -> AbstractContextManager[None]:
-        """While a statement runs inside another one: where it fails, it leaves nothing behind."""
+        """Return a context for a nested statement, whose changes are rolled back if it fails."""
         ...
 
     @property
@@ -575,7 +575,7 @@ class GraphWriter(GraphView, Protocol):
 
 
 class Counters(Struct):
-    """What a statement changed, as a result's summary reports it."""
+    """The update counts reported in a statement's result summary."""
 
     nodes_created: int = 0
     nodes_deleted: int = 0
@@ -591,5 +591,5 @@ class Counters(Struct):
 
     @property
     def contains_updates(self) -> bool:
-        """Whether anything is not zero."""
+        """Whether any counter is non-zero."""
         return any(getattr(self, name) for name in self.__struct_fields__)

@@ -1,4 +1,8 @@
-"""What a transaction becomes, and the two forms in which the log holds it."""
+"""Changesets: the logical effect of a transaction, and its encoding in the log.
+
+Start with ``changeset`` for the data types. ``codec`` encodes them, using ``compact`` for small ones and ``origin`` for
+the provenance prefix. ``batch`` merges many changesets for fast replay.
+"""
 
 from .changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProperties
 from .codec import FORMAT, decode, encode

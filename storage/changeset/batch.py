@@ -1,7 +1,7 @@
-"""Many changesets as one: those in the compact form read shape by shape into columns, larger ones as they are.
+"""Merging of consecutive changesets into one columnar batch for replay.
 
-What they do together is what they do one after the other: elements in the order in which they were created, of several
-values of one property the last one, of a label that comes and goes what it was in the end.
+Compact changesets are decoded together, grouped by shape; larger ones are already columnar. The result equals applying
+them in order: elements keep their creation order, and the last write to a property or label wins.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from .compact import Action, Shape, Step
 
 LARGE_STEPS_MAX: Final = 4_096
 LARGE_ROWS_MAX: Final = 1 << 32
-"""Steps of a changeset, and elements of a step, up to which it can be merged: what numbers them fits 64 bits."""
+"""Limits on steps per changeset and rows per step, which let a row's order key fit in 64 bits."""
 
 _KINDS: Final = {"q": (Kind.INTEGER, np.int64), "d": (Kind.FLOAT, np.float64), "?": (Kind.BOOLEAN, np.bool_)}
 
@@ -34,47 +34,47 @@ _KIND_CODES: Final = {kind: code for code, (kind, _) in _KINDS.items()}
 
 
 class Values(Struct, frozen=True):
-    """Some values of one key: of the elements at ``rows``, in the order of these."""
+    """The values of one property for the elements at ``rows``."""
 
     rows: Ints
     code: str
     data: Any
-    """An array, or a list where the code is that of strings and other values; None where all are null."""
+    """An array for numbers and booleans, a list for other values, or None if all are null."""
 
 
 class Created(Struct):
-    """New elements of one kind, in order."""
+    """The nodes or relationships that a batch creates, in creation order."""
 
     ids: Ints = field(default_factory=lambda: np.zeros(0, np.int64))
     names: dict[str, list[Ints]] = field(default_factory=dict)
-    """By label, or by type: the rows that have it."""
+    """Maps each label or type to the rows that have it."""
     values: dict[str, list[Values]] = field(default_factory=dict)
-    """By key."""
+    """Maps each property key to its values."""
     sources: Ints = field(default_factory=lambda: np.zeros(0, np.int64))
     targets: Ints = field(default_factory=lambda: np.zeros(0, np.int64))
 
 
 class Assigned(Struct, frozen=True):
-    """The last values of one key: of elements by id, each once."""
+    """The final values of one property, for distinct element ids."""
 
     ids: Ints
     values: Column
 
 
 class Labelled(Struct, frozen=True):
-    """Nodes by id that get a label, and that lose it."""
+    """The ids of the nodes that gain or lose one label."""
 
     added: Ints
     removed: Ints
 
 
 class Merged(Struct, frozen=True):
-    """What a batch does. Every mapping is in the order in which its names first came."""
+    """The net effect of a batch. Mappings are ordered by the first use of each name."""
 
     count: int
-    """Elements touched."""
+    """Total number of element changes."""
     names: Sequence[Step]
-    """Steps in which every name comes first where it first came."""
+    """The steps in order of first occurrence, used to register names in their original order."""
     nodes: Created
     relationships: Created
     assigned: dict[tuple[Element, str], Assigned]
@@ -93,7 +93,7 @@ class Batch:
         self._large: list[_Part] = []
 
     def add(self, payload: bytes, shape: Shape) -> None:
-        """The next changeset; ``shape`` is its."""
+        """Add a compact changeset of the given shape."""
         rows = self._rows.get(shape)
         if rows is None:
             rows = self._rows[shape] = ([], [])
@@ -103,21 +103,21 @@ class Batch:
         self.bytes += len(payload)
 
     def add_large(self, changeset: Changeset, size: int) -> None:
-        """The next changeset, of so many bytes, that has no compact form but ``can_merge``."""
+        """Add a decoded changeset whose encoding has ``size`` bytes. It must satisfy ``can_merge``."""
         self._large += _parts_of(changeset, self.count)
         self.count += 1
         self.bytes += size
 
     @property
     def is_worth_merging(self) -> bool:
-        """Whether enough of them are alike, or large."""
+        """Whether the batch has enough changesets per shape for merging to pay off."""
         return self.count >= 4 * len(self._rows)
 
     def merge(self) -> Merged:
-        """All of them as one.
+        """Merge the collected changesets.
 
         Raises:
-            CorruptionError: one of them is damaged.
+            CorruptionError: a changeset is malformed.
         """
         parts = [*self._large, *(part for shape, rows in self._rows.items() for part in _parts(shape, *rows))]
         parts.sort(key=lambda part: int(part.order[0]))
@@ -149,14 +149,14 @@ class Batch:
 
 
 class _Part(Struct, frozen=True):
-    """One step of all changesets of one shape: of its elements one after the other."""
+    """The rows of one step, concatenated over all changesets of one shape."""
 
     step: Step
     order: Ints
-    """When each is done, against the steps of all others; ascending."""
+    """Ascending keys that give each row's apply order within the whole batch."""
     ids: tuple[Ints, ...]
     values: tuple[tuple[str, str, Any], ...]
-    """(key, code, data)."""
+    """One (key, type code, data) triple per property."""
 
 
 def _parts(shape: Shape, payloads: list[bytes], ordinals: list[int]) -> Iterator[_Part]:
@@ -183,7 +183,7 @@ def _parts(shape: Shape, payloads: list[bytes], ordinals: list[int]) -> Iterator
 
 
 def can_merge(changeset: Changeset) -> bool:
-    """Whether it is about elements only, in few enough steps, none of which is about none."""
+    """Return whether a changeset changes only elements, has no empty step, and is within the step limit."""
     if changeset.drop_indexes or changeset.create_indexes or changeset.notes:
         return False
     counts = [new.count for new in (*changeset.new_nodes, *changeset.new_relationships)]
@@ -192,7 +192,7 @@ def can_merge(changeset: Changeset) -> bool:
 
 
 def _parts_of(changeset: Changeset, ordinal: int) -> Iterator[_Part]:
-    """The steps of one changeset, in the order in which they are applied."""
+    """Yield the steps of one changeset in apply order."""
     numbers = itertools.count(ordinal * LARGE_STEPS_MAX)
 
     def part(action: Action, names: tuple[str, ...], ids: tuple[Ints, ...], columns: Mapping[str, Column]) -> _Part:
@@ -217,7 +217,7 @@ def _parts_of(changeset: Changeset, ordinal: int) -> Iterator[_Part]:
 
 
 def _data_of(column: Column) -> tuple[str, Any]:
-    """The values of a column as code and data."""
+    """Convert a column to (type code, data)."""
     if isinstance(column, TypedColumn) and column.mask is None and column.kind in _KIND_CODES:
         return _KIND_CODES[column.kind], column.data
     values = column.values()
@@ -225,7 +225,7 @@ def _data_of(column: Column) -> tuple[str, Any]:
 
 
 def _read(payloads: list[bytes], starts: Ints, stops: Ints, code: str) -> list[Value]:
-    """Strings and other values out of each changeset, one after the other from ``starts`` to each of its ``stops``."""
+    """Decode each payload's variable-length values, which begin at ``starts`` and end at ``stops``."""
     found: list[Value] = []
     try:
         for payload, start, ends in zip(payloads, starts.tolist(), stops.tolist(), strict=True):
@@ -239,7 +239,7 @@ def _read(payloads: list[bytes], starts: Ints, stops: Ints, code: str) -> list[V
 
 
 def _ranks(parts: Sequence[_Part]) -> tuple[list[Ints], int]:
-    """For each part the places of its rows among those of all parts, in order; and how many rows there are."""
+    """Return each part's row positions in the merged order, and the total row count."""
     if len(parts) == 1:
         return [np.arange(len(parts[0].order))], len(parts[0].order)
     order = np.concatenate([part.order for part in parts])
@@ -249,7 +249,7 @@ def _ranks(parts: Sequence[_Part]) -> tuple[list[Ints], int]:
 
 
 def _placed(pieces: Sequence[Ints], ranks: Sequence[Ints], count: int) -> Ints:
-    """Arrays of the parts, put in order."""
+    """Scatter per-part arrays into one array in merged order."""
     if len(pieces) == 1:
         return pieces[0]
     found = np.empty(count, np.int64)
@@ -302,13 +302,13 @@ def _labelled(parts: Sequence[_Part]) -> Labelled:
 
 
 def _last_of_each(ids: Ints) -> Ints:
-    """Positions of the last occurrence of every id, ascending."""
+    """Return the sorted positions of the last occurrence of each id."""
     _, first = np.unique(ids[::-1], return_index=True)
     return np.sort(len(ids) - 1 - first)
 
 
 def column_of(pieces: Sequence[Values], count: int) -> Column:
-    """The values of ``count`` rows, null where no piece has any: typed where all that are there are of one type."""
+    """Assemble pieces into a column of ``count`` rows, typed if possible. Uncovered rows are null."""
     codes = {piece.code for piece in pieces if piece.code != "-"}
     if len(codes) == 1 and (code := codes.pop()) in _KINDS:
         kind, dtype = _KINDS[code]
@@ -322,7 +322,7 @@ def column_of(pieces: Sequence[Values], count: int) -> Column:
                 mask[piece.rows] = False
         return TypedColumn(kind, data, mask if mask.any() else None)
     if len(pieces) == 1 and len(pieces[0].rows) == count and pieces[0].data is not None:
-        return ListColumn(pieces[0].data)  # a part that is alone is in order
+        return ListColumn(pieces[0].data)  # a single piece is already in order
     items: list[Value] = [None] * count
     for piece in pieces:
         if piece.code != "-":

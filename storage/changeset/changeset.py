@@ -1,7 +1,7 @@
-"""What a write becomes: ids, labels, values, all resolved; nothing in it depends on a slot, a plan or a clock.
+"""The changeset: a transaction's effect as resolved ids, labels and values, independent of slots, plans and clocks.
 
-A changeset is what the log holds and what every reader of the log applies. It is columnar: a hundred thousand nodes are
-one ``NewNodes`` with a column for each property.
+The log stores changesets, and recovery, replicas and history apply them. They are columnar: 100,000 new nodes are one
+``NewNodes`` with a column per property.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class NewNodes(msgspec.Struct, frozen=True):
 
 
 class NewRelationships(msgspec.Struct, frozen=True):
-    """Relationships with consecutive ids and one type; ends by node id."""
+    """Relationships with consecutive ids and one type. Endpoints are node ids."""
 
     first_id: int
     type: str
@@ -41,12 +41,12 @@ class NewRelationships(msgspec.Struct, frozen=True):
 
     @property
     def count(self) -> int:
-        """How many."""
+        """The number of relationships."""
         return len(self.sources)
 
 
 class SetProperties(msgspec.Struct, frozen=True):
-    """One key of elements by id; null removes."""
+    """Sets one property on the elements with the given ids. Null removes it."""
 
     element: Element
     key: str
@@ -55,7 +55,7 @@ class SetProperties(msgspec.Struct, frozen=True):
 
 
 class SetLabels(msgspec.Struct, frozen=True):
-    """A label added to, or removed from, nodes by id."""
+    """Adds a label to, or removes it from, the nodes with the given ids."""
 
     label: str
     ids: IntArray
@@ -74,13 +74,13 @@ class Changeset(msgspec.Struct, frozen=True):
     delete_nodes: IntArray = _NO_IDS
     create_indexes: tuple[IndexDefinition, ...] = ()
     notes: tuple[tuple[str, Value], ...] = ()
-    """Facts about the graph itself, by name; null forgets one: see ``GraphStore.notes``."""
+    """Updates to the metadata in ``GraphStore.notes``. None deletes an entry."""
     origin: Origin | None = None
-    """Who asked for it, and why: kept, and without effect on the graph."""
+    """The transaction's provenance. It is logged but does not affect the graph."""
 
     @property
     def is_empty(self) -> bool:
-        """Whether it changes nothing, and no answer has to be remembered."""
+        """Whether there is nothing to log: no changes and no request id."""
         return not (
             self.drop_indexes
             or self.new_nodes
@@ -96,7 +96,7 @@ class Changeset(msgspec.Struct, frozen=True):
 
     @property
     def size(self) -> int:
-        """How many elements it touches."""
+        """The total number of element creations, updates and deletions."""
         total = len(self.delete_nodes) + len(self.delete_relationships)
         for new in (*self.new_nodes, *self.new_relationships):
             total += new.count

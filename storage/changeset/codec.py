@@ -1,6 +1,6 @@
-"""Changesets as bytes and back; equal changesets give equal bytes.
+"""Deterministic encoding and decoding of changesets.
 
-Small ones take the compact form, which many changesets share most of: see ``compact``. The others are one encoded list.
+Small changesets use the ``compact`` form. All others use the general form, a single encoded list.
 """
 
 from __future__ import annotations
@@ -34,10 +34,10 @@ def _columns(columns: Mapping[str, Column]) -> Value:
 
 
 def encode(changeset: Changeset) -> bytes:
-    """The changeset as bytes.
+    """Encode a changeset for the log.
 
     Raises:
-        ArithmeticOverflow: an integer does not fit 64 bits.
+        ArithmeticOverflow: an integer does not fit in 64 bits.
     """
     body = compact.encode(changeset) or _general(changeset)
     return body if changeset.origin is None else join(encode_origin(changeset.origin), body)
@@ -75,7 +75,7 @@ def _read_columns(value: Value) -> dict[str, Column]:
 
 
 def decode(data: bytes) -> Changeset:
-    """The changeset that ``data`` is; CorruptionError for anything else."""
+    """Decode a changeset. Raises CorruptionError if ``data`` is malformed."""
     origin, body = split(data)
     changeset = _decode(body)
     return structs.replace(changeset, origin=decode_origin(origin)) if origin else changeset
@@ -88,7 +88,7 @@ def _decode(data: bytes) -> Changeset:
     value = decode_value(data)
     try:
         version, dropped, nodes, relationships, properties, labels, dead_r, dead_n, created, *more = value
-        (notes,) = more or ((),)  # hardly any changeset has notes: the others do without the empty list
+        (notes,) = more or ((),)  # notes are rare, so an empty list is omitted
         if version != FORMAT:
             raise CorruptionError(f"A changeset has format {version}; this version reads {FORMAT}.")
         return Changeset(

@@ -1,14 +1,13 @@
-"""The compact form of small changesets: what most transactions are, and what a log of them is replayed from.
+"""The compact encoding of small changesets, which make up most of a typical log.
 
-    mark 1 | bytes of the shape 2 | shape | fixed part | strings and other values, one after the other
+    marker (1 byte) | shape length (2 bytes) | shape | fixed part | variable-length values
 
-The *shape* says what is done to how many elements of what kind, with which labels, keys and types of values; it is the
-same bytes for all transactions of a kind. The *fixed part* holds ids, numbers and lengths, in the shape's order, in so
-many bytes. So an encoder and a decoder are found by one look-up, and the fixed parts of many changesets of one shape
-are, put after one another, a table that numpy reads at once: see ``batch``.
+The *shape* lists the operations with their row counts, labels, keys and value types, and is identical for similar
+transactions. The *fixed part* holds ids, numbers and value lengths at offsets that the shape determines. One lookup
+finds the codec for a shape, and the concatenated fixed parts of many changesets form a numpy table (see ``batch``).
 
-A changeset has a compact form if it does few things, each to a few elements, and neither to indexes nor to notes.
-Which form it takes depends on the changeset alone.
+A changeset is compact if it has few steps, few rows per step, and no index or metadata changes. The choice depends only
+on the changeset.
 """
 
 from __future__ import annotations
@@ -33,19 +32,19 @@ from .changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProp
 MARK: Final = 0x43
 """First byte of the compact form; the general one begins with the tag of a list."""
 STEPS_MAX: Final = 8
-"""Steps of one changeset: with more of them it is no longer one of many alike."""
+"""Maximum number of steps in a compact changeset. Longer ones rarely share a shape."""
 ROWS_MAX: Final = 64
-"""Elements of one step: more of them cost so much by themselves that nothing is gained by what they share."""
+"""Maximum number of rows per step. Beyond it, per-row costs outweigh the gain from sharing a shape."""
 SHAPES_MAX: Final = 4_096
-"""Shapes that are remembered; where there are more, they are found anew."""
+"""Maximum number of cached shapes. A full cache is cleared."""
 _SHAPE_AT: Final = 3
 
 Action: TypeAlias = Literal[
     "node", "relationship", "set node", "set relationship", "label", "unlabel", "delete", "drop"
 ]
-"""What a step does; ``delete`` a relationship, ``drop`` a node. In the order in which a changeset is applied."""
+"""The operations, in apply order. ``delete`` removes relationships and ``drop`` removes nodes."""
 Code: TypeAlias = Literal["q", "d", "?", "s", "v", "-"]
-"""How a value is written: integer, float, boolean, string, any other value, null."""
+"""Value type codes: integer, float, boolean, string, any other value, null."""
 
 _FIXED: Final[dict[str, str]] = {"q": "q", "d": "d", "?": "?", "s": "i", "v": "i", "-": ""}
 _CODES: Final[dict[type, str]] = {int: "q", float: "d", bool: "?", str: "s", type(None): "-"}
@@ -55,23 +54,23 @@ _NAN: Final = float("nan")
 
 
 class Step(Struct, frozen=True):
-    """One thing done to some elements."""
+    """One operation of a changeset, applied to ``rows`` elements."""
 
     action: Action
     names: tuple[str, ...]
-    """Labels of a new node, the type of a new relationship, the key that is set, the label that is added or removed."""
+    """The labels, relationship type or property key that the action refers to."""
     values: tuple[tuple[str, str], ...]
-    """(key, code) of the values of each key."""
+    """One (key, type code) pair per property."""
     rows: int
-    """How many elements."""
+    """The number of elements."""
     first: int
-    """Place of its ids among the fields of the fixed part; its values follow them, a field for each key."""
+    """Index of the step's first field in the fixed part. Ids come first, then one field per key."""
 
     @property
     def ids(self) -> tuple[int, ...]:
-        """How many ids stand in each of the fields that it begins with.
+        """The number of ids in each of the step's leading fields.
 
-        New elements have consecutive ids, of which the first is there; after it come a relationship's ends.
+        New elements have consecutive ids, so only the first is stored. For relationships, the endpoints follow it.
         """
         if self.action == "relationship":
             return 1, self.rows, self.rows
@@ -79,11 +78,11 @@ class Step(Struct, frozen=True):
 
 
 class Shape:
-    """A kind of small changeset. Equal shapes are the same object as long as they are remembered."""
+    """The layout shared by similar compact changesets. Shapes are interned while cached."""
 
     def __init__(self, prefix: bytes, signature: tuple[Any, ...]) -> None:
         self.prefix = prefix
-        """What every changeset of the shape begins with."""
+        """The bytes that start every changeset of this shape."""
         steps: list[Step] = []
         formats: list[tuple[str, int]] = []
         for action, names, values, rows in signature:
@@ -95,22 +94,22 @@ class Shape:
         self.fixed = struct.Struct("<" + "".join(f"{count}{format}" for format, count in formats))
         self.start = len(prefix)
         self.end = self.start + self.fixed.size
-        """Where the strings begin."""
+        """Offset of the variable-length values."""
         self.lengths = tuple(i for i, (format, _) in enumerate(formats) if format == "i")
-        """The fields that hold lengths."""
+        """Indexes of the fields that hold value lengths."""
         self._formats = formats
 
     @cached_property
     def dtype(self) -> np.dtype[Any]:
-        """The fixed part as a row of a table with fields ``f0``, ``f1``, ..., each an array."""
+        """The structured dtype of the fixed part, with array fields ``f0``, ``f1``, ..."""
         types = {"q": "<i8", "d": "<f8", "?": "u1", "i": "<i4"}
         return np.dtype([(f"f{i}", types[format], (count,)) for i, (format, count) in enumerate(self._formats)])
 
     def table(self, payloads: list[bytes]) -> NDArray[Any]:
-        """The fixed parts of changesets of this shape, as rows.
+        """Parse the fixed parts of ``payloads`` into a structured array, one row per changeset.
 
         Raises:
-            CorruptionError: one is cut off or says a length that is not so.
+            CorruptionError: a payload is truncated or has inconsistent lengths.
         """
         start, end = self.start, self.end
         try:
@@ -130,7 +129,7 @@ class Shape:
 
     @staticmethod
     def ids_of(step: Step, rows: NDArray[Any]) -> NDArray[np.int64]:
-        """The ids of the elements of ``step``: a row for each changeset of ``rows``, which are from ``table``."""
+        """Return the element ids of ``step``, one row per changeset. ``rows`` comes from ``table``."""
         found = rows[f"f{step.first}"].astype(np.int64)
         return found + np.arange(step.rows) if step.action in ("node", "relationship") else found
 
@@ -160,10 +159,10 @@ def _shape_for(signature: tuple[Any, ...]) -> Shape | None:
 
 
 def shape_of(payload: bytes) -> Shape | None:
-    """The shape of an encoded changeset; None for one in the general form.
+    """Return the shape of an encoded changeset, or None if it uses the general form.
 
     Raises:
-        CorruptionError: there is no such shape.
+        CorruptionError: the shape is malformed.
     """
     if not payload or payload[0] != MARK:
         return None
@@ -192,7 +191,7 @@ def _read_shape(prefix: bytes) -> Shape:
 
 
 def _is_odd(step: tuple[str, tuple[str, ...], tuple[tuple[str, str], ...], int]) -> bool:
-    """Whether a step has not the names, values and elements that its action has."""
+    """Return whether a step's names, values or row count are invalid for its action."""
     action, names, values, rows = step
     if not 1 <= rows <= ROWS_MAX:
         return True
@@ -207,10 +206,10 @@ def _is_odd(step: tuple[str, tuple[str, ...], tuple[tuple[str, str], ...], int])
 
 
 def encode(changeset: Changeset) -> bytes | None:
-    """The compact form, None where the changeset has none.
+    """Encode a changeset compactly, or return None if it does not qualify.
 
     Raises:
-        ArithmeticOverflow: an integer does not fit 64 bits.
+        ArithmeticOverflow: an integer does not fit in 64 bits.
     """
     if changeset.drop_indexes or changeset.create_indexes or changeset.notes:
         return None
@@ -244,7 +243,7 @@ def encode(changeset: Changeset) -> bytes | None:
             return None
         fields += change.ids.tolist()
         signature.append(("unlabel" if change.remove else "label", (change.label,), (), len(change.ids)))
-    if len(deleted) or len(dropped):  # hardly any has either
+    if len(deleted) or len(dropped):  # deletes are rare
         for action, ids in (("delete", deleted), ("drop", dropped)):
             if len(ids) > ROWS_MAX:
                 return None
@@ -265,11 +264,11 @@ def encode(changeset: Changeset) -> bytes | None:
 
 
 def _write(properties: Any, fields: list[Any], heap: list[bytes]) -> tuple[tuple[str, str], ...]:
-    """Append the values of some elements, key by key; returns their keys and codes."""
+    """Append property values to ``fields`` and ``heap``, and return their (key, type code) pairs."""
     found: list[tuple[str, str]] = []
     for key in sorted(properties) if len(properties) > 1 else properties:
         values = properties[key].values()
-        if len(values) == 1:  # as most have
+        if len(values) == 1:  # the common case
             code = _CODES.get(values[0].__class__, "v")
             if code == "q" or code == "?":
                 fields += values
@@ -292,10 +291,10 @@ def _write(properties: Any, fields: list[Any], heap: list[bytes]) -> tuple[tuple
 
 
 def decode(payload: bytes, shape: Shape) -> Changeset:
-    """The changeset that an encoded one of ``shape`` is.
+    """Decode a compact changeset of the given shape.
 
     Raises:
-        CorruptionError: it is cut off or its values are none.
+        CorruptionError: the payload is truncated or holds invalid values.
     """
     try:
         fields = shape.fixed.unpack_from(payload, shape.start)

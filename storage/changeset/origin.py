@@ -1,8 +1,8 @@
-"""A transaction's origin as it stands in the log: before its changeset, which is as without one.
+"""Encoding of a transaction's origin (provenance) as an optional prefix of its log payload.
 
-    mark 1 | bytes of the origin 3 | origin, in MessagePack | changeset
+    marker (1 byte) | origin length (3 bytes) | origin in MessagePack | changeset
 
-A changeset without an origin begins with another byte, and has nothing of this.
+The changeset's own encoding is the same with or without the prefix.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from memoradb.core.limits import ANSWER_BYTES_MAX
 from memoradb.core.origin import Origin
 
 MARK: Final = 0x4F
-"""First byte; the compact form of a changeset begins with another one, and the general form with the tag of a list."""
+"""First byte of a payload with an origin. Neither changeset form starts with it."""
 _HEAD: Final = 4
 
 _encode: Final = msgspec.msgpack.Encoder().encode
@@ -24,7 +24,7 @@ _decode: Final = msgspec.msgpack.Decoder(tuple[str | None, str | None, str | Non
 
 
 def encode_origin(origin: Origin | None) -> bytes:
-    """An origin as bytes, none for None; an answer that is too large is left out."""
+    """Encode an origin, omitting an oversized answer. None encodes as empty bytes."""
     if origin is None:
         return b""
     answer = origin.answer
@@ -34,15 +34,15 @@ def encode_origin(origin: Origin | None) -> bytes:
 
 
 def join(origin: bytes, changeset: bytes) -> bytes:
-    """Both as the log has them; ``split`` takes them apart."""
+    """Combine an encoded origin and changeset into a log payload."""
     return (MARK | len(origin) << 8).to_bytes(_HEAD, "little") + origin + changeset
 
 
 def split(payload: bytes) -> tuple[bytes, bytes]:
-    """The encoded origin, empty where there is none, and the changeset.
+    """Split a log payload into (encoded origin, encoded changeset). The origin may be empty.
 
     Raises:
-        CorruptionError: it is cut off.
+        CorruptionError: the payload is truncated.
     """
     if not payload or payload[0] != MARK:
         return b"", payload
@@ -53,10 +53,10 @@ def split(payload: bytes) -> tuple[bytes, bytes]:
 
 
 def decode_origin(raw: bytes) -> Origin | None:
-    """The origin of ``split``; None where it is empty.
+    """Decode an origin returned by ``split``, or return None if it is empty.
 
     Raises:
-        CorruptionError: it is none.
+        CorruptionError: the origin is malformed.
     """
     if not raw:
         return None

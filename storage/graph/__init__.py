@@ -1,1 +1,6 @@
-"""Labels, slots and adjacency."""
+"""Graph topology: element ids, slots and adjacency.
+
+``slots`` maps ids to dense slots. For traversal, start with ``adjacency``, which combines an immutable ``csr`` base
+with an append-only ``delta``. ``row_gather`` and ``sums`` are the kernels for expansion and for sums over neighbours.
+``bitmaps`` converts between slot arrays and roaring bitmaps.
+"""

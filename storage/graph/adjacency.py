@@ -1,8 +1,8 @@
-"""Adjacency of one relationship type: a base in compressed rows, a delta of chains, neighbour sets on demand.
+"""The adjacency of one relationship type: an immutable CSR base, an append-only delta and cached neighbour sets.
 
-The base is immutable and in relationship-slot order for each node. A relationship is visible to a snapshot when its
-slot is below the snapshot's and it is not deleted by then. ``fold`` makes a new base of both; readers hold the state
-they began with.
+Each node's relationships are in slot order in the base. A snapshot sees a relationship if its slot is below the
+snapshot's slot count and it was not deleted by then. ``fold`` merges the delta into a new base, while readers keep the
+state they started with.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from .csr import EMPTY_CSR, Csr, fold_csr
 from .delta import Delta
 
 SET_BYTES: Final = 400
-"""What a neighbour set takes without its members."""
+"""Fixed overhead of a cached neighbour set."""
 
 
 class NeighbourSet(Struct, frozen=True):
@@ -36,7 +36,7 @@ class NeighbourSet(Struct, frozen=True):
 
 
 class AdjacencyState(Struct):
-    """Base and delta that belong together; replaced as a whole by ``fold``."""
+    """A base and its delta. ``fold`` replaces both atomically."""
 
     outgoing: Csr = EMPTY_CSR
     incoming: Csr = EMPTY_CSR
@@ -44,21 +44,21 @@ class AdjacencyState(Struct):
     top: int = 0
     """One above the highest relationship slot in the base."""
     size: int = 0
-    """Relationships in the base."""
+    """Number of relationships in the base."""
     sets: dict[tuple[int, bool], NeighbourSet] = field(default_factory=dict)
-    """Neighbour sets made so far, for the base alone, by node and whether going out."""
+    """Cached neighbour sets of the base, keyed by (node, outgoing)."""
     facts: dict[object, object] = field(default_factory=dict)
-    """What ``storage.facts`` found out about the base."""
+    """Results about the base cached by ``store.facts`` and ``store.statistics``."""
 
     @property
     def memory_bytes(self) -> int:
-        """What it takes in memory; neighbour sets by how many relationships a node has on average."""
+        """Memory used by base, delta and neighbour sets, the last estimated from the mean degree."""
         of_set = SET_BYTES + 8 * self.size // max(1, self.outgoing.rows if self.sets else 1)
         csr = self.outgoing.memory_bytes + self.incoming.memory_bytes
         return csr + self.delta.memory_bytes + of_set * len(self.sets)
 
     def follow(self, sources: IntArray, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
-        """(position, far end, relationship) of base and delta, by position and relationship; deleted ones too."""
+        """Return ordered (source position, neighbour, relationship) arrays, including deleted ones."""
         found = (self.outgoing if outgoing else self.incoming).follow(sources)
         if not self.delta.count:
             return found
@@ -70,10 +70,10 @@ class AdjacencyState(Struct):
         return positions.take(order), nodes.take(order), relationships.take(order)
 
     def neighbours(self, node: int, outgoing: bool, top: int, dead: BitMap) -> BitMap | None:
-        """The distinct neighbours of one node by relationships below ``top`` that are not ``dead``.
+        """Return a node's distinct neighbours over relationships below ``top`` that are not in ``dead``.
 
-        The base's part is made once and kept. None where it does not serve: the snapshot is older than the base, or
-        some of the node's relationships are deleted.
+        The base's part is cached. Return None if the cache does not apply, because the snapshot is older than the base
+        or some of the node's base relationships are deleted.
         """
         if self.top > top:
             return None
@@ -93,15 +93,15 @@ class AdjacencyState(Struct):
 
 
 class Adjacency:
-    """One type's relationships. One writer; any number of readers."""
+    """The adjacency of one relationship type. Supports one writer and concurrent readers."""
 
     def __init__(self) -> None:
         self.state = AdjacencyState()
         self._origin: Section | None = None
-        """The section of a checkpoint that holds the base, if one does."""
+        """The checkpoint section that stores the base, if any."""
 
     def append(self, sources: IntArray, targets: IntArray, relationships: IntArray, nodes: int = 0) -> None:
-        """New relationships by ascending slot; very many become part of the base at once, which covers ``nodes``."""
+        """Add relationships in slot order. Large batches go directly into a new base with ``nodes`` rows."""
         new = (sources.astype(np.int32), targets.astype(np.int32), relationships.astype(np.int32))
         if len(relationships) <= DELTA_EDGES_MAX:
             self.state.delta.append(*new)
@@ -111,25 +111,25 @@ class Adjacency:
         self.state, self._origin = made, None
 
     def append_one(self, source: int, target: int, relationship: int) -> None:
-        """One new relationship."""
+        """Add a single relationship to the delta."""
         self.state.delta.append_one(source, target, relationship)
 
     def is_due(self, at_rest: bool = False) -> bool:
-        """Whether a new base pays: reading so long a delta costs more. ``at_rest`` a shorter one is enough."""
+        """Return whether the delta is large enough to merge. ``at_rest`` (idle) lowers the threshold."""
         state = self.state
         count = state.delta.count
         return count > DELTA_EDGES_MAX or (at_rest and count * 8 > state.size)
 
     def fold(self, nodes: int) -> None:
-        """Base and delta into a new base that covers ``nodes`` nodes; called by the writer."""
+        """Merge the delta into a new base with ``nodes`` rows. Writer only."""
         *_, made = self.folded(nodes)
         if made is not None:
             self.install(made)
 
     def folded(self, nodes: int) -> Iterator[AdjacencyState | None]:
-        """The state with what the delta holds now in its base: the last item, after a None for each step.
+        """Merge the delta incrementally, yielding None after each step and finally the new state.
 
-        The writer may go on meanwhile. Nothing but None where the delta is empty.
+        The writer may run concurrently. If the delta is empty, only None is yielded.
         """
         state = self.state
         yield None
@@ -137,7 +137,7 @@ class Adjacency:
             yield from _merged(state, state.delta.edges(), nodes)
 
     def install(self, state: AdjacencyState) -> None:
-        """Take a folded state, with what came since in a delta of its own; called by the writer."""
+        """Switch to a merged state, carrying over the relationships added during the merge. Writer only."""
         delta = self.state.delta
         done = int(np.searchsorted(delta.relationship[: delta.count], state.top))
         rest = slice(done, delta.count)
@@ -146,7 +146,7 @@ class Adjacency:
         self._origin = None
 
     def edges(self) -> tuple[NDArray[np.int32], NDArray[np.int32], NDArray[np.int32]]:
-        """(source, target, slot) of all relationships, deleted ones too, in no order."""
+        """Return unordered (source, target, slot) arrays of all relationships, including deleted ones."""
         state = self.state
         base = state.outgoing
         return _joined((base.keys(), base.node, base.relationship), state.delta.edges())
@@ -154,7 +154,7 @@ class Adjacency:
     # --- dump and load
 
     def dump(self, name: str, state: AdjacencyState) -> Section:
-        """The base of ``state``, which was this adjacency's a moment ago; the section that it is in if there is one."""
+        """Return the checkpoint section for the base of ``state``, reusing the previous one if unchanged."""
         origin = self._origin
         if origin is not None and origin.name == name and origin.metadata["top"] == state.top:
             return origin
@@ -162,7 +162,7 @@ class Adjacency:
         return Section(name, arrays, {"top": state.top, "count": state.size})
 
     def installed(self, state: AdjacencyState, section: Section) -> None:
-        """The base of ``state`` is in a file now: read it from there. Called by the writer."""
+        """Map the base from its new checkpoint file, unless it has been replaced since. Writer only."""
         now = self.state
         if self._origin is section or now.top != state.top:
             return
@@ -171,7 +171,7 @@ class Adjacency:
         self._origin = section
 
     def load(self, section: Section, fresh: Section | None) -> None:
-        """Take what ``dump`` made, and the ends and slots of the delta; arrays are read when first used."""
+        """Restore the base lazily from ``section``, and the delta from ``fresh``."""
         arrays, self._origin = section.arrays, section
         csr = (Csr.mapped(arrays, "out_"), Csr.mapped(arrays, "in_"))
         self.state = AdjacencyState(*csr, Delta(), section.metadata["top"], section.metadata["count"])
@@ -182,11 +182,11 @@ class Adjacency:
 Triple = tuple[NDArray[np.int32], NDArray[np.int32], NDArray[np.int32]]
 
 FRESH = ("source", "target", "relationship")
-"""The arrays of a delta in a checkpoint."""
+"""Names of the delta's arrays in a checkpoint."""
 
 
 def fresh_section(name: str, state: AdjacencyState, top: int) -> Section | None:
-    """The relationships below ``top`` that the base of ``state`` lacks, None where there are none."""
+    """Return a checkpoint section for the delta's relationships below ``top``, or None if there are none."""
     edges = state.delta.edges()
     count = int(np.searchsorted(edges[2], top))
     return Section(name, {n: a[:count] for n, a in zip(FRESH, edges, strict=True)}) if count else None

@@ -1,4 +1,4 @@
-"""Roaring bitmaps of slots, and arrays: from one to the other."""
+"""Conversions between slot arrays, boolean masks and roaring bitmaps."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from memoradb.core.columns import BoolArray, IntArray
 
 
 def bitmap_of(slots: NDArray[Any]) -> BitMap:
-    """A set of slots; through ``array`` it is many times faster than from numpy.
+    """Convert slots to a bitmap. Going through ``array`` is many times faster than passing numpy data.
 
     >>> bitmap_of(np.array([3, 1]))
     BitMap([1, 3])
@@ -25,7 +25,7 @@ def bitmap_of(slots: NDArray[Any]) -> BitMap:
 
 
 def mask_of(bitmap: BitMap, size: int) -> BoolArray:
-    """For each slot below ``size`` whether it is in the set.
+    """Convert a bitmap to a boolean mask of length ``size``.
 
     >>> mask_of(BitMap([1, 5]), 3)
     array([False,  True, False])
@@ -37,7 +37,7 @@ def mask_of(bitmap: BitMap, size: int) -> BoolArray:
 
 
 def contained(slots: IntArray, bitmap: BitMap) -> BoolArray:
-    """Whether each slot is in the set; -1, which is no slot, is in none.
+    """Return a mask of the slots that are in ``bitmap``. The placeholder -1 never is.
 
     >>> contained(np.array([5, 1]), BitMap([1]))
     array([False,  True])
@@ -50,7 +50,7 @@ def contained(slots: IntArray, bitmap: BitMap) -> BoolArray:
 
 
 def below(slots: BitMap, top: int) -> BitMap:
-    """Those that are less than ``top``. The set itself where all are.
+    """Return the slots less than ``top``, without copying if all of them are.
 
     >>> below(BitMap([1, 5]), 5)
     BitMap([1])

@@ -24,21 +24,25 @@ Offsets: TypeAlias = NDArray[np.int32 | np.int64]
 PARTS = ("offsets", "node", "relationship")
 
 FOLD_EDGES = 1 << 17
-"""Relationships that one step of a fold works on: a few milliseconds."""
+"""Number of relationships merged per step, which takes a few milliseconds."""
 
 MOST_ROWS_MAX = 1 << 20
-"""Rows up to which the longest is looked for: a millisecond, once for each base."""
+"""Maximum number of rows for which the largest degree is computed (about 1 ms, once per base)."""
 
 
 class Csr(ReadLater):
-    """Row i's relationships are ``relationship[offsets[i]:offsets[i+1]]``, ascending, their far ends ``node[...]``."""
+    """Adjacency in one direction, as compressed sparse rows.
+
+    ``relationship[offsets[i]:offsets[i + 1]]`` holds node i's relationships in slot order. The same slice of ``node``
+    holds its neighbours.
+    """
 
     offsets: Offsets
-    """In 32 bits as long as they suffice."""
+    """Row boundaries, as int32 unless they need 64 bits."""
     node: Int32Array
     relationship: Int32Array
     node_estimate: Int32Array
-    """``node`` for estimates: of a base that nobody has used yet, it may be damaged."""
+    """``node`` without checksum verification. It may be corrupt, so use it only for estimates."""
     _most: int | None = None
 
     def __init__(self, offsets: Offsets, node: Int32Array, relationship: Int32Array) -> None:
@@ -48,7 +52,7 @@ class Csr(ReadLater):
 
     @staticmethod
     def mapped(arrays: Mapping[str, NDArray[Any]], prefix: str) -> Csr:
-        """One whose arrays are read when first used."""
+        """Create a CSR whose arrays are loaded on first use."""
         csr = Csr.__new__(Csr)
         csr.read_later(
             **{part: partial(arrays.__getitem__, prefix + part) for part in PARTS},
@@ -57,39 +61,39 @@ class Csr(ReadLater):
         return csr
 
     def arrays(self, prefix: str) -> dict[str, NDArray[Any]]:
-        """What ``mapped`` takes."""
+        """Return the arrays under the names that ``mapped`` expects."""
         return {prefix + part: getattr(self, part) for part in PARTS}
 
     @property
     def memory_bytes(self) -> int:
-        """What the arrays take in memory."""
+        """Memory used by the arrays, excluding mapped files."""
         held = (self.__dict__.get(part) for part in PARTS)
         return array_bytes(*(array for array in held if array is not None))
 
     @property
     def rows(self) -> int:
-        """Nodes that the arrays cover."""
+        """The number of rows, one per node slot."""
         return len(self.offsets) - 1
 
     def keys(self) -> Int32Array:
-        """The row of each relationship."""
+        """Return the row number of each relationship."""
         return np.repeat(np.arange(self.rows, dtype=np.int32), np.diff(self.offsets))
 
     def row(self, node: int) -> slice:
-        """Where one node's relationships are."""
+        """Return the slice of the arrays that holds a node's relationships."""
         if node >= self.rows:
             return slice(0, 0)
         return slice(int(self.offsets[node]), int(self.offsets[node + 1]))
 
     @property
     def most(self) -> int | None:
-        """No row has more relationships; None where there are so many rows that it is not worth a look."""
+        """The largest degree, or None if there are too many rows to compute it cheaply."""
         if self._most is None and self.rows <= MOST_ROWS_MAX:
             self._most = int((self.offsets[1:] - self.offsets[:-1]).max()) if self.rows else 0
         return self._most
 
     def degrees(self, sources: IntArray) -> IntArray:
-        """How many relationships each source has."""
+        """Return the degree of each source."""
         rows = self.rows
         if not rows:
             return np.zeros(len(sources), np.int64)
@@ -100,7 +104,7 @@ class Csr(ReadLater):
         return np.where(sources < rows, found, 0).astype(np.int64)
 
     def ends(self, sources: IntArray) -> IntArray:
-        """The far end of every relationship of the sources, in order: ``follow`` without the rest."""
+        """Return only the neighbour array of ``follow``."""
         if len(sources) == 1:
             return self.node[self.row(int(sources[0]))].astype(np.int64)
         if len(sources) and int(sources.max()) >= self.rows:
@@ -113,7 +117,7 @@ class Csr(ReadLater):
         return self.node.take(places).astype(np.int64)
 
     def follow(self, sources: IntArray) -> tuple[IntArray, IntArray, IntArray]:
-        """(position in ``sources``, far end, relationship) of every relationship of the sources, in order."""
+        """Return (source position, neighbour, relationship) arrays for the sources, in order."""
         if len(sources) == 1:
             row = self.row(int(sources[0]))
             nodes, relationships = self.node[row].astype(np.int64), self.relationship[row].astype(np.int64)
@@ -129,7 +133,7 @@ class Csr(ReadLater):
         degrees = self.offsets.take(sources + 1) - starts
         ends = degrees.cumsum()
         count = len(sources)
-        if count and ends.item(-1) == count and degrees.all():  # one each, as from a person to a city
+        if count and ends.item(-1) == count and degrees.all():  # every source has degree 1
             positions = ascending(0, count)
         else:
             positions = np.repeat(ascending(0, count), degrees)
@@ -139,9 +143,10 @@ class Csr(ReadLater):
 def fold_csr(
     base: Csr, keys: Int32Array, nodes: Int32Array, relationships: Int32Array, rows: int
 ) -> Iterator[Csr | None]:
-    """A base with more relationships, whose slots are above all of its own: the last item, after a None for each step.
+    """Merge relationships into ``base``, yielding None after each step and finally the new CSR.
 
-    Rows are merged range by range, so that no step takes long; relationships with one key keep their order.
+    The new slots must be higher than all slots in ``base``. The merge is stable, and works on one range of rows at a
+    time to keep steps short.
     """
     order = np.argsort(keys, kind="stable")
     keys = keys.take(order)
@@ -155,7 +160,7 @@ def fold_csr(
     node, relationship = allocate(total, np.int32), allocate(total, np.int32)
     first = 0
     while first < rows:
-        # As many rows as make one step, at least one.
+        # Take the rows that fit in FOLD_EDGES, but at least one.
         stop = max(
             first + 1, int(np.searchsorted(offsets, offsets[first] + offsets.dtype.type(FOLD_EDGES), "right")) - 1
         )

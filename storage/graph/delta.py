@@ -1,8 +1,8 @@
-"""The delta of adjacency: relationships since the base, as linked chains in int32 arrays (DESIGN 5.2).
+"""The adjacency delta: relationships added since the base was built, as linked lists in int32 arrays.
 
-``head[node]`` names the newest relationship of a node, ``next[edge]`` the one before it. An insert costs two writes in
-each direction. Readers walk while the writer links: an array is replaced by a larger one before anything points beyond
-the old one, and a chain is whole before its head is set. So a reader takes ``head`` first and the other arrays after.
+``head[node]`` is a node's newest edge and ``next[edge]`` its predecessor, so an insert costs two writes per direction.
+Readers take no locks. The writer grows an array before anything points past its old end, and sets ``head`` last.
+Readers must therefore read ``head`` before the other arrays.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ Int32Array = NDArray[np.int32]
 _NONE = np.zeros(0, np.int64)
 
 COUNTED_MIN = 1_024
-"""Nodes whose degrees are asked for together, from which on those of all nodes are counted."""
+"""Minimum number of nodes in a request that justifies counting the degrees of all nodes."""
 
 
 class Chains:
-    """One direction: linked lists in arrays."""
+    """The per-node linked lists for one direction."""
 
     __slots__ = ("head", "next")
 
@@ -32,7 +32,7 @@ class Chains:
         self.next: Int32Array = np.zeros(0, np.int32)
 
     def link(self, keys: Int32Array, first: int) -> None:
-        """Edges ``first``, ``first + 1``, ... with these keys."""
+        """Prepend edges ``first``, ``first + 1``, ... to the lists of the nodes in ``keys``."""
         count = len(keys)
         self.head = grown(self.head, int(keys.max()) + 1, len(self.head), -1)
         self.next = grown(self.next, first + count, first, -1)
@@ -53,7 +53,7 @@ class Chains:
         self.head[ordered.take(ends)] = edges.take(ends)
 
     def link_one(self, key: int, edge: int) -> None:
-        """One edge."""
+        """Prepend one edge to the list of node ``key``."""
         if key >= len(self.head):
             self.head = grown(self.head, key + 1, len(self.head), -1)
         if edge >= len(self.next):
@@ -63,7 +63,7 @@ class Chains:
 
 
 class Delta:
-    """The relationships since the base: their ends and slots, linked in both directions."""
+    """The relationships added since the base was built, linked in both directions."""
 
     __slots__ = ("_degrees", "count", "incoming", "outgoing", "relationship", "source", "target")
 
@@ -75,10 +75,10 @@ class Delta:
         self.outgoing = Chains()
         self.incoming = Chains()
         self._degrees: dict[bool, tuple[int, IntArray]] = {}
-        """By direction: how many relationships there were when they were counted, and how many each node has."""
+        """Cached (edge count, degree array) per direction."""
 
     def append(self, sources: Int32Array, targets: Int32Array, relationships: Int32Array) -> None:
-        """New relationships, by ascending slot."""
+        """Append relationships, which must be in slot order."""
         first, stop = self.count, self.count + len(sources)
         if first == stop:
             return
@@ -93,7 +93,7 @@ class Delta:
         self.count = stop
 
     def append_one(self, source: int, target: int, relationship: int) -> None:
-        """One new relationship, of a higher slot."""
+        """Append one relationship, whose slot must be the highest so far."""
         first = self.count
         if first >= min(len(self.source), len(self.target), len(self.relationship)):
             self.source = grown(self.source, first + 1, first)
@@ -106,19 +106,20 @@ class Delta:
 
     @property
     def memory_bytes(self) -> int:
-        """What the arrays take in memory."""
+        """Memory used by the delta's arrays."""
         heads = (self.outgoing.head, self.outgoing.next, self.incoming.head, self.incoming.next)
         return array_bytes(self.source, self.target, self.relationship, *heads)
 
     def edges(self) -> tuple[Int32Array, Int32Array, Int32Array]:
-        """(source, target, relationship) of all, by ascending slot."""
+        """Return the (source, target, relationship) arrays, in slot order."""
         count = self.count
         return self.source[:count], self.target[:count], self.relationship[:count]
 
     def degrees(self, outgoing: bool, at_once: int) -> tuple[int, IntArray] | None:
-        """How many relationships were counted, and how many of them each node has; nodes above have none.
+        """Return (edges counted, degree per node). Nodes beyond the array have degree zero.
 
-        Kept until there are more; None where they would have to be counted for fewer than ``COUNTED_MIN`` nodes.
+        The result is cached until the delta grows. On a cache miss, return None if the request covers fewer than
+        ``COUNTED_MIN`` nodes (``at_once``).
         """
         count = self.count
         known = self._degrees.get(outgoing)
@@ -130,7 +131,7 @@ class Delta:
         return known
 
     def walk(self, sources: IntArray, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
-        """(position in ``sources``, far end, relationship) of every chained edge, in no order."""
+        """Follow the sources' lists and return unordered (source position, neighbour, relationship) arrays."""
         chains = self.outgoing if outgoing else self.incoming
         head = chains.head
         inside = np.flatnonzero(sources < len(head))

@@ -1,8 +1,8 @@
-"""Many rows of compressed sparse rows, one after the other: the inner loop of every expansion.
+"""Concatenation of selected CSR rows: the inner loop of every expansion.
 
-SciPy has it compiled (``csr_row_index``, under a private name): five times faster than to compute the place of every
-element in numpy and to take from there. Its module is loaded by itself: ``scipy.sparse`` takes a tenth of a second to
-import, the module half a millisecond. Where it cannot be had, or the arrays are of other types, numpy does it.
+SciPy's private ``csr_row_index`` is five times faster than computing indexes in numpy. Its extension module is loaded
+directly, which takes 0.5 ms instead of the 100 ms of importing ``scipy.sparse``. The numpy version is the fallback if
+the routine is missing or the dtypes differ.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 from memoradb.core.columns import IntArray
 
 COMPILED_MIN: Final = 64
-"""Elements below which numpy's overhead and the conversion of the rows even out."""
+"""Minimum number of output elements for which the compiled routine beats numpy."""
 
 
 @cache
@@ -42,15 +42,15 @@ def gather_rows(
     starts: IntArray,
     ends: IntArray,
 ) -> tuple[IntArray, IntArray]:
-    """Of each row its elements of two arrays, in order.
+    """Concatenate the selected rows of two parallel CSR arrays.
 
     Args:
-        offsets: row i is ``first[offsets[i]:offsets[i + 1]]``, and the same of ``second``.
-        first: an array of elements.
-        second: another, as long.
-        rows: each exists; they may come more than once.
+        offsets: row i is ``first[offsets[i]:offsets[i + 1]]``, and the same slice of ``second``.
+        first: the first element array.
+        second: the second element array, of the same length.
+        rows: valid row numbers, possibly repeated.
         starts: ``offsets[rows]``.
-        ends: by place in ``rows``, the elements of all rows up to it: the running sum of their lengths.
+        ends: the cumulative lengths of the selected rows.
     """
     count = int(ends[-1]) if len(ends) else 0
     if count >= COMPILED_MIN and offsets.dtype == first.dtype == second.dtype == np.int32:
@@ -65,7 +65,7 @@ def gather_rows(
 def gather_rows_slowly(
     first: NDArray[np.int32], second: NDArray[np.int32], starts: IntArray, ends: IntArray
 ) -> tuple[IntArray, IntArray]:
-    """The same in numpy."""
+    """Compute ``gather_rows`` in plain numpy."""
     count = int(ends[-1]) if len(ends) else 0
     lengths = np.diff(ends, prepend=0)
     places = np.repeat(starts - (ends - lengths), lengths)

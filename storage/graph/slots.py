@@ -1,10 +1,10 @@
-"""Ids and slots: identity, and the order of application (DESIGN 5.2).
+"""The mapping between element ids and slots.
 
-An id is given out when an element is first created, and never again; a slot is the element's place in the order in
-which commits were applied. Everything inside the engine is by slot; ids appear at the borders.
+An id is assigned when an element is created and is never reused. A slot is the element's dense position in apply order.
+The engine works with slots internally and uses ids in the log and in results.
 
-Mostly one follows the other: ids are *runs*, and only where a run begins is kept (16 bytes). An id that was reserved
-and not used, or used by a later commit, begins a new run.
+Ids and slots mostly advance together, so the mapping is run-length encoded at 16 bytes per run. An id that is reserved
+but unused, or committed out of order, starts a new run.
 """
 
 from __future__ import annotations
@@ -31,30 +31,30 @@ from ..disk.section import ReadLater, Section, assembled, chunk_slice, chunks_of
 
 @dataclass(frozen=True, slots=True)
 class Runs:
-    """Where runs of consecutive ids begin. Never changed: a new run makes a new object."""
+    """An immutable run-length encoding of the mapping from slots to ids."""
 
     slots: IntArray
-    """First slots, ascending."""
+    """The first slot of each run, ascending."""
     ids: IntArray
-    """The ids of these."""
+    """The first id of each run."""
     order: IntArray | None = None
-    """Runs by ascending id; None where that is the order they are in."""
+    """The permutation that sorts the runs by id, or None if they are already sorted."""
 
     plain: bool = field(init=False)
-    """Whether every id is its slot."""
+    """Whether every id equals its slot."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "plain", not len(self.slots) or (len(self.slots) == 1 and int(self.ids[0]) == 0))
 
     def ids_of(self, slots: IntArray) -> IntArray:
-        """Ids of slots that exist."""
+        """Map existing slots to ids."""
         if self.plain:
             return np.asarray(slots, np.int64)
         run = np.searchsorted(self.slots, slots, side="right") - 1
         return slots + (self.ids - self.slots).take(run)
 
     def slots_of(self, ids: IntArray, count: int) -> IntArray:
-        """Slots of ids, of ``count`` elements; -1 for unknown ones."""
+        """Map ids to slots in a table of ``count`` elements. Unknown ids map to -1."""
         if self.plain:
             return np.where((ids >= 0) & (ids < count), ids, -1)
         first = self.ids if self.order is None else self.ids.take(self.order)
@@ -66,13 +66,13 @@ class Runs:
         return np.where((place >= 0) & (found < stops), found, -1)
 
     def slot_of(self, identity: int, count: int) -> int:
-        """The slot of one id, -1 for an unknown one."""
+        """Return the slot of an id, or -1 if it is unknown."""
         if self.plain:
             return identity if 0 <= identity < count else -1
         return int(self.slots_of(np.array([identity], np.int64), count)[0])
 
     def extended(self, slots: IntArray, ids: IntArray) -> Runs:
-        """With more runs at the end."""
+        """Return a copy with additional runs appended."""
         all_slots, all_ids = np.concatenate([self.slots, slots]), np.concatenate([self.ids, ids])
         if self.order is None and bool((np.diff(all_ids[max(0, len(self.ids) - 1) :]) > 0).all()):
             return Runs(all_slots, all_ids)
@@ -86,7 +86,7 @@ NO_RUNS: Final = Runs(np.zeros(0, np.int64), np.zeros(0, np.int64))
 
 
 class ElementTable(ReadLater):
-    """Ids and slots of one kind of element, and which are deleted. One writer; ids are reserved by any thread."""
+    """The ids, slots and deletions of nodes or relationships. Single writer; ``reserve`` is thread-safe."""
 
     runs: Runs
 
@@ -94,20 +94,20 @@ class ElementTable(ReadLater):
         self.count = 0
         self.next_id = 0
         self.dead = BitMap()
-        """Deleted slots; replaced, never changed, so that a snapshot keeps its own."""
+        """Deleted slots. Copy-on-write, so that snapshots keep their version."""
         self._reserving = threading.Lock()
         self._next_in_run = 0
         self.runs = NO_RUNS
 
     def reserve(self, count: int) -> int:
-        """The first of ``count`` new ids; never handed out again, used or not."""
+        """Reserve ``count`` consecutive ids and return the first. Ids are never reused."""
         with self._reserving:
             first = self.next_id
             self.next_id = first + count
             return first
 
     def append(self, ids: IntArray) -> IntArray:
-        """Slots for new ids."""
+        """Assign slots to new ids and return them."""
         first, count = self.count, len(ids)
         if not count:
             return np.zeros(0, np.int64)
@@ -127,7 +127,7 @@ class ElementTable(ReadLater):
         return np.arange(first, first + count)
 
     def append_one(self, identity: int) -> int:
-        """The slot of one new id: what most commits need."""
+        """Assign a slot to a single new id. Fast path for the common case."""
         slot = self.count
         if not slot or identity != self._next_in_run:
             self.runs = self.runs.extended(np.array([slot], np.int64), np.array([identity], np.int64))
@@ -139,31 +139,31 @@ class ElementTable(ReadLater):
         return slot
 
     def ids_of(self, slots: IntArray) -> IntArray:
-        """Ids of slots that exist."""
+        """Map existing slots to ids."""
         return self.runs.ids_of(slots)
 
     def slots_of(self, ids: IntArray) -> IntArray:
-        """Slots of ids, -1 for unknown ones."""
+        """Map ids to slots. Unknown ids map to -1."""
         runs, count = self.runs, self.count
         if len(ids) == 1:
             return np.array((runs.slot_of(ids.item(0), count),), np.int64)
         return runs.slots_of(ids, count)
 
     def slot_of(self, identity: int) -> int:
-        """The slot of one id, -1 for an unknown one."""
+        """Return the slot of an id, or -1 if it is unknown."""
         return self.runs.slot_of(identity, self.count)
 
     @property
     def memory_bytes(self) -> int:
-        """What ids and deletions take in memory."""
-        runs = self.__dict__.get("runs", NO_RUNS)  # unless they were never read
+        """Memory used by the id runs and the deletion bitmap."""
+        runs = self.__dict__.get("runs", NO_RUNS)  # do not trigger a lazy load
         order = () if runs.order is None else (runs.order,)
         return array_bytes(runs.slots, runs.ids, *order) + bitmap_bytes(self.dead)
 
     # --- dump and load
 
     def dump(self, name: str, count: int) -> Section:
-        """The ids of the first ``count`` slots."""
+        """Return a checkpoint section with the ids of the first ``count`` slots."""
         runs = self.runs
         stop = int(np.searchsorted(runs.slots, count))
         last = self._id_before(runs, stop, count)
@@ -174,14 +174,14 @@ class ElementTable(ReadLater):
         return int(runs.ids[stop - 1]) + count - 1 - int(runs.slots[stop - 1]) if stop else -1
 
     def load(self, section: Section, next_id: int, dead: BitMap) -> None:
-        """Take what ``dump`` made."""
+        """Restore the table from a section produced by ``dump``."""
         self.count, self.next_id, self.dead = section.metadata["count"], next_id, dead
         self._next_in_run = section.metadata["last"] + 1
         self.read_later(runs=lambda: NO_RUNS.extended(section.arrays["slots"], section.arrays["ids"]))
 
 
 CODE_TYPES: Final = (np.uint8, np.uint16, np.int32)
-"""What type codes are kept in: the smallest that holds them."""
+"""Candidate dtypes for relationship type codes. The smallest that fits is used."""
 
 _CODES_MAX: Final = {np.dtype(kind).itemsize: np.iinfo(kind).max for kind in CODE_TYPES}
 
@@ -189,7 +189,7 @@ ENDS: Final = ("type_code", "source", "target")
 
 
 class RelationshipTable(ElementTable):
-    """The same, with each relationship's type code and the slots of its ends. Nothing of a row ever changes."""
+    """An element table that also stores each relationship's type code and endpoints. Rows are immutable."""
 
     type_code: NDArray[Any]
     source: NDArray[np.int32]
@@ -200,12 +200,12 @@ class RelationshipTable(ElementTable):
         self.type_code = np.zeros(0, np.uint8)
         self.source, self.target = np.zeros(0, np.int32), np.zeros(0, np.int32)
         self._sections: dict[int, Section] = {}
-        """By number: chunks that are in files."""
+        """The checkpoint section of each chunk, by chunk number."""
         self._mapped: set[tuple[str, int]] = set()
-        """Parts of columns whose memory is a file's."""
+        """The (column, chunk) pairs that are memory-mapped from files."""
 
     def extend(self, ids: IntArray, type_code: int, sources: IntArray, targets: IntArray) -> IntArray:
-        """Slots for new relationships of one type."""
+        """Append relationships of one type and return their slots."""
         first, stop = self.count, self.count + len(ids)
         if type_code > np.iinfo(self.type_code.dtype).max:
             self._mapped = {part for part in self._mapped if part[0] != "type_code"}
@@ -220,7 +220,7 @@ class RelationshipTable(ElementTable):
         return self.append(ids)
 
     def extend_one(self, identity: int, type_code: int, source: int, target: int) -> int:
-        """The slot for one new relationship."""
+        """Append a single relationship and return its slot."""
         slot = self.count
         code, sources, targets = self.type_code, self.source, self.target
         if (
@@ -238,7 +238,7 @@ class RelationshipTable(ElementTable):
 
     @property
     def memory_bytes(self) -> int:
-        """The same, with the ends that are in no file."""
+        """Memory used by the table, including the type and endpoint arrays that are not file-backed."""
         found = super().memory_bytes
         for name in ENDS:
             array = self.__dict__.get(name)
@@ -248,7 +248,7 @@ class RelationshipTable(ElementTable):
         return found
 
     def dump_rows(self, name: str, count: int) -> list[Section]:
-        """The ends of the first ``count`` slots, a section for each chunk; the known ones where a chunk is full."""
+        """Return one checkpoint section per chunk of the first ``count`` rows, reusing unchanged ones."""
         found: list[Section] = []
         columns = {column: getattr(self, column) for column in ENDS}
         for chunk in chunks_of(count):
@@ -263,7 +263,7 @@ class RelationshipTable(ElementTable):
         return found
 
     def load_rows(self, sections: Sequence[Section], code_type: str) -> None:
-        """Take what ``dump_rows`` made; arrays are read when first needed."""
+        """Restore the rows from the sections of ``dump_rows``. Arrays are loaded on first use."""
         self._sections = dict(enumerate(sections))
         self._mapped = {(c, n) for c in ENDS for n, s in enumerate(sections) if s.metadata["rows"] == CHUNK_ROWS}
         types = {"type_code": np.dtype(code_type), "source": np.int32, "target": np.int32}
@@ -271,7 +271,7 @@ class RelationshipTable(ElementTable):
         self.read_later(**self._later, **later)
 
     def installed(self, sections: Sequence[Section], first: int, stop: int) -> None:
-        """The chunks are in files now: let those from ``first`` on stand in for memory. Called by the writer."""
+        """Map the full chunks in ``[first:stop]`` from their new checkpoint files. Writer only."""
         for chunk, section in list(enumerate(sections))[first:stop]:
             whole = section.metadata["rows"] == CHUNK_ROWS and section.metadata["code"] == self.type_code.dtype.str
             for column in ENDS:

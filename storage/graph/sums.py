@@ -1,8 +1,8 @@
-"""Sums over neighbours without listing them: degrees, and a step of message passing.
+"""Degrees and sums over neighbours, computed without materializing the neighbours.
 
-A step is the product of a sparse matrix, the adjacency, with a vector of numbers by node. Rows are taken in parts of a
-bounded number of relationships, so that no call takes long; SciPy's product reads the CSR arrays as they are (2.4M
-relationships: 3 ms; to gather the numbers and add them up in numpy: 7; by differences of running sums: 15).
+A sum over neighbours, one step of message passing, is the product of the adjacency matrix and a per-node vector. Rows
+are processed in bounded parts to keep each call short. SciPy multiplies the CSR arrays directly: 3 ms for 2.4M
+relationships, against 7 ms for a numpy gather and 15 ms for prefix sums.
 """
 
 from __future__ import annotations
@@ -22,17 +22,17 @@ if TYPE_CHECKING:
     from .adjacency import AdjacencyState, Csr
 
 PART_EDGES: Final = 1 << 17
-"""Relationships that are added up in one call: half a millisecond."""
+"""Number of relationships summed per call, which takes about 0.5 ms."""
 
 MANY: Final = 1_024
-"""Sources from which on it is looked at whether they are most nodes of a range."""
+"""Minimum number of sources for which the dense-range path is considered."""
 
 RUN_SHARE: Final = 3
-"""Sources with more than one in so many of the relationships of all rows between them are not picked out of these."""
+"""Process a whole range of rows if the sources account for more than 1/RUN_SHARE of it."""
 
 
 def base_degrees(csr: Csr, sources: IntArray) -> IntArray:
-    """How many neighbours each source has in the base."""
+    """Return the degree of each source in the base."""
     rows, count = csr.rows, len(sources)
     if count < MANY or not rows or not count:
         return csr.degrees(sources)
@@ -40,7 +40,7 @@ def base_degrees(csr: Csr, sources: IntArray) -> IntArray:
     first, last = (run.start, run.stop - 1) if run is not None else (int(sources.min()), int(sources.max()))
     if last >= rows or count * RUN_SHARE < last - first:
         return csr.degrees(sources)
-    # Most nodes of a range: the differences of all offsets there, one after the other.
+    # The sources are dense, so one sequential pass over the range's offsets is cheaper.
     offsets = csr.offsets[first : last + 2]
     degrees = offsets[1:] - offsets[:-1]
     if run is not None:
@@ -49,11 +49,11 @@ def base_degrees(csr: Csr, sources: IntArray) -> IntArray:
 
 
 def base_sums(csr: Csr, sources: IntArray, values: NDArray[Number]) -> NDArray[Number]:
-    """For each source the sum of ``values``, by node, over its neighbours in the base. They are as many as nodes."""
+    """Sum ``values``, indexed by node slot, over each source's neighbours in the base."""
     rows = csr.rows
     if not rows or not len(sources):
         return np.zeros(len(sources), values.dtype)
-    if len(values) < rows:  # a deleted node that its relationships still name adds nothing
+    if len(values) < rows:  # deleted nodes that relationships still refer to contribute zero
         values = np.concatenate([values, np.zeros(rows - len(values), values.dtype)])
     run = _run(sources)
     if run is not None:
@@ -88,7 +88,7 @@ def base_sums(csr: Csr, sources: IntArray, values: NDArray[Number]) -> NDArray[N
 def neighbour_sums(
     state: AdjacencyState, sources: IntArray, outgoing: bool, values: NDArray[Any] | None, top: int
 ) -> NDArray[Any]:
-    """Sums over base and delta (``values`` None: degrees), by relationships below ``top``; deleted ones too."""
+    """Sum over base and delta relationships below ``top``, even deleted ones. Without ``values``, count."""
     csr = state.outgoing if outgoing else state.incoming
     sums = base_degrees(csr, sources) if values is None else base_sums(csr, sources, values)
     delta = state.delta
@@ -109,7 +109,7 @@ def neighbour_sums(
         known = np.flatnonzero(nodes < len(values))
         np.add.at(sums, positions.take(known), values.take(nodes.take(known)))
         return sums
-    # So many sources that it is less to look at all of the delta than to walk its chains.
+    # With this many sources, scanning the whole delta is cheaper than following its lists.
     near, far, relationships = delta.edges()
     count = int(np.searchsorted(relationships, top))
     near, far = (near[:count], far[:count]) if outgoing else (far[:count], near[:count])
@@ -125,12 +125,12 @@ def neighbour_sums(
 
 
 def _run(sources: IntArray) -> range | None:
-    """The sources as a range, where they are one."""
+    """Return the sources as a range if they are consecutive, otherwise None."""
     return range(sources.item(0), sources.item(-1) + 1) if is_run(sources) else None
 
 
 def _parts(offsets: NDArray[Any], first: int, stop: int) -> list[tuple[int, int]]:
-    """Ranges of rows with at most ``PART_EDGES`` relationships together, one row at least."""
+    """Split rows into ranges of at most ``PART_EDGES`` relationships, but at least one row each."""
     parts: list[tuple[int, int]] = []
     while first < stop:
         end = int(np.searchsorted(offsets[: stop + 1], int(offsets[first]) + PART_EDGES, "right")) - 1
@@ -151,7 +151,7 @@ def _row_sums(
 
 
 def _product(offsets: NDArray[Any], node: NDArray[np.int32], values: NDArray[Number]) -> NDArray[Number]:
-    """The sum of the values of each row's nodes; ``offsets`` from 0."""
+    """Sum ``values`` over the nodes of each row. ``offsets`` must start at 0."""
     out = np.zeros(len(offsets) - 1, values.dtype)
     count = len(node)
     if not count:
@@ -169,7 +169,7 @@ def _ones(kind: str) -> NDArray[Any]:
 
 @cache
 def _csr_product() -> Any:
-    """SciPy's product of a CSR matrix and a vector, on bare arrays; imported when first needed: it takes a while."""
+    """Return SciPy's raw CSR matrix-vector routine. The import is slow, so it is deferred."""
     from scipy.sparse import _sparsetools  # pyright: ignore[reportPrivateUsage]
 
     return _sparsetools.csr_matvec  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType, reportUnknownVariableType]

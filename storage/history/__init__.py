@@ -1,4 +1,9 @@
-"""The past: any state that is still kept, and what led from one to the next."""
+"""Time travel: past states of the graph, the change feed, and the versions of single elements.
+
+Start with ``history``. It reads commits through ``records``, implemented by ``log_records`` on disk and
+``memory_records`` in memory. ``replay_cursor`` reconstructs past states. ``versions`` derives an element's history from
+the commits that ``change_index`` finds for it.
+"""
 
 from .history import History
 from .records import Answered, Commit

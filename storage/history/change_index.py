@@ -1,9 +1,8 @@
-"""Which elements a stretch of the past touched, so that one element's history need not read all of it.
+"""A skip index over the log, so that reading one element's history does not scan every commit.
 
-The log is seen as *blocks* of so many positions. Of each block that was read once the ids that it touched are kept, as
-bitmaps of a few kilobytes; a file beside the log keeps those of many blocks. All of it is derived: what is missing or
-damaged is found again by reading the log. An id may be named by a block that has nothing of it (ids are taken modulo
-2^32), never the other way round.
+The log is divided into blocks of ``BLOCK`` positions. The first read of a block stores the ids it changed in bitmaps of
+a few kilobytes, which are persisted in groups. Missing or damaged files are rebuilt from the log. Ids are stored modulo
+2^32, so the index has false positives but no false negatives.
 """
 
 from __future__ import annotations
@@ -30,9 +29,9 @@ from ..view import Element
 from .records import Entry, Records
 
 BLOCK: Final = 4_096
-"""Positions of one block."""
+"""Number of log positions per block."""
 FILE_BLOCKS: Final = 64
-"""Blocks that one file is about."""
+"""Number of blocks per index file."""
 _MASK: Final = 0xFFFFFFFF
 _MAGIC: Final = b"MEMORTCH"
 _HEAD: Final = struct.Struct("<8sII")
@@ -44,33 +43,33 @@ _ACTIONS: Final = {
 
 
 class ChangedIds(Struct, frozen=True):
-    """The ids that a block touched."""
+    """The ids created, updated or deleted in one block of the log."""
 
     nodes: BitMap
     relationships: BitMap
 
     def names(self, element: Element, identity: int) -> bool:
-        """Whether the block may have something of an element."""
+        """Return whether the block may contain a change to the element."""
         return identity & _MASK in (self.nodes if element is Element.NODE else self.relationships)
 
 
 class ChangeIndex:
-    """What is known of the blocks of one log. Any number of threads."""
+    """The lazily built change index of one log. Thread-safe."""
 
     def __init__(self, records: Records, vfs: Vfs | None = None, directory: str = "") -> None:
-        """``directory`` is where files are kept; without a ``vfs`` there are none."""
+        """Create an index that is persisted in ``directory``, or kept in memory if ``vfs`` is None."""
         self._records = records
         self._vfs = vfs
         self._directory = directory
         self._known: dict[int, ChangedIds] = {}
         self._looked: set[int] = set()
-        """Files that were looked for."""
+        """Numbers of the index files for which a load was already attempted."""
         self._lock = threading.Lock()
 
     def entries_of(
         self, element: Element, identity: int, after: int, upto: int, check: Callable[[], None] = lambda: None
     ) -> Iterator[Entry]:
-        """The changesets that touch an element, in order; ``check`` is called for every block."""
+        """Yield the log entries that change an element, in order. Calls ``check`` once per block."""
         while after < upto:
             check()
             block = after // BLOCK
@@ -109,13 +108,13 @@ class ChangeIndex:
                 path = self._path(first // FILE_BLOCKS)
                 self._vfs.write_atomically(path, _HEAD.pack(_MAGIC, first, crc32c(raw)) + raw)
             except StorageError:
-                return  # a full disk: it stays in memory, and is found again next time
+                return  # for example a full disk: keep the blocks in memory and rebuild them after a restart
 
     def _path(self, number: int) -> str:
         return f"{self._directory}/touched-{number:06d}.bin"
 
     def _read(self, vfs: Vfs, number: int) -> dict[int, ChangedIds]:
-        """What a file says; nothing where there is none or it is damaged."""
+        """Load the blocks of an index file. A missing or damaged file gives an empty result."""
         path = self._path(number)
         try:
             data = vfs.read(path) if vfs.exists(path) else b""
@@ -137,7 +136,7 @@ class ChangeIndex:
 
 
 def changed_ids(entries: Iterable[Entry]) -> ChangedIds:
-    """The ids of everything that was created, changed or deleted."""
+    """Collect the ids of all elements that the entries create, update or delete."""
     small, large = _by_shape(entries)
     found: dict[Element, list[BitMap]] = {Element.NODE: [BitMap()], Element.RELATIONSHIP: [BitMap()]}
     for shape, these in small.items():
@@ -153,7 +152,7 @@ def changed_ids(entries: Iterable[Entry]) -> ChangedIds:
 
 
 def matching(entries: Iterable[Entry], element: Element, identity: int) -> list[Entry]:
-    """Those that touch an element, in order."""
+    """Return the entries that change an element, in log order."""
     small, large = _by_shape(entries)
     found: list[Entry] = []
     for shape, these in small.items():
@@ -172,7 +171,7 @@ def matching(entries: Iterable[Entry], element: Element, identity: int) -> list[
 
 
 def _by_shape(entries: Iterable[Entry]) -> tuple[dict[Shape, list[Entry]], list[Entry]]:
-    """Those in the compact form by their shape, and the others."""
+    """Split entries into compact ones, grouped by shape, and all others."""
     small: dict[Shape, list[Entry]] = {}
     large: list[Entry] = []
     for entry in entries:
@@ -195,7 +194,7 @@ def _ids(shape: Shape, rows: NDArray[Any], element: Element) -> Iterator[IntArra
 
 
 def _ids_of(changeset: Changeset, element: Element) -> tuple[list[tuple[int, int]], list[IntArray]]:
-    """(first id, count) of what a changeset creates, and the ids of what it changes or deletes."""
+    """Return the (first id, count) runs that a changeset creates, and the ids it updates or deletes."""
     single = [change.ids for change in changeset.properties if change.element is element]
     if element is Element.NODE:
         single += (change.ids for change in changeset.labels)

@@ -1,4 +1,4 @@
-"""Reading at any position that is kept, and following what is committed."""
+"""Reads at any retained log position, and the feed of committed changes."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ from .versions import Version, version_at, versions
 
 
 class History:
-    """The past of one graph. Any number of threads.
+    """The history of one graph. Thread-safe.
 
-    A state is made from the nearest checkpoint, or a state before it that is kept in the cache, and the log from there.
+    A past state is rebuilt by replaying the log from the nearest earlier checkpoint or cached state.
     """
 
     def __init__(
@@ -37,15 +37,15 @@ class History:
         directory: str = "",
         forgets: bool = False,
     ) -> None:
-        """Nothing is read yet.
+        """Set up the history without reading anything.
 
         Args:
-            records: what is kept.
-            present: the newest committed state.
-            bytes_max: what states of the past may take in memory, for as long as nobody reads them.
-            vfs: a disk for what is worth keeping of what was found out.
-            directory: where on it.
-            forgets: the horizon may move: what is before it is not shown even where it is still in memory.
+            records: the source of retained commits and checkpoints.
+            present: returns the latest committed snapshot.
+            bytes_max: memory budget of the cache of past states.
+            vfs: the file system for the change index, or None to keep it in memory.
+            directory: where to store the change index.
+            forgets: whether the horizon can advance. States before it are then refused even if cached.
         """
         self._records = records
         self._present = present
@@ -54,12 +54,12 @@ class History:
         self._numbers = count(1)
         self._making = threading.Lock()
         self._cursors: dict[int, int] = {}
-        """By position: the number of the cursor that holds the state. Replaced, never changed."""
+        """Maps a log position to the number of the cursor that holds its snapshot. Copy-on-write."""
         self._change_index = ChangeIndex(records, vfs, directory)
         self._committed = threading.Condition()
         self._waiting = 0
         self.replayed = 0
-        """Changesets that were applied to make states of the past."""
+        """Total number of changesets replayed to rebuild past states."""
 
     @property
     def horizon(self) -> int:
@@ -69,10 +69,10 @@ class History:
     # --- states
 
     def at(self, position: int) -> Snapshot:
-        """The graph as of a log position; the present itself where that is what is asked for.
+        """Return a snapshot of the graph as of a log position.
 
         Raises:
-            HistoryUnavailable: it is no longer kept, or not there yet.
+            HistoryUnavailable: the position is no longer retained or not committed yet.
         """
         present = self._present()
         if position == present.position:
@@ -95,13 +95,13 @@ class History:
         return found
 
     def _held(self, position: int) -> Snapshot | None:
-        """A state that is in the cache."""
+        """Return the cached snapshot at ``position``, or None."""
         number = self._cursors.get(position)
         cursor = None if number is None else self._views.get(number)
         if cursor is None:
             return None
         found = cursor.snapshot(position)
-        if cursor.is_to_be_measured():  # columns are read when they are first used: it may have grown
+        if cursor.is_to_be_measured():  # columns load lazily, so the store may have grown
             self._views.put(cursor.number, cursor, cursor.bytes)
         return found
 
@@ -119,7 +119,7 @@ class History:
             raise HistoryUnavailable(f"There is no position {position} yet; the newest is {newest}.", horizon=horizon)
 
     def _cursor_near(self, position: int) -> ReplayCursor | None:
-        """A cursor from which the state is nearer than from the nearest checkpoint."""
+        """Return the cached cursor that needs the least replay, or None if a checkpoint is as close."""
         best, shortest = None, self._records.distance(position)
         for number in self._views.keys():  # noqa: SIM118
             cursor = self._views.peek(number)
@@ -134,10 +134,10 @@ class History:
     # --- positions
 
     def position_of_transaction(self, transaction: int) -> int:
-        """Where a transaction stands in the log; 0 is before the first one.
+        """Return the log position of a transaction. Transaction 0 is the initial empty state.
 
         Raises:
-            HistoryUnavailable: there is no such transaction yet, or nothing that old is kept.
+            HistoryUnavailable: the transaction is no longer retained or does not exist yet.
         """
         if transaction < 0:
             raise ArgumentError(f"A transaction has a number of 0 or more, not {transaction}.")
@@ -156,10 +156,10 @@ class History:
         )
 
     def position_at(self, time_us: int) -> int:
-        """The newest commit at or before a time, in microseconds since 1970; 0 before the first one.
+        """Return the position of the last commit at or before ``time_us`` (epoch microseconds), or 0.
 
         Raises:
-            HistoryUnavailable: nothing that old is kept.
+            HistoryUnavailable: the time is before the retained history.
         """
         mark = self._records.mark_of_time(time_us)
         if mark.time_us > time_us and self.horizon:
@@ -177,19 +177,19 @@ class History:
         return found
 
     def commit_at(self, position: int) -> Commit | None:
-        """The transaction that made the state at a position, None where nothing is known of it."""
+        """Return the commit at a log position, or None if none is retained there."""
         if position <= self.horizon:
             return None
         entry = next(self._records.entries(position - 1, position), None)
         return None if entry is None else _commit(entry)
 
     def transaction_at(self, position: int) -> int:
-        """The number of the newest transaction up to a position; 0 before the first one."""
+        """Return the number of the last transaction at or before ``position``, or 0."""
         commit = self.commit_at(position)
         return self._records.mark_at(position).transaction if commit is None else commit.transaction
 
     def answered(self, request: str, since_us: int) -> Answered | None:
-        """See ``Engine.answered``."""
+        """Find the commit of a request id; see ``Engine.answered``."""
         after = self.position_at(since_us - 1)
         for entry in self._records.entries(after, self._present().position):
             origin = entry.origin()
@@ -197,12 +197,12 @@ class History:
                 return Answered(entry.transaction, entry.position, origin.answer)
         return None
 
-    # --- what happened
+    # --- changes
 
     def changes(self, after: int, upto: int | None = None) -> Iterator[Commit]:
-        """Every transaction after a position up to another (now: the newest), in order; each once.
+        """Iterate over the commits in the position range (``after``, ``upto``], by default up to the latest.
 
-        Follow what comes later from the last position that was seen: nothing is missing and nothing comes twice.
+        Resuming from the last position seen delivers every commit exactly once.
 
         Raises:
             HistoryUnavailable: ``after`` is before the horizon.
@@ -214,13 +214,13 @@ class History:
     def element_history(
         self, element: Element, identity: int, upto: int | None = None, check: Callable[[], None] = lambda: None
     ) -> Iterator[Version]:
-        """Every version of one element that is kept, by its id, oldest first.
+        """Iterate over the retained versions of one element, oldest first.
 
         Args:
-            element: what it is.
-            identity: its id.
-            upto: the position to end with; None is the newest.
-            check: called now and then; what it raises ends the reading.
+            element: node or relationship.
+            identity: the element's id.
+            upto: the last log position to include; defaults to the latest.
+            check: called periodically; it may raise to cancel the scan.
         """
         start = self.horizon
         first = None
@@ -236,13 +236,13 @@ class History:
     # --- waiting
 
     def published(self) -> None:
-        """Something new is committed; called after it is visible."""
+        """Wake the threads in ``wait_beyond``. Call this after a commit becomes visible."""
         if self._waiting:
             with self._committed:
                 self._committed.notify_all()
 
     def wait_beyond(self, position: int, timeout: float | None = None) -> int | None:
-        """Wait until something after ``position`` is committed; the newest position, None after ``timeout`` seconds."""
+        """Wait for a commit after ``position``. Return the latest position, or None after ``timeout`` seconds."""
         with self._committed:
             self._waiting += 1
             try:
@@ -251,10 +251,10 @@ class History:
                 self._waiting -= 1
         return self._present().position if done else None
 
-    # --- numbers
+    # --- metrics
 
     def metrics(self) -> dict[str, int | float]:
-        """Counters for monitoring."""
+        """Return cache and replay counters for monitoring."""
         found = self._views.statistics
         return {
             "history_views": found.entries,
@@ -275,9 +275,9 @@ def _commit(entry: Entry) -> Commit:
 
 
 def _name_schema(store: GraphStore, present: Snapshot) -> None:
-    """Let a state of the past have the present's schema version where it has the same indexes, else one of its own.
+    """Give a past state the current schema version if its indexes are the same, otherwise a distinct one.
 
-    Plans are kept by schema version: those of the present serve the past where they can, and never where they cannot.
+    Plans are cached by schema version, so current plans are reused exactly when they are valid for the past state.
     """
     number = schema_number(index.definition for index in store.indexes.values())
     store.schema_version = present.schema_version if number == schema_number(present.indexes()) else number

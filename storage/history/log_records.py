@@ -1,4 +1,4 @@
-"""The past as a data directory keeps it: checkpoints, and the log from one to the next."""
+"""The history source of an on-disk database: its checkpoints and log."""
 
 from __future__ import annotations
 
@@ -25,30 +25,29 @@ from ..store.graph_store import GraphStore
 from .records import Entry, Mark
 
 NEWEST_BYTES_MAX: Final = 65_536
-"""Bytes up to which an entry is kept in memory while it is among the newest."""
+"""Maximum payload size of an entry in the in-memory cache of recent commits."""
 
 
 class _Kept(Struct, frozen=True):
-    """What the directory holds now."""
+    """The checkpoints and log segments currently in the data directory."""
 
     manifests: tuple[Manifest, ...]
-    """Whole checkpoints, by position."""
+    """Usable checkpoints, sorted by log position."""
     first: int
-    """The oldest segment's number; 1 where there is none yet."""
+    """The number of the oldest log segment, or 1 if there is none yet."""
 
     @property
     def horizon(self) -> int:
-        """The oldest position whose state can be made."""
+        """The oldest log position whose state can be rebuilt."""
         if self.first == 1:
             return 0
         return self.manifests[0].position if self.manifests else 0
 
 
 class LogRecords:
-    """Reads a data directory beside its writer; what it asks for is committed, so it is whole.
+    """Reads history from a data directory. It reads only committed records, so the writer can run concurrently.
 
-    Knows a sparse set of places in the log, found as the log is written and read: looking for a transaction or a time
-    begins at the nearest one.
+    Lookups by position, transaction or time start from a sparse index of log locations, which grows as the log is read.
     """
 
     def __init__(self, vfs: Vfs, path: str, uuid: str) -> None:
@@ -57,20 +56,20 @@ class LogRecords:
         self._uuid = uuid
         self._lock = threading.Lock()
         self._places: list[LogPlace] = [START]
-        """By index."""
+        """Known log locations, sorted by record index."""
         self._cold = cold_cache()
-        """What was decompressed of old checkpoints."""
+        """Cache of decompressed data from old checkpoints."""
         self._manifests: dict[int, Manifest] = {}
-        """By number; replaced, never changed."""
+        """Cached manifests by checkpoint number. Copy-on-write."""
         self._begins: dict[int, LogPlace] = {1: START}
-        """Where each segment begins, by number."""
+        """The start location of each segment, by segment number."""
         self._newest: deque[Entry] = deque()
-        """The last entries, for those who follow closely: reading the end of the log takes milliseconds."""
+        """Recent entries, cached for change feeds because reading the log's tail takes milliseconds."""
         self._newest_after: int | None = None
-        """The position after which they are complete."""
+        """``_newest`` holds every entry after this position."""
 
     def append(self, position: int, transaction: int, time_us: int, payload: bytes) -> None:
-        """The writer appended an entry; it is asked for once it is committed."""
+        """Cache an entry that the writer appended. Readers request it only after it is committed."""
         with self._lock:
             newest = self._newest
             if len(payload) > NEWEST_BYTES_MAX:
@@ -84,15 +83,15 @@ class LogRecords:
                 self._newest_after = newest.popleft().position
 
     def skip(self) -> None:
-        """Entries come from elsewhere: the log alone has them all."""
+        """Clear the cache of recent entries, because replicated entries bypass ``append``."""
         with self._lock:
             self._newest.clear()
             self._newest_after = None
 
-    # --- places
+    # --- log locations
 
     def remember(self, place: LogPlace) -> None:
-        """A place in the log, for later; called by the writer every so often."""
+        """Add a log location to the sparse index, unless a nearby one is already known."""
         with self._lock:
             where = bisect.bisect_left(self._places, place.index, key=_index)
             near = self._places[max(0, where - 1) : where + 1]
@@ -100,18 +99,18 @@ class LogRecords:
                 self._places.insert(where, place)
 
     def _place(self, key: Callable[[LogPlace], int], most: int) -> LogPlace:
-        """The last place that is still kept with ``key`` at most ``most``; the oldest one where there is none."""
+        """Return the last retained location with ``key(place) <= most``, or else the oldest one."""
         kept = self._kept()
         with self._lock:
             known = [p for p in (*self._places, *self._begun()) if p.segment >= kept.first and p.index >= kept.horizon]
-        # After a checkpoint from elsewhere the log goes on from a place that knows less than it.
+        # On ties, prefer the manifest: after a checkpoint from another replica it is more complete than the log's.
         places = sorted((*known, *(manifest.place for manifest in kept.manifests)), key=_index)
         if not places:
             raise CorruptionError(f"{self._path} has neither a log from its beginning nor a checkpoint.")
         return places[max(0, bisect.bisect_right(places, most, key=key) - 1)]
 
     def _begun(self) -> list[LogPlace]:
-        """Where the segments begin; headers say so."""
+        """Return the start location of each segment, read from its header."""
         found: list[LogPlace] = []
         for number in segment_numbers(self._vfs.list(f"{self._path}/log")):
             place = self._begins.get(number)
@@ -120,7 +119,7 @@ class LogRecords:
                 try:
                     place = self._begins[number] = place_of(decode_header(self._vfs.map(path), path))
                 except StorageError:
-                    continue  # prepared and not begun, or gone since it was listed
+                    continue  # preallocated but unused, or deleted since the listing
             found.append(place)
         return found
 
@@ -135,7 +134,7 @@ class LogRecords:
                 try:
                     manifest = read_manifest(self._vfs, self._path, number)
                 except StorageError:
-                    continue  # damaged, or gone since it was listed: an older one serves as well
+                    continue  # damaged or deleted since the listing: fall back to an older checkpoint
             found[number] = manifest
         self._manifests = found
         whole = (manifest for manifest in found.values() if manifest.place.segment >= first)
@@ -146,7 +145,7 @@ class LogRecords:
         return self._kept().horizon
 
     def _nearest(self, position: int) -> tuple[Manifest, ...]:
-        """Checkpoints at or before ``position``, the nearest first."""
+        """Return the checkpoints at or before ``position``, newest first."""
         return tuple(m for m in reversed(self._kept().manifests) if m.position <= position)
 
     def base(self, position: int) -> GraphStore:
@@ -154,7 +153,7 @@ class LogRecords:
             try:
                 return open_store(self._vfs, self._path, manifest, self._cold)
             except CorruptionError:
-                continue  # an older one and more of the log tell the same
+                continue  # an older checkpoint plus more replay gives the same state
         horizon = self.horizon
         if horizon:
             raise HistoryUnavailable(
@@ -199,7 +198,7 @@ class LogRecords:
             horizon = self.horizon
             if after >= horizon:
                 raise
-            raise _forgotten(after, horizon) from error  # its segment went meanwhile
+            raise _forgotten(after, horizon) from error  # the segment was deleted during the read
 
     def mark_at(self, position: int) -> Mark:
         return _mark(self._place(_index, position))

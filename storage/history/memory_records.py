@@ -1,4 +1,4 @@
-"""The past of a database without a log: its last changesets, so many bytes of them, kept in memory."""
+"""The history source of an in-memory database: its most recent changesets, up to a byte budget."""
 
 from __future__ import annotations
 
@@ -20,29 +20,29 @@ from ..store.graph_store import GraphStore
 from .records import Entry, Mark
 
 ENCODED_ELEMENTS_MAX = 64
-"""Changesets of up to so many elements are kept encoded, which is smaller; larger ones are arrays already."""
+"""Maximum element count for storing a changeset encoded, which is smaller. Larger ones are already arrays."""
 ENTRY_BYTES = 200
-"""What an entry takes beside its changeset."""
+"""Overhead of an entry, excluding its changeset."""
 VALUE_BYTES = 64
-"""About what one value takes that is not in an array."""
+"""Flat charge for a value held as a Python object, which avoids measuring values again at commit."""
 
 
 class MemoryRecords:
-    """Appended to by the writer, read by any thread.
+    """A bounded queue of changesets. The writer appends, and any thread may read.
 
-    States can be made as long as nothing had to go: they are made from the empty graph. Beyond ``bytes_max`` the oldest
-    changesets go; a feed may then still follow those that are left, but no older state can be read.
+    Past states are replayed from the empty graph. Once ``bytes_max`` forces out the oldest changeset, they can no
+    longer be rebuilt, but change feeds can still read the remaining entries.
     """
 
     def __init__(self, uuid: str, start: int = 0, bytes_max: int = HISTORY_MEMORY_BYTES) -> None:
-        """``start``: the position that the database is at already; nothing before it is known."""
+        """Create an empty history that begins after log position ``start``."""
         self._uuid = uuid
         self._bytes_max = bytes_max
         self._bytes = 0
         self._entries: deque[tuple[Entry, int]] = deque()
         self._lock = threading.Lock()
         self._start = Mark(start, start, 0)
-        """The newest transaction that is not kept."""
+        """The last transaction before the retained entries."""
         self._last_us = 0
 
     @property
@@ -51,11 +51,11 @@ class MemoryRecords:
 
     @property
     def bytes(self) -> int:
-        """About what is kept."""
+        """Estimated size of the retained entries."""
         return self._bytes
 
     def append(self, position: int, transaction: int, time_us: int, changeset: Changeset) -> None:
-        """The writer applied a changeset."""
+        """Record an applied changeset, evicting the oldest entries if over budget."""
         if changeset.size <= ENCODED_ELEMENTS_MAX:
             payload = encode(changeset)
             size = ENTRY_BYTES + len(payload)
@@ -117,7 +117,7 @@ class MemoryRecords:
         return self._mark(lambda entry: entry.time_us <= time_us)
 
     def _mark(self, before: Callable[[Entry], bool]) -> Mark:
-        """The last entry for which ``before`` holds, which is true of all up to it and of none after it."""
+        """Binary-search for the last entry that satisfies ``before``, which must hold for a prefix."""
         with self._lock:
             count = bisect.bisect_left(self._entries, True, key=lambda held: not before(held[0]))
             if not count:

@@ -1,4 +1,4 @@
-"""What history is read from: committed changesets in order, and states to start from."""
+"""The interface of history sources, which supply committed changesets and base states for replay."""
 
 from __future__ import annotations
 
@@ -17,34 +17,34 @@ from ..store.graph_store import GraphStore
 
 
 class Entry(msgspec.Struct, frozen=True, gc=False):
-    """One committed changeset as it is kept: encoded, or as it was committed where that is smaller."""
+    """A retained commit, whose changeset may still be encoded."""
 
     position: int
     transaction: int
     time_us: int
     payload: bytes | Changeset
-    """Without its origin."""
+    """The changeset, excluding its origin."""
     encoded_origin: bytes = b""
 
     @staticmethod
     def of(position: int, transaction: int, time_us: int, payload: bytes) -> Entry:
-        """An encoded changeset, as the log has it."""
+        """Create an entry from a log payload, splitting off the origin."""
         origin, body = split(payload)
         return Entry(position, transaction, time_us, body, origin)
 
     def origin(self) -> Origin | None:
-        """Who asked for it, and why; None where nothing is known.
+        """Decode the commit's provenance, or return None if it has none.
 
         Raises:
-            CorruptionError: it cannot be understood.
+            CorruptionError: the origin is malformed.
         """
         return decode_origin(self.encoded_origin)
 
     def changeset(self) -> Changeset:
-        """Decoded.
+        """Decode the changeset, including its origin.
 
         Raises:
-            CorruptionError: it cannot be understood.
+            CorruptionError: the payload is malformed.
         """
         try:
             found = self.payload if isinstance(self.payload, Changeset) else decode(self.payload)
@@ -54,29 +54,29 @@ class Entry(msgspec.Struct, frozen=True, gc=False):
 
 
 class Commit(Struct, frozen=True):
-    """One transaction of the past."""
+    """A committed transaction with its decoded changeset."""
 
     position: int
-    """In the log."""
+    """The log position of the commit."""
     transaction: int
-    """Its number."""
+    """The transaction number."""
     time_us: int
-    """When it was committed: microseconds since 1970, never less than that of the one before."""
+    """Commit time in microseconds since the epoch. It never decreases along the log."""
     changeset: Changeset
 
 
 class Answered(Struct, frozen=True):
-    """A request that was done."""
+    """The recorded outcome of a committed request, used to answer retries."""
 
     transaction: int
     position: int
-    """In the log."""
+    """The log position of the commit."""
     answer: bytes | None
-    """None where none was given, or it was too large to be kept."""
+    """The stored response, or None if there was none or it was too large."""
 
 
 class Mark(Struct, frozen=True):
-    """A place between two entries that is known without reading up to it."""
+    """A known boundary between two log entries, from which a scan can start."""
 
     position: int
     transaction: int
@@ -84,37 +84,37 @@ class Mark(Struct, frozen=True):
 
 
 class Records(Protocol):
-    """Where the past is kept: a log and checkpoints, or memory. Any number of threads."""
+    """A source of history, on disk or in memory. Implementations are thread-safe."""
 
     @property
     def horizon(self) -> int:
-        """The oldest position whose state can be made, and after which every entry is there."""
+        """The oldest position whose state can be rebuilt. All later entries are retained."""
         ...
 
     def entries(self, after: int, upto: int) -> Iterator[Entry]:
-        """Changesets after ``after`` up to ``upto``, which are committed, in order."""
+        """Yield the entries in the committed position range (``after``, ``upto``], in order."""
         ...
 
     def base(self, position: int) -> GraphStore:
-        """A store of the caller's own, as of some position at or before ``position``, the nearer the better."""
+        """Return a private store at the closest available position at or before ``position``."""
         ...
 
     def distance(self, position: int) -> int:
-        """How many positions ``base`` would lie before ``position``."""
+        """Return the number of log positions to replay from ``base(position)``."""
         ...
 
     def mark_at(self, position: int) -> Mark:
-        """The last known place at or before a position."""
+        """Return the last mark at or before a position."""
         ...
 
     def mark_of_transaction(self, transaction: int) -> Mark:
-        """A place before the transaction, the nearer the better."""
+        """Return the closest known mark before a transaction."""
         ...
 
     def mark_of_time(self, time_us: int) -> Mark:
-        """A place at or before the time, or the oldest one."""
+        """Return a mark at or before a time, or else the oldest mark."""
         ...
 
     def metrics(self) -> dict[str, int | float]:
-        """Counters for monitoring."""
+        """Return counters for monitoring."""
         ...

@@ -1,4 +1,4 @@
-"""One store of the past that only moves forward, and the states of it that were asked for."""
+"""A forward-only cursor that rebuilds past states by replaying the log."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ EMPTY_STORE_BYTES: Final = 64 << 10
 """Fixed overhead charged for each cached store: its locks and dictionaries."""
 
 SNAPSHOTS_MAX: Final = 16
-"""States of one cursor that stay readable without being made again; each older one costs undo."""
+"""Maximum number of snapshots cached per cursor. Each one keeps undo alive."""
 
 
 class ReplayCursor:
-    """A store that starts at a checkpoint and is brought to later positions by the log.
+    """A private store that starts at a checkpoint and advances through the log.
 
-    It is a store like the present one: moving on keeps undo for the states that are still held, so these stay as they
-    were, and a state a little after another one costs only what lies between.
+    Like the live store, it keeps undo for its snapshots, so they stay valid as it advances. Reaching a slightly later
+    state replays only the commits in between.
     """
 
     def __init__(self, number: int, store: GraphStore) -> None:
         self.number = number
-        """Its name in the cache."""
+        """The cursor's key in the history cache."""
         self._store = store
         self._lock = threading.Lock()
         self._snapshots: OrderedDict[int, Snapshot] = OrderedDict()
@@ -36,35 +36,36 @@ class ReplayCursor:
 
     @property
     def position(self) -> int:
-        """How far it was brought."""
+        """The log position replayed so far."""
         return self._store.position
 
     @property
     def bytes(self) -> int:
-        """About what it takes in memory; what is mapped from files is not counted."""
+        """Estimated memory use of the store, excluding mapped files."""
         with self._lock:
             return EMPTY_STORE_BYTES + self._store.memory_bytes
 
     def is_to_be_measured(self) -> bool:
-        """Whether it was used so often since it was measured that it may have grown: the 1st, 2nd, 4th, ... time."""
+        """Count a use and return whether to re-measure the store: on the 1st, 2nd, 4th, ... use."""
         self._uses += 1
         return not self._uses & (self._uses - 1)
 
     def snapshot(self, position: int) -> Snapshot | None:
-        """The state at a position, where it is held."""
+        """Return the cached snapshot at ``position``, or None."""
         with self._lock:
             found = self._snapshots.get(position)
             if found is not None and found.position < self._store.undo.horizon:
-                del self._snapshots[position]  # the way to later states cost it what it needs
+                del self._snapshots[position]  # advancing the cursor dropped undo that this snapshot needs
                 return None
             if found is not None:
                 self._snapshots.move_to_end(position)
             return found
 
     def reach(self, position: int, records: Records, prepare: Callable[[GraphStore], None]) -> tuple[Snapshot, int]:
-        """The state at ``position``, not before where the cursor is, and how many changesets led there.
+        """Advance to ``position`` and return (snapshot, number of changesets replayed).
 
-        ``prepare`` may still change what tells readers of the store's schema before they see it.
+        ``position`` must not be behind the cursor. ``prepare`` can set the store's schema version before the snapshot
+        is taken.
         """
         with self._lock:
             found = self._snapshots.get(position)

@@ -1,4 +1,4 @@
-"""The versions of one element: what each transaction made of it."""
+"""Reconstruction of an element's version history from committed changesets."""
 
 from __future__ import annotations
 
@@ -21,32 +21,32 @@ VersionKind = Literal["kept", "created", "changed", "deleted"]
 
 
 class Version(Struct, frozen=True):
-    """One element after one transaction."""
+    """The state of one element after a transaction."""
 
     transaction: int
-    """Number of the transaction."""
+    """The transaction number."""
     position: int
-    """Its position in the log."""
+    """The log position of the commit."""
     time_us: int
-    """When it was committed: microseconds since 1970."""
+    """Commit time in microseconds since the epoch."""
     kind: VersionKind
-    """``kept``: how it was at the horizon, before which nothing is known."""
+    """The kind of change. ``kept`` is the state at the horizon, where the retained history begins."""
     labels: tuple[str, ...] = ()
-    """Of a node, in the order in which it got them; empty after its deletion."""
+    """A node's labels, in the order they were added. Empty after deletion."""
     properties: tuple[tuple[str, Value], ...] = ()
-    """By key; empty after its deletion."""
+    """(key, value) pairs sorted by key. Empty after deletion."""
     type: str | None = None
-    """Of a relationship."""
+    """A relationship's type."""
     source: int | None = None
-    """Of a relationship: the id of the node that it starts at."""
+    """The id of a relationship's start node."""
     target: int | None = None
-    """Of a relationship: the id of the node that it ends at."""
+    """The id of a relationship's end node."""
     origin: Origin | None = None
-    """Who asked for the transaction, and why."""
+    """The transaction's provenance."""
 
 
 def version_at(view: GraphView, element: Element, identity: int, commit: Commit) -> Version | None:
-    """An element as a view has it, where it does: where its history begins."""
+    """Return the element's state in ``view`` as its initial ``kept`` version, or None if it is absent."""
     slots = view.slots_of_ids(element, np.array([identity], np.int64))
     slot = int(slots[0])
     if slot < 0:
@@ -60,7 +60,7 @@ def version_at(view: GraphView, element: Element, identity: int, commit: Commit)
 
 
 def versions(commits: Iterable[Commit], element: Element, identity: int, first: Version | None) -> Iterator[Version]:
-    """The versions that ``commits`` made, after ``first``, which comes first."""
+    """Yield ``first``, if given, and then a version for each commit that changes the element."""
     if first is not None:
         yield first
     current = first
@@ -72,7 +72,7 @@ def versions(commits: Iterable[Commit], element: Element, identity: int, first: 
 
 
 def _after(commit: Commit, element: Element, identity: int, before: Version | None) -> Version | None:
-    """The element after one transaction; None where that had nothing to do with it."""
+    """Return the version that ``commit`` produces, or None if it does not affect the element."""
     changeset = commit.changeset
     found = before if before is not None else _created(changeset, element, identity)
     if found is None:
@@ -80,7 +80,7 @@ def _after(commit: Commit, element: Element, identity: int, before: Version | No
     gone = _among(changeset.delete_nodes if element is Element.NODE else changeset.delete_relationships, identity)
     if before is None:
         if gone:
-            return None  # nobody ever saw it
+            return None  # created and deleted in the same transaction
         kind: VersionKind = "created"
     elif gone:
         return replace(
@@ -136,7 +136,7 @@ def _among(ids: IntArray, identity: int) -> bool:
 
 
 def _created(changeset: Changeset, element: Element, identity: int) -> Version | None:
-    """The element as a changeset creates it, without what the changeset sets afterwards."""
+    """Return the element as ``changeset`` creates it, before any updates, or None if it does not."""
     if element is Element.NODE:
         for new in changeset.new_nodes:
             if new.first_id <= identity < new.first_id + new.count:

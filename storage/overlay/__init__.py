@@ -1,7 +1,11 @@
-"""A writer's private view: its snapshot, and its own changes on top, seen at once.
+"""A transaction's private view: its uncommitted changes layered over a snapshot.
 
-New elements take provisional slots above the snapshot's. Writes stay columnar (a batch of new nodes is one chunk);
-reads pay only where a key, label or type has changes of its own. In the end all of it becomes a changeset by id.
+New elements get provisional slots above the snapshot's. Writes stay columnar, and reads pay extra only for the keys,
+labels and types that the transaction changed.
+
+Start with ``overlay`` (writes) and ``view`` (reads). ``changes`` holds the buffered writes, which ``adjacency`` and
+``indexes`` make searchable. At commit, ``resolve`` turns them into a changeset and a ``write_set``. In serializable
+transactions, ``recorder`` also fills a ``read_set``.
 """
 
 from .overlay import Overlay

@@ -1,4 +1,4 @@
-"""Adjacency of a transaction's own relationships: look-up tables by node, made when first expanded over."""
+"""Adjacency lists for a transaction's uncommitted relationships, built on the first expansion."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from ..view import Direction
 from .changes import Chunks, RelationshipChunk
 
 _Table = dict[int, list[tuple[int, int]]]
-"""By node: (relationship, far end)."""
+"""Maps a node to its (relationship, neighbour) pairs."""
 
 
 class OwnAdjacency:
-    """New relationships by their ends."""
+    """A transaction's new relationships, indexed by type and endpoint."""
 
     def __init__(self, chunks: Chunks[RelationshipChunk]) -> None:
         self._chunks = chunks
@@ -26,7 +26,7 @@ class OwnAdjacency:
     def _link(self) -> None:
         items = self._chunks.items
         if self._linked and (len(items) < len(self._linked) or items[len(self._linked) - 1] is not self._linked[-1]):
-            self._tables, self._linked = {}, []  # some were taken back
+            self._tables, self._linked = {}, []  # a rollback removed chunks, so start over
         for chunk in items[len(self._linked) :]:
             outgoing, incoming = self._tables.setdefault(chunk.type, ({}, {}))
             pairs = zip(chunk.sources.tolist(), chunk.targets.tolist(), strict=True)
@@ -38,7 +38,7 @@ class OwnAdjacency:
     def follow(
         self, sources: IntArray, types: Sequence[str] | None, direction: Direction
     ) -> tuple[IntArray, IntArray, IntArray]:
-        """(position in ``sources``, far end, relationship), in no order; a self-loop once for BOTH."""
+        """Return unordered (source position, neighbour, relationship) arrays. BOTH yields a self-loop once."""
         self._link()
         positions: list[int] = []
         nodes: list[int] = []

@@ -1,4 +1,4 @@
-"""What a transaction has changed so far, and how to take a part of it back."""
+"""A transaction's write buffer, with savepoints for partial rollback."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from memoradb.core.values import Value
 from ..view import Counters, Element, IndexDefinition
 
 _NONE: Final = BitMap()
-"""Sets of deleted elements are replaced, never changed: all begin with this one."""
+"""The shared initial value of the copy-on-write bitmaps."""
 
 
 class _Chunk(Protocol):
@@ -45,7 +45,7 @@ class NodeChunk(msgspec.Struct, frozen=True):
 
 
 class RelationshipChunk(msgspec.Struct, frozen=True):
-    """Relationships that were created together: consecutive slots and ids, one type; ends by slot."""
+    """Relationships of one type created together, with consecutive slots and ids. Endpoints are slots."""
 
     start: int
     first_id: int
@@ -56,7 +56,7 @@ class RelationshipChunk(msgspec.Struct, frozen=True):
 
     @property
     def count(self) -> int:
-        """How many."""
+        """The number of relationships."""
         return len(self.sources)
 
 
@@ -66,20 +66,20 @@ V = TypeVar("V")
 
 
 class Chunks(Struct, Generic[C]):
-    """All new elements of one kind, by ascending slot from ``base`` to ``top``."""
+    """A transaction's new nodes or relationships, which occupy the slots from ``base`` up to ``top``."""
 
     base: int
     top: int
     what: str
     items: list[C] = field(default_factory=list)
     starts: list[int] = field(default_factory=list)
-    """The first slot of each."""
+    """The first slot of each chunk."""
 
     def __bool__(self) -> bool:
         return bool(self.items)
 
     def append(self, chunk: C) -> None:
-        """A chunk that begins at ``top``."""
+        """Append a chunk, which must start at ``top``."""
         self.items.append(chunk)
         self.starts.append(chunk.start)
         self.top += chunk.count
@@ -90,18 +90,18 @@ class Chunks(Struct, Generic[C]):
         self.top = self.items[-1].start + self.items[-1].count if self.items else self.base
 
     def at(self, slot: int) -> C:
-        """The chunk that holds ``slot``; EntityNotFound where there is none."""
+        """Return the chunk that contains ``slot``, or raise EntityNotFound."""
         if not self.base <= slot < self.top:
             raise EntityNotFound(f"There is no such {self.what}.")
         return self.items[bisect.bisect_right(self.starts, slot) - 1]
 
     def only(self, slots: IntArray) -> C | None:
-        """The chunk that holds all of ``slots``, which are not empty and all new; None where there are several."""
+        """Return the single chunk that contains all ``slots`` (non-empty, all new), or None."""
         chunk = self.at(int(slots.min()))
         return chunk if int(slots.max()) < chunk.start + chunk.count else None
 
     def ids(self, slots: IntArray) -> IntArray:
-        """Ids of new elements."""
+        """Map the slots of new elements to ids."""
         if len(slots) < 64:
             chunks = ((slot, self.at(slot)) for slot in slots.tolist())
             return np.array([chunk.first_id + slot - chunk.start for slot, chunk in chunks], np.int64)
@@ -111,7 +111,7 @@ class Chunks(Struct, Generic[C]):
         return firsts.take(place) + slots - starts.take(place)
 
     def slots_of(self, ids: IntArray, otherwise: IntArray) -> IntArray:
-        """Slots of new elements by id, ``otherwise`` for ids of others. Ids ascend with chunks, as slots do."""
+        """Map ids of new elements to slots, using ``otherwise`` for the rest. Chunks are in id order."""
         if not self.items:
             return otherwise
         firsts = np.array([chunk.first_id for chunk in self.items], np.int64)
@@ -123,7 +123,7 @@ class Chunks(Struct, Generic[C]):
 
 
 class Savepoint(Struct, frozen=True):
-    """A moment to go back to."""
+    """A state of the write buffer that the transaction can roll back to."""
 
     journal: int
     node_chunks: int
@@ -131,42 +131,42 @@ class Savepoint(Struct, frozen=True):
     counters: Counters
     undetached: BitMap
     written: int = 0
-    """Bytes that were accounted for by then."""
+    """The value of ``MemoryShare.written`` at the savepoint."""
 
 
 class Changes:
-    """All changes of one transaction. Once there is a savepoint, every change leaves its inverse in a journal."""
+    """The buffered writes of one transaction. After the first savepoint, updates are journaled for undo."""
 
     _labelled = 0
-    """Chunks of new nodes that ``created_with`` knows."""
+    """Number of node chunks already indexed in ``created_with``."""
     relabelled = _NONE
-    """Nodes that labels were given to or taken from, be it in vain: so they are to be in the end."""
+    """Nodes targeted by label updates. No-ops count too, so that a concurrent update conflicts."""
     undetached = _NONE
-    """Nodes deleted in this statement without their relationships."""
+    """Nodes that the current statement deleted without DETACH."""
     dropped_indexes: frozenset[str] = frozenset()
     origin: Origin | None = None
-    """Who asked for the transaction, and why."""
+    """The transaction's provenance."""
     _journal: list[Callable[[], None]] | None = None
 
     def __init__(self, nodes_top: int, relationships_top: int) -> None:
         self.nodes: Chunks[NodeChunk] = Chunks(nodes_top, nodes_top, "node")
         self.relationships: Chunks[RelationshipChunk] = Chunks(relationships_top, relationships_top, "relationship")
         self.patches: dict[tuple[Element, str], dict[int, Value]] = {}
-        """By kind and key: new values by slot, of old and new elements."""
+        """Property updates of existing and new elements: (element kind, key) -> slot -> value."""
         self._created_with: dict[str, BitMap] = {}
         self.labels_added: dict[str, BitMap] = {}
         self.labels_removed: dict[str, BitMap] = {}
         self.dead: dict[Element, BitMap] = {Element.NODE: _NONE, Element.RELATIONSHIP: _NONE}
         self.created_indexes: dict[str, IndexDefinition] = {}
         self.notes: dict[str, Value] = {}
-        """See ``GraphStore.notes``; null forgets one. Replaced, never changed."""
+        """Pending updates to ``GraphStore.notes``; None deletes an entry. Copy-on-write."""
         self.counters = Counters()
         self.versions: defaultdict[Hashable, int] = defaultdict(int)
-        """How often a key, a label or the dead were changed, and how often something was taken back."""
+        """Change counters for keys, labels, deletions and rollbacks. They invalidate private indexes."""
 
     @property
     def created_with(self) -> dict[str, BitMap]:
-        """By label: new nodes that were created with it."""
+        """Maps each label to the new nodes that were created with it."""
         found, items = self._created_with, self.nodes.items
         if self._labelled < len(items):
             for chunk in items[self._labelled :]:
@@ -180,21 +180,21 @@ class Changes:
 
     @property
     def dead_nodes(self) -> BitMap:
-        """Deleted nodes."""
+        """Slots of the nodes that this transaction deleted."""
         return self.dead[Element.NODE]
 
     @property
     def dead_relationships(self) -> BitMap:
-        """Deleted relationships."""
+        """Slots of the relationships that this transaction deleted."""
         return self.dead[Element.RELATIONSHIP]
 
     def chunks(self, element: Element) -> Chunks[NodeChunk] | Chunks[RelationshipChunk]:
-        """New elements of a kind."""
+        """Return the new nodes or the new relationships."""
         return self.nodes if element is Element.NODE else self.relationships
 
     @property
     def only_adds(self) -> bool:
-        """Whether there is nothing but new elements."""
+        """Whether the transaction has only created elements."""
         return not (
             self.patches
             or self.labels_added
@@ -209,7 +209,7 @@ class Changes:
     # --- changing
 
     def patch(self, element: Element, key: str, slots: Sequence[int], values: Sequence[Value]) -> None:
-        """Values of one key."""
+        """Buffer new values for one property key."""
         patches = self.patches.setdefault((element, key), {})
         if self._journal is not None:
             before = {slot: patches[slot] for slot in slots if slot in patches}
@@ -225,7 +225,7 @@ class Changes:
         self.versions[element, key] += 1
 
     def put(self, table: dict[str, BitMap], label: str, nodes: BitMap) -> None:
-        """Replace a set of ``labels_added`` or ``labels_removed``."""
+        """Replace a label's bitmap in ``labels_added`` or ``labels_removed``."""
         self._put(table, label, nodes)
         self.versions[label] += 1
 
@@ -235,11 +235,11 @@ class Changes:
         self.versions[element] += 1
 
     def put_index(self, definition: IndexDefinition) -> None:
-        """A new index."""
+        """Record the creation of an index."""
         self._put(self.created_indexes, definition.name, definition)
 
     def drop_index(self, name: str) -> None:
-        """An index less, whether it is older than the transaction or not."""
+        """Record an index drop, or cancel the creation if this transaction created the index."""
         if name in self.created_indexes:
             self._put(self.created_indexes, name, None)
             return
@@ -249,21 +249,21 @@ class Changes:
         self.dropped_indexes = before | {name}
 
     def put_origin(self, origin: Origin) -> None:
-        """What is known of who asked, and why; the rest stays."""
+        """Merge the fields set in ``origin`` into the transaction's provenance."""
         before = self.origin
         if self._journal is not None:
             self._journal.append(lambda: setattr(self, "origin", before))
         self.origin = origin if before is None else before.updated(origin)
 
     def put_note(self, name: str, note: Value) -> None:
-        """A fact about the graph itself."""
+        """Buffer an update to the graph's metadata."""
         before = self.notes
         if self._journal is not None:
             self._journal.append(lambda: setattr(self, "notes", before))
         self.notes = {**before, name: note}
 
     def _put(self, table: dict[K, V], key: K, value: V | None) -> None:
-        """``table[key] = value``, or without the key where ``value`` is None."""
+        """Set ``table[key]``, or delete it if ``value`` is None, and journal the change."""
         if self._journal is not None:
             before = table.get(key)
             self._journal.append(lambda: _assign(table, key, before))
@@ -272,7 +272,7 @@ class Changes:
     # --- savepoints
 
     def savepoint(self) -> Savepoint:
-        """Now, as a moment to go back to."""
+        """Create a savepoint, enabling the journal on first use."""
         if self._journal is None:
             self._journal = []
         return Savepoint(
@@ -284,7 +284,7 @@ class Changes:
         )
 
     def roll_back(self, mark: Savepoint) -> None:
-        """Take everything back since ``mark``."""
+        """Undo all changes made since ``mark``."""
         assert self._journal is not None
         while len(self._journal) > mark.journal:
             self._journal.pop()()
@@ -308,11 +308,11 @@ def _assign(table: dict[K, V], key: K, value: V | None) -> None:
 
 _counts = attrgetter(*Counters.__struct_fields__)
 _NOTHING_YET: Final = Counters()
-"""What most statements begin with; never changed."""
+"""Shared all-zero counters. Do not modify."""
 
 
 def copied(counters: Counters, before: Counters | None = None) -> Counters:
-    """The same counts in an object of their own, or what was added since ``before``."""
+    """Return a copy of ``counters``, minus ``before`` if given."""
     if before is None:
         return _NOTHING_YET if counters == _NOTHING_YET else replace(counters)
     return replace(counters) if before is _NOTHING_YET else Counters(*map(sub, _counts(counters), _counts(before)))

@@ -1,9 +1,9 @@
-"""Index look-ups inside a transaction: the snapshot's hits that are still right, and those of a private index.
+"""Index lookups that see a transaction's uncommitted changes.
 
-A private index of the same kind holds the nodes that the transaction has created, and those whose place in the index
-it may have changed; an index that the transaction itself made is private altogether. It grows with new nodes and is
-made again when anything else that it depends on changes. Scores of a full-text search depend on how rare a word is:
-each part counts its own documents, so that ranks are final only once the transaction has committed.
+A lookup merges the snapshot's still-valid hits with those of a private index, which holds the elements that the
+transaction created or modified. An index created in the transaction is entirely private. Inserts extend a private
+index; any other relevant change rebuilds it. The two parts compute full-text term statistics separately, so rankings
+are final only after commit.
 """
 
 from __future__ import annotations
@@ -36,28 +36,28 @@ _NONE = np.zeros(0, np.int64)
 
 
 class _Private(Struct):
-    """A private index, and what it was made of."""
+    """A private index and the version stamp of the changes it was built from."""
 
     index: Index
     stamp: tuple[int, ...]
     dirty: BitMap
-    """Old nodes that the snapshot's index must not speak for."""
+    """Existing elements whose entries in the snapshot's index are stale."""
     top: int
-    """New nodes below this slot are in it."""
+    """New elements below this slot are already indexed."""
 
 
 class OwnIndexes:
     """The private indexes of one overlay.
 
-    Each question brings the overlay along: holding it would make a cycle, which keeps the overlay's snapshot, and all
-    undo since, until the garbage collector comes by.
+    Each method takes the overlay as an argument. Storing it would create a reference cycle that keeps the snapshot and
+    its undo alive until the next garbage collection.
     """
 
     def __init__(self) -> None:
         self._private: dict[str, _Private] = {}
 
     def _own(self, view: OverlayView, name: str) -> _Private:
-        """The private index called ``name``, brought up to date."""
+        """Return the private index ``name``, building or extending it as needed."""
         definition = _definition(view, name)
         changes = view.changes
         chunks = changes.chunks(definition.element)
@@ -79,7 +79,7 @@ class OwnIndexes:
             found.top = chunks.top
         return found
 
-    # --- answers
+    # --- lookups
 
     def _range_index(self, view: OverlayView, name: str) -> tuple[_Private, RangeIndex]:
         private = self._own(view, name)
@@ -88,7 +88,7 @@ class OwnIndexes:
         return private, private.index
 
     def seek(self, view: OverlayView, name: str, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
-        """As ``GraphView.index_seek``."""
+        """Run ``GraphView.index_seek``, including uncommitted changes."""
         if _untouched(view):
             return view.base.index_seek(name, values)
         private, index = self._range_index(view, name)
@@ -101,7 +101,7 @@ class OwnIndexes:
         return positions.take(order), slots.take(order)
 
     def range(self, view: OverlayView, name: str, low: RangeBound | None, high: RangeBound | None) -> IntArray:
-        """As ``GraphView.index_range``."""
+        """Run ``GraphView.index_range``, including uncommitted changes."""
         if _untouched(view):
             return view.base.index_range(name, low, high)
         private, index = self._range_index(view, name)
@@ -109,7 +109,7 @@ class OwnIndexes:
         return _merged(known, private.dirty, index.range(low, high, 0))
 
     def prefix(self, view: OverlayView, name: str, prefix: str) -> IntArray:
-        """As ``GraphView.index_prefix``."""
+        """Run ``GraphView.index_prefix``, including uncommitted changes."""
         if _untouched(view):
             return view.base.index_prefix(name, prefix)
         private, index = self._range_index(view, name)
@@ -117,7 +117,7 @@ class OwnIndexes:
         return _merged(known, private.dirty, index.prefix(prefix, 0))
 
     def search(self, view: OverlayView, name: str, condition: Condition) -> IntArray:
-        """As ``GraphView.index_search``."""
+        """Run ``GraphView.index_search``, including uncommitted changes."""
         if _untouched(view):
             return view.base.index_search(name, condition)
         private = self._own(view, name)
@@ -136,7 +136,7 @@ class OwnIndexes:
     def vector_search(
         self, view: OverlayView, name: str, query: Sequence[float], k: int, candidates: BitMap | None
     ) -> Scored:
-        """As ``GraphView.vector_search``."""
+        """Run ``GraphView.vector_search``, including uncommitted changes."""
         if _untouched(view):
             return view.base.vector_search(name, query, k, candidates)
         private = self._own(view, name)
@@ -149,7 +149,7 @@ class OwnIndexes:
         return _best(parts, k)
 
     def text_search(self, view: OverlayView, name: str, query: str, k: int | None, candidates: BitMap | None) -> Scored:
-        """As ``GraphView.text_search``."""
+        """Run ``GraphView.text_search``, including uncommitted changes."""
         if _untouched(view):
             return view.base.text_search(name, query, k, candidates)
         private = self._own(view, name)
@@ -175,7 +175,7 @@ def _is_own(view: OverlayView, name: str) -> bool:
 
 
 def _older(view: OverlayView, definition: IndexDefinition) -> IntArray:
-    """The elements of the snapshot that an index may cover."""
+    """Return the slots in the snapshot that the index might cover."""
     if definition.element is Element.NODE:
         return slots_of(view.base.nodes())
     return view.base.relationships(definition.labels)
@@ -193,7 +193,7 @@ def _dirty(view: OverlayView, definition: IndexDefinition) -> BitMap:
 
 
 def _add(view: OverlayView, index: Index, slots: IntArray) -> None:
-    """Those of ``slots`` that are live and covered."""
+    """Index those ``slots`` that are live and have one of the index's labels or types."""
     definition = index.definition
     live = slots.compress(~contained(slots, view.changes.dead[definition.element]))
     covered = np.zeros(len(live), np.bool_)
@@ -209,7 +209,7 @@ def _add(view: OverlayView, index: Index, slots: IntArray) -> None:
 
 
 def _untouched(view: OverlayView) -> bool:
-    """Whether the snapshot's index tells everything."""
+    """Return whether the transaction has made no change that could affect an index."""
     changes = view.changes
     touched = changes.nodes or changes.relationships or changes.patches
     touched = touched or changes.labels_added or changes.labels_removed
@@ -227,7 +227,7 @@ def _clean(hits: Scored, dirty: BitMap) -> Scored:
 
 
 def _best(parts: Sequence[Scored], k: int | None) -> Scored:
-    """The best ``k`` hits of all parts; ties by slot."""
+    """Merge hit lists into the top ``k``, breaking ties by slot."""
     slots = np.concatenate([part.slots for part in parts])
     scores = np.concatenate([part.scores for part in parts])
     order = np.lexsort((slots, -scores))[: len(slots) if k is None else k]

@@ -1,4 +1,4 @@
-"""Writing to an overlay: every change is private until the transaction commits."""
+"""The write side of an overlay. Changes stay private until the transaction commits."""
 
 from __future__ import annotations
 
@@ -32,10 +32,10 @@ from .write_set import WriteSet
 
 
 class Overlay(OverlayView):
-    """Implements ``GraphWriter``. One thread at a time."""
+    """A ``GraphWriter`` that buffers changes over a snapshot. Not thread-safe."""
 
     memory: MemoryShare | None = None
-    """What pays for what is written; None: nothing does."""
+    """The reservation that writes are charged to. None disables accounting."""
 
     # --- creating
 
@@ -64,7 +64,7 @@ class Overlay(OverlayView):
         return np.arange(start, start + count)
 
     def _add_nodes(self, count: int, labels: Sequence[str], columns: Mapping[str, Column], values: int) -> int:
-        """New nodes with so many values; returns the first one's slot."""
+        """Append a node chunk with ``values`` non-null properties in total, and return its first slot."""
         changes = self.changes
         start = changes.nodes.top
         first_id = self.base.store.nodes.reserve(count)
@@ -216,13 +216,13 @@ class Overlay(OverlayView):
         return True
 
     def put_note(self, name: str, note: Value) -> None:
-        """A fact about the graph itself, committed with everything else; None forgets it. See ``GraphStore.notes``."""
+        """Set an entry of ``GraphStore.notes`` at commit. None deletes the entry."""
         self.changes.put_note(name, note)
 
     def put_origin(self, origin: Origin) -> None:
         self.changes.put_origin(origin)
 
-    # --- savepoints and the end
+    # --- savepoints and commit
 
     def savepoint(self) -> Savepoint:
         mark = self.changes.savepoint()
@@ -237,7 +237,7 @@ class Overlay(OverlayView):
     @contextmanager
     def nested(self) -> Iterator[None]:
         changes, mark = self.changes, self.savepoint()
-        # The outer statement may yet delete the relationships of what it deleted.
+        # Set aside the outer statement's deleted nodes: it may still delete their relationships later.
         undetached, changes.undetached = changes.undetached, BitMap()
         try:
             yield
@@ -248,16 +248,16 @@ class Overlay(OverlayView):
             changes.undetached = undetached
 
     def changeset(self) -> Changeset:
-        """All changes, by id. What was created and deleted again leaves no trace but its ids."""
+        """Build the changeset. Elements that were created and then deleted only use up their ids."""
         return changeset_of(self)
 
     def write_set(self) -> WriteSet:
-        """What the transaction wrote of elements that were there before, by slot."""
+        """Return the existing elements that the transaction wrote, for conflict detection."""
         return write_set_of(self)
 
 
 def _checked_columns(properties: Mapping[str, Column]) -> dict[str, Column]:
-    """The columns that hold anything; TypeMismatch where a key or a value cannot be stored."""
+    """Validate property columns and drop constant nulls. Raises TypeMismatch for bad keys or values."""
     out: dict[str, Column] = {}
     for key, column in properties.items():
         if not is_property_key(key):
@@ -269,7 +269,7 @@ def _checked_columns(properties: Mapping[str, Column]) -> dict[str, Column]:
             if value.__class__ is not str and value.__class__ is not int:
                 check_storable(value)
         elif isinstance(column, TypedColumn) and column.kind not in _REFERENCES:
-            pass  # it holds nothing else
+            pass  # numbers and booleans are always storable
         elif not isinstance(column, (StringColumn, TemporalColumn)):
             column = _checked(column)
         out[key] = column
@@ -277,7 +277,7 @@ def _checked_columns(properties: Mapping[str, Column]) -> dict[str, Column]:
 
 
 def _checked(column: Column) -> Column:
-    """A column of any values that can all be stored; many numbers of one type as an array."""
+    """Check that all values are storable, and convert long scalar lists to typed columns if possible."""
     values = column.values()
     if len(values) == 1:
         check_storable(values[0])
@@ -295,7 +295,7 @@ def _no_key() -> TypeMismatch:
 
 
 LIFTED_MIN: Final = 16
-"""Values that are worth an array: it is checked, written and indexed as a whole."""
+"""Minimum number of values worth converting to an array for bulk checking, writing and indexing."""
 
 _SCALARS: Final = frozenset((type(None), bool, int, float, str, bytes))
 
@@ -305,7 +305,7 @@ _REFERENCES = (Kind.NODE, Kind.RELATIONSHIP)
 def _count_properties(columns: Mapping[str, Column]) -> int:
     total = 0
     for column in columns.values():
-        if isinstance(column, ConstantColumn):  # a null one was left out
+        if isinstance(column, ConstantColumn):  # constant nulls were dropped earlier
             total += column.length
             continue
         if len(column) == 1:
@@ -317,13 +317,13 @@ def _count_properties(columns: Mapping[str, Column]) -> int:
 
 
 def _kind_and_place(definition: IndexDefinition) -> object:
-    """What no two definitions share; what a key is need not be said to be unique."""
+    """Return the key that identifies duplicate definitions. KEY and UNIQUE count as the same kind."""
     kind = "UNIQUE" if definition.kind.is_unique else definition.kind.value
     return kind, definition.element, definition.labels, definition.keys
 
 
 def default_index_name(definition: IndexDefinition) -> str:
-    """A name for an index that got none: the same for the same definition."""
+    """Derive a deterministic name for an unnamed index."""
     element = () if definition.element is Element.NODE else ("rel",)
     parts = [definition.kind.value.lower(), *element, *definition.labels, *definition.keys]
     return "_".join("".join(ch if ch.isalnum() else "_" for ch in part) for part in parts)

@@ -1,20 +1,17 @@
-"""What a transaction has read, kept so that its commit can ask whether any of it has changed since.
+"""The read set of a serializable transaction, validated at commit.
 
-An explicit serializable transaction reads through an ``overlay.recorder.Recorder``, which notes here what every answer
-rested on before it asks the overlay. At commit ``validation`` holds the notes against what commits since the
-transaction's snapshot wrote: precision locking (Jordan, Banerjee and Batman 1981), as HyPer does it over undo (Neumann,
-Mühlbauer and Kemper 2015). Everything is by slot of the snapshot and as narrow as is cheap: which elements by property
-key, label and direction; for what is *not* there (phantoms) the label, the relationship type or the place in an index
-that was searched. Statistics are not noted: they choose plans, and no answer rests on them.
+``Recorder`` adds every read here, and ``transactions.validation`` compares the set with the writes committed since the
+transaction's snapshot. This is precision locking (Jordan, Banerjee and Batman 1981) over undo records, as in HyPer
+(Neumann, Mühlbauer and Kemper 2015). Reads are tracked by slot and by property key, label or direction. To catch
+phantoms, scans record their label, type or index predicate. Statistics affect only plans and are not tracked.
 
-A new method of ``GraphView`` that answers from what commits may change needs its twin in ``Recorder``, which calls:
+Every ``GraphView`` method that reads mutable data needs a wrapper in ``Recorder`` that calls one of these:
 
-    ``property``, ``whole``, ``existence``     of elements that are known
-    ``label``, ``labels_of``                   likewise: one label of them, or all
-    ``label_scan``, ``node_scan``, ``relationship_scan``   who is there
-    ``expansion``                              the relationships of nodes
-    ``index_keys``, ``index_test``, ``index_scan``   places in an index: some keys, what passes a test, all of it
-    ``schema``, ``names``                      which indexes there are; which labels, types or keys
+- ``property``, ``whole``, ``existence``, ``label``, ``labels_of`` for specific elements;
+- ``label_scan``, ``node_scan``, ``relationship_scan`` for scans;
+- ``expansion`` for the relationships of nodes;
+- ``index_keys``, ``index_test``, ``index_scan`` for index keys, index predicates or a whole index;
+- ``schema``, ``names_of`` for the lists of indexes, labels, types or keys.
 """
 
 from __future__ import annotations
@@ -36,38 +33,38 @@ from ..graph.bitmaps import bitmap_of
 from ..view import Direction, Element, Fact, IndexDefinition
 
 Place: TypeAlias = tuple[Element, tuple[str, ...], tuple[str, ...]]
-"""Where an index looks: the kind of element, its labels (or relationship types) and its keys."""
+"""The data that an index covers: (element kind, labels or relationship types, property keys)."""
 
 Test: TypeAlias = Callable[[Sequence[Value]], bool]
-"""Whether an element with these values, by key, belongs to what was searched for. Null is among them."""
+"""A search predicate over an element's indexed values, one per key. Values may be null."""
 
 Names: TypeAlias = Literal["labels", "relationship_types", "property_keys"]
 
 RUN_ROWS_MIN: Final = 1_024
-"""From so many slots on it is asked whether they follow each other, as those of a scan do: such a run is one range."""
+"""Minimum batch size at which slots are tested for contiguity and then stored as one range."""
 
 TESTS_MAX: Final = 256
-"""Ranges and prefixes noted of one index; a transaction that searched for more has read all of it."""
+"""Maximum number of predicates tracked per index. Beyond it, the whole index counts as read."""
 
 
 PENDING_ROWS_MAX: Final = 1 << 20
-"""Rows that are kept as they were read: 8 MB."""
+"""Maximum number of slots buffered before conversion to a bitmap (8 MB)."""
 
 PENDING_PARTS_MAX: Final = 1_024
-"""Likewise batches, for transactions of many small statements."""
+"""Maximum number of buffered batches, which bounds transactions with many small statements."""
 
 
 class IndexReads(Struct):
-    """What was searched for in one index."""
+    """The keys and predicates that a transaction looked up in one index."""
 
     keys: set[Any] = field(default_factory=set)
-    """Equivalence keys of values, or tuples of them where the index has several keys."""
+    """Equivalence keys of the values looked up; tuples for a composite index."""
     tests: list[Test] = field(default_factory=list)
     everything: bool = False
 
 
 class SlotSet:
-    """Slots as they were read; made a set only when somebody asks, for a transaction that meets no other never."""
+    """A set of slots whose bitmap is built lazily, since uncontended transactions never query it."""
 
     __slots__ = ("_parts", "_rows", "_set")
 
@@ -77,7 +74,7 @@ class SlotSet:
         self._set = BitMap()
 
     def add(self, slots: IntArray) -> None:
-        """Some more, in any order."""
+        """Add slots, in any order."""
         if len(slots) >= RUN_ROWS_MIN and is_run(slots):
             self._set.add_range(int(slots[0]), int(slots[-1]) + 1)
             return
@@ -87,7 +84,7 @@ class SlotSet:
             self._fold()
 
     def meets(self, slots: BitMap) -> bool:
-        """Whether any of ``slots`` was read."""
+        """Return whether this set intersects ``slots``."""
         if not slots:
             return False
         self._fold()
@@ -100,73 +97,73 @@ class SlotSet:
 
 
 class ReadSet:
-    """Notes of one transaction. Its own new elements may be among them: validation asks for older ones only."""
+    """The reads of one transaction. It may include its own new elements, which validation ignores."""
 
     def __init__(self) -> None:
         self.properties: defaultdict[tuple[Element, str], SlotSet] = defaultdict(SlotSet)
         self.elements: dict[Element, BitMap] = {Element.NODE: BitMap(), Element.RELATIONSHIP: BitMap()}
-        """All properties of these, and whether there are any."""
+        """Elements whose entire property map was read."""
         self.seen: dict[Element, BitMap] = {Element.NODE: BitMap(), Element.RELATIONSHIP: BitMap()}
-        """Whether these exist, and nothing else."""
+        """Elements whose existence was checked."""
         self.absent: dict[Element, set[int]] = {Element.NODE: set(), Element.RELATIONSHIP: set()}
-        """Ids that stood for nothing."""
+        """Ids that were looked up and not found."""
         self.labels: defaultdict[str, SlotSet] = defaultdict(SlotSet)
-        """By label: nodes that were tested for it."""
+        """Maps each label to the nodes that were tested for it."""
         self.all_labels = BitMap()
-        """Nodes of which every label was read."""
+        """Nodes whose entire label set was read."""
         self.scanned_labels: set[str] = set()
         self.scanned_types: set[str | None] = set()
-        """Relationship types of which every relationship was read; None is all types."""
+        """Relationship types that were scanned. None stands for all types."""
         self.all_nodes = False
         self.expanded: defaultdict[tuple[str | None, bool], SlotSet] = defaultdict(SlotSet)
-        """By type (None: any) and whether going out: nodes whose relationships were read."""
+        """Expanded nodes, keyed by (type or None for any, outgoing)."""
         self.indexes: dict[Place, IndexReads] = {}
         self.facts: set[Fact] = set()
         self.names: set[Names] = set()
         self.schema_read = False
 
-    # --- elements that are known
+    # --- specific elements
 
     def property(self, element: Element, slots: IntArray, key: str) -> None:
-        """One property of these was read, be it null."""
+        """Record a read of one property, even if it was null."""
         self.properties[element, key].add(slots)
 
     def whole(self, element: Element, slot: int) -> None:
-        """All properties of an element."""
+        """Record a read of all properties of an element."""
         self.elements[element].add(slot)
 
     def existence(self, element: Element, slots: IntArray) -> None:
-        """That these are there."""
+        """Record that the existence of these elements was checked."""
         self.seen[element] |= bitmap_of(slots)
 
     def missing(self, element: Element, ids: IntArray) -> None:
-        """These ids stand for no element."""
+        """Record that these ids were not found."""
         self.absent[element].update(ids.tolist())
 
     def label(self, slots: IntArray, label: str) -> None:
-        """Whether these nodes have one label."""
+        """Record a label test on these nodes."""
         self.labels[label].add(slots)
 
     def labels_of(self, slot: int) -> None:
-        """All labels of a node."""
+        """Record a read of all labels of a node."""
         self.all_labels.add(slot)
 
-    # --- who is there
+    # --- scans and expansions
 
     def node_scan(self) -> None:
-        """All nodes."""
+        """Record a scan of all nodes."""
         self.all_nodes = True
 
     def label_scan(self, label: str) -> None:
-        """All nodes with a label."""
+        """Record a scan of the nodes with a label."""
         self.scanned_labels.add(label)
 
     def relationship_scan(self, types: Sequence[str] | None) -> None:
-        """All relationships of these types; None is any."""
+        """Record a scan of the relationships of these types (None means any)."""
         self.scanned_types.update((None,) if types is None else types)
 
     def expansion(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> None:
-        """All relationships of these nodes, of these types (None: any)."""
+        """Record an expansion from these nodes over these types (None means any)."""
         for type in (None,) if types is None else types:
             for outgoing in (True, False):
                 if direction is not (Direction.IN if outgoing else Direction.OUT):
@@ -175,7 +172,7 @@ class ReadSet:
     # --- indexes
 
     def index_keys(self, definition: IndexDefinition, keys: Sequence[Value]) -> None:
-        """Elements whose value is one of ``keys``: a list of values for each where the index has several keys."""
+        """Record equality lookups. For a composite index, each key is a list of values."""
         reads = self._index(definition)
         for value in keys:
             try:
@@ -183,10 +180,10 @@ class ReadSet:
                 if key is not None:
                     reads.keys.add(key)
             except TypeError:
-                continue  # a value that cannot be stored is nowhere, and never will be
+                continue  # an unstorable value can never appear in the index
 
     def index_test(self, definition: IndexDefinition, test: Test) -> None:
-        """Elements whose values pass ``test``: a range, a prefix, whatever an index can look for."""
+        """Record a predicate lookup, such as a range or prefix."""
         reads = self._index(definition)
         if len(reads.tests) < TESTS_MAX:
             reads.tests.append(test)
@@ -194,29 +191,29 @@ class ReadSet:
             reads.everything = True
 
     def index_scan(self, definition: IndexDefinition) -> None:
-        """What any element in the index may change: the answer of a ranked search."""
+        """Record a dependency on the whole index, as a ranked search has."""
         self._index(definition).everything = True
 
     def _index(self, definition: IndexDefinition) -> IndexReads:
         return self.indexes.setdefault((definition.element, definition.labels, definition.keys), IndexReads())
 
-    # --- the graph as such
+    # --- facts, names and schema
 
     def fact(self, fact: Fact) -> None:
-        """A plan left out checks since ``fact`` holds."""
+        """Record that a plan skipped checks because ``fact`` held."""
         self.facts.add(fact)
 
     def names_of(self, what: Names) -> None:
-        """The names in use of one kind."""
+        """Record a read of the list of labels, relationship types or property keys."""
         self.names.add(what)
 
     def schema(self) -> None:
-        """Which indexes there are."""
+        """Record a read of the index definitions."""
         self.schema_read = True
 
 
 def index_key(values: Sequence[Value]) -> Any:
-    """What equal values of an index have in common; None where an index does not hold them.
+    """Return a hashable key shared by equal values, or None if a value is not equal to itself (null, NaN).
 
     >>> index_key([1]) == index_key([1.0]), index_key([None])
     (True, None)

@@ -1,9 +1,8 @@
-"""An overlay that notes what is read through it: the view of an explicit serializable transaction.
+"""The view of an explicit serializable transaction: an overlay wrapper that records reads in a ``ReadSet``.
 
-Every answer rests on something that another transaction might change: that is noted in ``ReadSet`` before the overlay
-answers. What never changes (a relationship's type and ends, an element's id) and what only chooses plans (statistics)
-is not. Writes go straight to the overlay, which reads for its own purposes without a note: an element that is written
-is checked at the commit anyhow. Only what was not written, for it was so already, or could not be, is a read.
+Immutable data (ids, relationship types and endpoints) and optimizer statistics are not recorded. Writes go straight to
+the overlay. Their internal reads need no record, because written elements are validated anyway. A write that can fail
+or be a no-op does record the data that decides its outcome.
 """
 
 from __future__ import annotations
@@ -40,11 +39,11 @@ from .overlay import Overlay
 from .read_set import ReadSet
 
 SCORE_MARGIN: Final = 1e-6
-"""Scores of one vector differ by so much at most, with the others that it is scored together with."""
+"""Tolerance for rounding: a vector's score varies slightly with the batch in which it is computed."""
 
 
 class Recorder:
-    """Implements ``GraphWriter``."""
+    """A ``GraphWriter`` that forwards to an overlay and records each read."""
 
     is_writable = True
 
@@ -53,7 +52,7 @@ class Recorder:
         self._reads = reads
         self._definitions: dict[str, IndexDefinition] = {}
         self._definitions_of = 0
-        # Writing, and what never changes or answers nothing: the overlay's own methods.
+        # Writes, immutable data and planner hints need no recording, so bind the overlay's methods directly.
         self.create_node = overlay.create_node
         self.create_nodes = overlay.create_nodes
         self.create_relationships = overlay.create_relationships
@@ -77,7 +76,7 @@ class Recorder:
 
     @property
     def overlay(self) -> Overlay:
-        """What it notes the reads of. Whoever reads there says by other means what an answer rests on."""
+        """The wrapped overlay. Callers that read it directly must record their dependencies another way."""
         return self._overlay
 
     @property
@@ -99,14 +98,14 @@ class Recorder:
     def measured(self) -> Statistics:
         return ViewStatistics(self)
 
-    # --- writes that may come to nothing
+    # --- writes that can fail or be no-ops
 
     def delete_nodes(self, slots: IntArray, detach: bool) -> None:
-        self._reads.expansion(slots, None, Direction.BOTH)  # with relationships it may be an error
+        self._reads.expansion(slots, None, Direction.BOTH)  # whether the delete fails depends on the relationships
         self._overlay.delete_nodes(slots, detach)
 
     def replace_properties(self, element: Element, slot: int, properties: Mapping[str, Value]) -> None:
-        self._reads.whole(element, slot)  # what is not there is not taken away
+        self._reads.whole(element, slot)  # the keys to remove depend on the current properties
         self._overlay.replace_properties(element, slot, properties)
 
     def create_index(self, definition: IndexDefinition, if_not_exists: bool = False) -> bool:
@@ -115,7 +114,7 @@ class Recorder:
             return self._overlay.create_index(definition, if_not_exists)
         except ConstraintError:
             with suppress(ConstraintError):
-                check_view(self, definition)  # it says what the data are like: let that be noted
+                check_view(self, definition)  # the error reveals data, so repeat the check with recording
             raise
 
     def drop_index(self, name: str, if_exists: bool = False) -> bool:
@@ -201,7 +200,7 @@ class Recorder:
         return self._overlay.degrees(sources, types, direction)
 
     def degree_max(self, types: Sequence[str] | None, direction: Direction) -> int | None:
-        return self._overlay.degree_max(types, direction)  # no answer rests on it
+        return self._overlay.degree_max(types, direction)  # does not affect results
 
     def neighbours(self, slot: int, types: Sequence[str] | None, direction: Direction) -> BitMap:
         self._reads.expansion(np.array([slot], np.int64), types, direction)
@@ -215,7 +214,7 @@ class Recorder:
 
     def fact(self, fact: Fact) -> bool:
         holds = self._overlay.fact(fact)
-        if holds:  # the plan leaves out checks; where it does not hold it makes them, and they are noted
+        if holds:  # otherwise the plan runs its checks, which record their own reads
             self._reads.fact(fact)
         return holds
 
@@ -260,7 +259,7 @@ class Recorder:
         return self._overlay.indexes()
 
     def _definition(self, name: str) -> IndexDefinition | None:
-        """The index called ``name``; None where there is none, as the overlay will say."""
+        """Return the definition of index ``name``, or None, in which case the overlay raises the error."""
         version = self._overlay.schema_version
         if not self._definitions or version != self._definitions_of:
             self._definitions = {definition.name: definition for definition in self._overlay.indexes()}
@@ -301,7 +300,7 @@ class Recorder:
         found = self._overlay.vector_search(name, query, k, candidates)
         definition = self._definition(name)
         if definition is not None and len(found.slots) == k > 0:
-            # Whatever is less similar than the last hit changes nothing.
+            # Vectors that score below the last hit cannot change the result.
             score, least = VectorIndex(definition).scorer(query), float(found.scores[-1]) - SCORE_MARGIN
             self._reads.index_test(definition, lambda values: (got := score(values[0])) is not None and got >= least)
         else:

@@ -1,4 +1,4 @@
-"""From slots to ids: an overlay's changes as a changeset for the log, and what they touch for the conflict check."""
+"""Convert an overlay's buffered writes into a changeset for the log and a write set for validation."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ _NONE: Final = np.zeros(0, np.int64)
 
 
 def changeset_of(overlay: OverlayView) -> Changeset:
-    """All changes, by id."""
+    """Build the overlay's changeset, translating slots to ids."""
     changes = overlay.changes
-    if changes.only_adds:  # as most transactions do
+    if changes.only_adds:  # fast path for the common case
         return Changeset(
             new_nodes=tuple(_new_nodes(overlay)) if changes.nodes.items else (),
             new_relationships=tuple(_new_relationships(overlay)) if changes.relationships.items else (),
@@ -62,7 +62,7 @@ def changeset_of(overlay: OverlayView) -> Changeset:
 
 
 def _old_ids(overlay: OverlayView, element: Element, slots: BitMap) -> IntArray:
-    """Ids of those that are older than the transaction."""
+    """Return the ids of those ``slots`` that existed before the transaction."""
     if not slots:
         return _NONE
     found = slots_of(slots)
@@ -95,13 +95,13 @@ def _new_relationships(overlay: OverlayView) -> Iterable[NewRelationships]:
 
 
 def _living(start: int, count: int, dead: BitMap) -> list[tuple[int, int]]:
-    """Runs [a, b) of a chunk, counted from its start, that are not deleted."""
+    """Return the half-open ranges of a chunk that are not deleted, relative to its start."""
     gone = [s - start for s in dead & BitMap(range(start, start + count))]
     return [(a + 1, b) for a, b in itertools.pairwise((-1, *gone, count)) if a + 1 < b]
 
 
 def write_set_of(overlay: OverlayView) -> WriteSet:
-    """What the transaction wrote of elements that were there before, by slot."""
+    """Collect the slots of the existing elements that the transaction wrote."""
     changes = overlay.changes
     changed = {Element.NODE: BitMap(), Element.RELATIONSHIP: BitMap()}
     for (element, _), patches in changes.patches.items():

@@ -1,4 +1,4 @@
-"""Reading through an overlay: the snapshot's answer, corrected by the transaction's own changes."""
+"""The read side of an overlay: snapshot reads merged with the transaction's uncommitted changes."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ from .indexes import OwnIndexes
 
 
 class OverlayView:
-    """Implements ``GraphView``. One thread at a time."""
+    """The ``GraphView`` methods of ``Overlay``. Not thread-safe."""
 
     is_writable = True
 
@@ -64,11 +64,11 @@ class OverlayView:
 
     @property
     def counters(self) -> Counters:
-        """What was changed so far."""
+        """The transaction's running update counters."""
         return self.changes.counters
 
     def statement_counters(self, before: Counters | None = None) -> Counters:
-        """A copy of the counters, or what has been added since ``before``."""
+        """Return a copy of the update counters, minus ``before`` if given."""
         return copied(self.changes.counters, before)
 
     # --- names and counts
@@ -288,7 +288,7 @@ class OverlayView:
         return _patched(column, slots, patches) if patches else column
 
     def _own_values(self, element: Element, slots: IntArray, key: str) -> Column:
-        """What new elements were created with."""
+        """Return the initial values of a property for elements created in this transaction."""
         chunks = self.changes.chunks(element)
         only = chunks.only(slots)
         if only is not None:
@@ -395,7 +395,7 @@ def _fill(items: list[Value], positions: IntArray, values: Column) -> None:
 
 
 def _patched(column: Column, slots: IntArray, patches: dict[int, Value]) -> Column:
-    """``column`` with the transaction's own values."""
+    """Return ``column`` with the transaction's property updates applied."""
     own = [(i, patches[slot]) for i, slot in enumerate(slots.tolist()) if slot in patches]
     if not own:
         return column

@@ -1,8 +1,8 @@
-"""What a transaction wrote of elements that were there before it: for the conflict check at commit.
+"""The write set of a transaction, used to detect write-write conflicts at commit.
 
-Creating a relationship touches its ends *shared*, deleting a node touches it *exclusive*: two transactions may connect
-to a node, and a third may change it meanwhile, but none may delete it. An element that two change is a conflict, so
-that no update is lost, whatever the isolation.
+Creating a relationship acts like a shared lock on its endpoints, and deleting a node like an exclusive one. Concurrent
+transactions may connect to a node while another updates it, but none may delete it. Two updates of the same element
+conflict at every isolation level, which prevents lost updates.
 """
 
 from __future__ import annotations
@@ -14,19 +14,19 @@ from ..view import Element
 
 
 class WriteSet(Struct, frozen=True):
-    """What a transaction wrote of elements that were there before, by slot of its snapshot."""
+    """The slots of the existing elements that a transaction wrote."""
 
     changed: BitMap
-    """Nodes that it changed."""
+    """Nodes whose properties or labels were updated."""
     deleted: BitMap
-    """Nodes that it deleted."""
+    """Nodes that were deleted."""
     connected: BitMap
-    """Nodes that it made relationships of."""
+    """Endpoints of new relationships."""
     relationships: BitMap
-    """Relationships that it changed or deleted."""
+    """Relationships that were updated or deleted."""
 
     def conflict_with(self, other: WriteSet) -> Element | None:
-        """What kind of element keeps the two from committing without one having seen the other."""
+        """Return the kind of element on which two concurrent write sets conflict, or None."""
         written, theirs = self.changed | self.deleted, other.changed | other.deleted
         if (
             written.intersect(theirs)

@@ -1,13 +1,15 @@
-"""One property key's values for all elements of a kind, in place, with undo (DESIGN 5.2).
+"""A property column: the values of one key for all nodes or all relationships, updated in place.
 
-A column starts in the form of its first values: numbers and booleans in arrays with a null mask, strings as dictionary
-codes, dates and times as integers (``core.temporal_columns``), anything else as a Python list. A typed column keeps a
-few values of other types aside (*misfits*) and becomes a list only when they are many. A write publishes what was
-there, with its log position, before it changes the array: a reader gathers first and looks at the undo afterwards, so
-it always finds the old value of what it saw too new.
+The first values decide the column's *form*: an array with a null mask for numbers and booleans, dictionary codes for
+strings, integer arrays for dates and times (``core.temporal_columns``), or a Python list for anything else. A typed
+column keeps values of other types (*misfits*) in a side table, and becomes a list when there are too many.
 
-Form and arrays belong together, so they are one object, replaced as a whole where an array must grow or the form
-changes. A reader takes the length first and the object afterwards: it is never shorter than the length said.
+Readers take no locks and rely on two orderings:
+
+- The writer records the old value before it changes an array. Readers read the array first and the undo second, so they
+  always find the old version of a value that is too new.
+- Form and arrays live in one ``State``, replaced atomically when an array grows or the form changes. Readers read
+  ``length`` before ``state``, so the arrays are never shorter than the length they saw.
 """
 
 from __future__ import annotations
@@ -67,26 +69,26 @@ from .pieces import encoded, encoded_pieces
 from .undo import UndoLog
 
 STRING_MEAN_MAX = 200
-"""Long strings are hardly ever repeated: beyond this mean length a column of them is a list."""
+"""Mean string length above which dictionary encoding is abandoned, since long strings rarely repeat."""
 
 DISTINCT_MIN = 4_096
-"""With fewer distinct strings than that a dictionary is always kept."""
+"""Number of distinct strings below which dictionary encoding is always kept."""
 
 RUN_MIN = 64
-"""Slots from which on it is worth a look whether they are a run."""
+"""Minimum number of slots worth testing for contiguity."""
 
 WHOLE_SHARE = 32
-"""So many slots for each one that is asked are looked at for missing values: bytes in a row are that fast."""
+"""Scan the whole null mask if it is under this multiple of the requested slots: sequential reads are cheaper."""
 
 
 def _run(slots: IntArray) -> slice | None:
-    """The slots as a slice, where they are a run of ascending ones."""
+    """Return the slots as a slice if they are a long enough consecutive run, otherwise None."""
     return slice(slots.item(0), slots.item(-1) + 1) if len(slots) >= RUN_MIN and is_run(slots) else None
 
 
 def _present(present: BoolArray, slots: IntArray, run: slice | None) -> BoolArray | None:
-    """Which of the slots have a value; None for all of them."""
-    if present.strides[0] == 0 and present[0]:  # one truth for all, as of a file's column without nulls
+    """Return a mask of the slots that have a value, or None if all do."""
+    if present.strides[0] == 0 and present[0]:  # a broadcast True, as in a checkpointed column without nulls
         return None
     if run is not None:
         there = present[run]
@@ -98,7 +100,7 @@ def _present(present: BoolArray, slots: IntArray, run: slice | None) -> BoolArra
 
 
 class PropertyColumn(ReadLater):
-    """Values by slot. ``length`` slots have been written to; beyond it everything is null."""
+    """The values of one property, indexed by slot. Slots at or beyond ``length`` are null."""
 
     state: State
 
@@ -109,40 +111,40 @@ class PropertyColumn(ReadLater):
         """Log position of the newest overwrite: a snapshot at or after it needs no undo."""
         self._undo_log = UndoLog() if undo is None else undo
         self._sections: dict[int, Section] = {}
-        """By number: the files that hold the column's chunks; for a dirty chunk, what it was."""
+        """The last checkpointed section of each chunk. Stale for dirty chunks."""
         self._dirty: set[int] = set()
         """Chunks that were written to since the last checkpoint."""
         self._mapped: set[int] = set()
-        """Chunks whose memory is a file's."""
+        """Chunks that are memory-mapped from a file."""
         self._files: Sequence[Section] = ()
         """All sections of the last checkpoint."""
         self._value_bytes = 0
-        """What the values of a list that are in memory take."""
+        """Total size of the in-memory values of a LIST column."""
         self._look_at = DISTINCT_MIN
-        """Distinct strings from which on their lengths are looked at."""
+        """Dictionary size at which the mean string length is checked next."""
         self.state = EMPTY
 
     @property
     def form(self) -> Form:
-        """How the values are kept now."""
+        """The column's current physical representation."""
         return self.state.form
 
     # --- reading
 
     def gather(self, slots: IntArray, position: int) -> Column:
-        """The values at ``slots`` as of log position ``position``."""
+        """Return the values at ``slots`` as of log position ``position``."""
         column = self._gather(slots)
         if self.last_change > position and self.overwrites:
             return self.overwrites.patched(column, slots, position)
         return column
 
     def item(self, slot: int, position: int) -> Value:
-        """One value."""
+        """Return the value at ``slot`` as of log position ``position``."""
         value = self.newest(slot)
         return self.overwrites.old(slot, position, value) if self.last_change > position else value
 
     def newest(self, slot: int) -> Value:
-        """The value now, committed or being applied: for the writer."""
+        """Return the latest value at ``slot``, which may not be committed yet."""
         if slot >= self.length:
             return None
         state = self.state
@@ -170,7 +172,7 @@ class PropertyColumn(ReadLater):
         if run is not None and run.stop > length:
             run = None
         beyond = None
-        # What is picked is a copy: the arrays change in place.
+        # Always copy, because the writer updates the arrays in place.
         data = state.data[:length]
         try:
             values = data.take(slots) if run is None else data[run].copy()
@@ -201,7 +203,7 @@ class PropertyColumn(ReadLater):
     # --- writing: one writer at a time
 
     def append(self, start: int, values: Column) -> None:
-        """Values of new slots from ``start`` on; nobody can see them yet, so no undo is needed."""
+        """Write values to new slots from ``start`` on. No reader sees them yet, so no undo is recorded."""
         if len(values) == 1:
             self.append_one(start, values.item(0))
             return
@@ -243,7 +245,7 @@ class PropertyColumn(ReadLater):
                     self._put(slot, value)
 
     def append_one(self, slot: int, value: Value) -> None:
-        """The same for the value of one new slot, as most commits do it."""
+        """Write the value of a single new slot. Fast path for the common case."""
         if value is None:
             return
         state = self.state
@@ -269,17 +271,17 @@ class PropertyColumn(ReadLater):
             self._maybe_plain(dictionary)
 
     def _maybe_plain(self, dictionary: StringDictionary) -> None:
-        """Strings that are mostly distinct and long are kept as they are."""
+        """Switch from dictionary encoding to a list if the strings are long and rarely repeat."""
         distinct = len(dictionary)
         if distinct < self._look_at or distinct * 4 < self.length:
             return
-        self._look_at = 2 * distinct  # what they are like is looked at again when there are twice as many
+        self._look_at = 2 * distinct  # check again when the dictionary has doubled
         sample = dictionary.strings()[-1024:]
         if sum(map(len, sample)) > STRING_MEAN_MAX * len(sample):
             self._to_list()
 
     def put(self, slot: int, value: Value, position: int) -> None:
-        """Overwrite one visible slot; the old value goes to the undo first."""
+        """Overwrite a slot that readers can see, recording its old value first."""
         old = self.newest(slot)
         self.overwrites.add(slot, old, position)
         self._undo_log.note(self, slot, old, position)
@@ -301,7 +303,7 @@ class PropertyColumn(ReadLater):
         self._put(slot, value)
 
     def put_all(self, slots: IntArray, values: Column, position: int) -> None:
-        """Overwrite many visible slots, each named once; all old values go to the undo first."""
+        """Overwrite distinct slots that readers can see, recording their old values first."""
         listed, old = slots.tolist(), self._gather(slots).values()
         self.overwrites.add_all(listed, old, position)
         self._undo_log.note_all(self, listed, old, position)
@@ -336,7 +338,7 @@ class PropertyColumn(ReadLater):
                 state.misfits.pop(slot, None)
 
     def overwrite(self, slots: IntArray, values: Column) -> None:
-        """New values of slots, each named once, whose old values nobody can ask for: no undo is kept."""
+        """Overwrite distinct slots without recording undo."""
         if isinstance(values, ListColumn):
             values = typed(values)
         if self.state.form is Form.EMPTY:
@@ -393,10 +395,10 @@ class PropertyColumn(ReadLater):
 
     @property
     def memory_bytes(self) -> int:
-        """What the column takes in memory; what files hold of its values does not count."""
+        """Memory used by the column, excluding file-backed values."""
         state = self.__dict__.get("state")
         if state is None or state.form is Form.EMPTY:
-            return 0  # never read, or nothing in it
+            return 0  # not loaded yet, or empty
         if state.form is Form.LIST:
             data = state.data
             return self._value_bytes + 8 * (data.places if isinstance(data, PiecedList) else len(data))
@@ -412,20 +414,20 @@ class PropertyColumn(ReadLater):
     # --- dump and load
 
     def pin(self) -> ColumnPin:
-        """What a checkpoint has to write; called by the writer. What is written to from now on is the next one's."""
+        """Capture and reset the dirty chunks at the start of a checkpoint. Writer only."""
         pinned = ColumnPin(self.length, frozenset(self._dirty))
-        self._mapped -= self._dirty  # the file that is written now can stand in for what was changed
+        self._mapped -= self._dirty  # dirty chunks can be remapped from the new checkpoint
         self._dirty = set()
         return pinned
 
     def unpin(self, pin: ColumnPin) -> None:
-        """The checkpoint failed; called by the writer."""
+        """Mark the pinned chunks dirty again after a failed checkpoint. Writer only."""
         self._dirty |= pin.dirty
 
     def dump(self, name: str, pin: ColumnPin, position: int) -> Iterator[Section]:
-        """The column as of ``position``, where ``pin`` was taken: a head, and then the chunks.
+        """Yield the column's checkpoint sections as of ``position``, at which ``pin`` was taken.
 
-        The writer may go on meanwhile. A chunk that nothing was written to is the section of the last checkpoint.
+        The writer may run concurrently. Clean chunks reuse their sections from the previous checkpoint.
         """
         held = self._held(name, pin)
         if held is not None:
@@ -441,12 +443,12 @@ class PropertyColumn(ReadLater):
         if state.zones is not None:
             arrays["zones"] = encoded([list(entry) for entry in state.zones.entries()])
         if state.dictionary is not None:
-            metadata["strings"] = count = len(state.dictionary)  # last: the chunks' codes are below it
+            metadata["strings"] = count = len(state.dictionary)  # read last, so that it covers all codes in the chunks
             yield from state.dictionary.dump(f"{name}-strings", count)
         yield Section(name, arrays, metadata)
 
     def _chunk(self, name: str, state: State, rows: slice, position: int) -> Section:
-        """Some rows as of ``position``: copied first, and then put back what they held before younger writes."""
+        """Build a section by copying ``rows`` and undoing the writes made after ``position``."""
         start, count = rows.start, rows.stop - rows.start
         metadata: dict[str, Value] = {"rows": count, "form": int(state.form)}
         if state.form is Form.LIST:
@@ -481,14 +483,14 @@ class PropertyColumn(ReadLater):
         return Section(name, arrays, metadata)
 
     def _since(self, rows: slice, position: int) -> list[int]:
-        """The slots among ``rows`` that were overwritten after ``position``."""
+        """Return the slots in ``rows`` that were overwritten after ``position``."""
         if self.last_change <= position:
             return []
         slots = self.overwrites.since(position)
         return slots[slice(*np.searchsorted(slots, [rows.start, rows.stop]))].tolist()
 
     def _held(self, name: str, pin: ColumnPin) -> Sequence[Section] | None:
-        """The sections of the last checkpoint, where nothing has changed since."""
+        """Return the previous checkpoint's sections if the column is unchanged, otherwise None."""
         head = next((section for section in self._files if section.name == name), None)
         same = head is not None and not pin.dirty and head.metadata["length"] == pin.length
         return self._files if same else None
@@ -501,9 +503,9 @@ class PropertyColumn(ReadLater):
         return known if known.metadata["rows"] == rows.stop - rows.start else None
 
     def installed(self, name: str, sections: Sequence[Section], cache: DecodedCache | None = None) -> None:
-        """The sections of a dump are in files now, which stand in for memory where they can. Called by the writer.
+        """Replace in-memory data with the checkpoint files just written, where possible. Writer only.
 
-        ``cache``: where memory is short; lists of values, which stay in it otherwise, are read through it from then on.
+        Pass ``cache`` under memory pressure: a LIST column then drops its values too and reads them through the cache.
         """
         self._keep(name, sections)
         state = self.__dict__.get("state")
@@ -543,7 +545,7 @@ class PropertyColumn(ReadLater):
         self._sections = {chunk: by_name[f"{name}-{chunk}"] for chunk in chunks_of(by_name[name].metadata["length"])}
 
     def load(self, name: str, sections: Sequence[Section], cache: DecodedCache | None = None) -> None:
-        """The inverse of ``dump``, for a new column; nothing is read before it is used. ``cache``: for pieces of it."""
+        """Attach a new column to checkpoint sections, which load on first use. ``cache`` holds decoded values."""
         self._keep(name, sections)
         head = self._head(name)
         self.length = head.metadata["length"]
@@ -554,12 +556,12 @@ class PropertyColumn(ReadLater):
 
 
 def _in_memory(data: list[Value] | PiecedList, slot: int) -> Value:
-    """The value at a slot, None where a file alone has it."""
+    """Return the value at ``slot``, or None if it exists only in a file."""
     return data.in_memory(slot) if isinstance(data, PiecedList) else data[slot]
 
 
 class ColumnPin(Struct, frozen=True):
-    """A column when a checkpoint began: its length, and the chunks that were written to since the last one."""
+    """A column's length and dirty chunks at the start of a checkpoint."""
 
     length: int
     dirty: frozenset[int]

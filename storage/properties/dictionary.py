@@ -1,7 +1,7 @@
-"""The distinct strings of one property: string to code and back. Codes are given once and never change.
+"""Dictionary encoding for string properties. A string's code never changes once assigned.
 
-A dictionary of many strings that a checkpoint holds stays in its files: each string is decoded when it is asked for,
-and found again by its hash (CRC-32, and then compared), which takes eight bytes a string instead of a hundred.
+Large checkpointed dictionaries stay in their files and decode strings on demand. Reverse lookups search sorted CRC-32
+hashes and then compare the string, which costs 8 bytes per string instead of about 100 for a dict.
 """
 
 from __future__ import annotations
@@ -22,20 +22,20 @@ from memoradb.core.footprint import ENTRY_BYTES
 from ..disk.section import Section
 
 PART: Final = 1 << 13
-"""Strings in one file."""
+"""Number of strings per file."""
 
 HOT_ASKED: Final = 32
-"""Strings in a row out of one part, after which all of it is decoded: that is cheaper for each."""
+"""Consecutive reads from one part after which the whole part is decoded, which is cheaper per string."""
 
 PACKED_MIN: Final = 1 << 16
-"""Dictionaries with fewer strings are decoded whole once more than a few are asked for: that is faster, and little."""
+"""Minimum number of strings to stay file-backed. Smaller dictionaries are fully decoded after a few reads."""
 
 WHOLE_MAX: Final = 1 << 10
-"""Dictionaries with no more strings are decoded whole at once."""
+"""Maximum number of strings for which a dictionary is decoded eagerly on load."""
 
 
 def pack(strings: Sequence[str]) -> dict[str, NDArray[Any]]:
-    """Strings as offsets and UTF-8, and their hashes."""
+    """Encode strings as arrays of offsets, UTF-8 bytes and hashes."""
     raw = [s.encode("utf-8", "surrogatepass") for s in strings]
     offsets = np.zeros(len(raw) + 1, np.int64)
     np.cumsum(np.fromiter(map(len, raw), np.int64, len(raw)), out=offsets[1:])
@@ -44,16 +44,16 @@ def pack(strings: Sequence[str]) -> dict[str, NDArray[Any]]:
 
 
 def unpack(section: Section) -> list[str]:
-    """The strings of a section that ``pack`` made."""
+    """Decode all strings of a section produced by ``pack``."""
     offsets, text = section.arrays["offsets"].tolist(), section.arrays["text"].tobytes()
-    if text.isascii():  # places in the bytes are places in the text: decoded at once, which takes a third
+    if text.isascii():  # byte offsets equal character offsets, and decoding once is three times faster
         whole = text.decode("ascii")
         return [whole[a:b] for a, b in pairwise(offsets)]
     return [text[a:b].decode("utf-8", "surrogatepass") for a, b in pairwise(offsets)]
 
 
 class _Hot:
-    """The part that was asked last: who asks it again and again reads all of it, and finds it decoded."""
+    """The most recently read part, with its decoded strings once it has been read repeatedly."""
 
     __slots__ = ("asked", "part", "strings")
 
@@ -64,7 +64,7 @@ class _Hot:
 
 
 class PackedStrings(Sequence[str]):
-    """Full parts in files, and a list of what came since."""
+    """A string sequence made of full file-backed parts followed by an in-memory tail."""
 
     def __init__(self, parts: Sequence[Section], fresh: list[str]) -> None:
         self._parts = parts
@@ -112,12 +112,12 @@ class PackedStrings(Sequence[str]):
         yield from list(self.fresh)
 
     def hashes(self) -> NDArray[np.uint32]:
-        """Of the strings in files."""
+        """Return the hashes of the file-backed strings."""
         return np.concatenate([part.arrays["hashes"] for part in self._parts])
 
 
 class _Unread(PackedStrings):
-    """All strings of a small dictionary, still in its files: the first few that are asked for are read one by one."""
+    """A small dictionary that is not decoded yet. Its first few reads go directly to the files."""
 
     def __init__(self, parts: Sequence[Section], count: int) -> None:
         super().__init__(parts, [])
@@ -126,7 +126,7 @@ class _Unread(PackedStrings):
 
 
 class _Lookup:
-    """From a string to its code: a dictionary, and for packed strings their hashes in order."""
+    """Maps strings to codes, using a dict for in-memory strings and sorted hashes for file-backed ones."""
 
     def __init__(self, strings: Sequence[str]) -> None:
         self.codes: dict[str, int]
@@ -156,7 +156,7 @@ class _Lookup:
 
 
 class StringDictionary:
-    """Grows only; implements ``core.columns.Dictionary``."""
+    """An append-only string dictionary that implements ``core.columns.Dictionary``."""
 
     def __init__(self, strings: Sequence[str] | None = None) -> None:
         self._strings: Sequence[str] = strings or []
@@ -165,13 +165,13 @@ class StringDictionary:
         self._building = threading.Lock()
         self._ranks: IntArray | None = None
         self._sections: dict[int, Section] = {}
-        """Full parts that are in files, by number."""
+        """The checkpoint sections of full parts, by part number."""
 
     def _index(self) -> _Lookup:
-        # Built when first asked: opening a database reads strings, not their index.
+        # Built lazily, so that opening a database does not pay for it.
         found = self._lookup
         if found is None:
-            with self._building:  # a reader must not put one in the place of that to which the writer adds
+            with self._building:  # a reader must not replace the lookup that the writer is extending
                 found = self._lookup
                 if found is None:
                     self._read()
@@ -182,7 +182,7 @@ class StringDictionary:
         return len(self._strings)
 
     def _read(self) -> None:
-        """Have an unread dictionary be a list; under the lock, and before anything is added to it."""
+        """Decode an ``_Unread`` dictionary into a list. Call with the lock held, before adding strings."""
         if isinstance(self._strings, _Unread):
             self._strings = list(self._strings)
             self._string_bytes = _bytes_of(self._strings)
@@ -211,7 +211,7 @@ class StringDictionary:
         return self._index().find(string)
 
     def intern(self, string: str) -> int:
-        """The code of ``string``, given now if it has none."""
+        """Return the code of ``string``, assigning one if it is new."""
         lookup = self._lookup or self._index()
         known = lookup.codes.get(string)
         if known is not None:
@@ -222,14 +222,14 @@ class StringDictionary:
             found = len(strings)
             fresh = strings.fresh if isinstance(strings, PackedStrings) else strings
             assert isinstance(fresh, list)
-            fresh.append(string)  # before its code: a reader that sees the code finds the string
+            fresh.append(string)  # append first, so that a reader that sees the code finds the string
             lookup.codes[string] = found
             self._string_bytes += sys.getsizeof(string)
             self._ranks = None
         return found
 
     def intern_all(self, strings: Sequence[str | None]) -> list[int]:
-        """The codes of many, given now where they have none; -1 for None."""
+        """Return the code of each string, assigning new codes as needed. None maps to -1."""
         get: Callable[[str | None], int | None] = self._index().codes.get  # pyright: ignore[reportAssignmentType]
         known = list(map(get, strings))
         if None not in known:
@@ -250,7 +250,7 @@ class StringDictionary:
     # --- dump and load
 
     def dump(self, name: str, count: int) -> Iterator[Section]:
-        """The first ``count`` strings, a section for each part; the known ones where a part is full."""
+        """Yield one section per part for the first ``count`` strings, reusing full parts already on disk."""
         strings = self._strings
         for part, start in enumerate(range(0, count, PART)):
             known = self._sections.get(part)
@@ -261,7 +261,7 @@ class StringDictionary:
 
     @staticmethod
     def load(sections: Sequence[Section], count: int) -> StringDictionary:
-        """The inverse of ``dump``."""
+        """Open a dictionary from the sections produced by ``dump``."""
         full = count // PART
         if count <= WHOLE_MAX:
             made = StringDictionary([s for section in sections for s in unpack(section)])
@@ -273,7 +273,7 @@ class StringDictionary:
         return made
 
     def installed(self, sections: Sequence[Section], count: int) -> None:
-        """The parts are in files now; many strings are read from there. Called by the writer."""
+        """Adopt the sections just checkpointed. A large dictionary becomes file-backed. Writer only."""
         full = count // PART
         self._sections = dict(enumerate(sections[:full]))
         strings = self._strings
@@ -285,13 +285,13 @@ class StringDictionary:
 
     @property
     def memory_bytes(self) -> int:
-        """What the strings that are not in files take, and what finds them."""
+        """Memory used by the in-memory strings and the lookup structures."""
         lookup = self._lookup
         hashes = 0 if lookup is None else ENTRY_BYTES * len(lookup.codes) + 8 * (len(self) - len(lookup.codes))
         return self._string_bytes + hashes + (0 if self._ranks is None else self._ranks.nbytes)
 
 
 def _bytes_of(strings: Sequence[str]) -> int:
-    """What those take that are in memory."""
+    """Return the total size of the strings held in memory."""
     held = strings.fresh if isinstance(strings, PackedStrings) else strings
     return sum(map(sys.getsizeof, held))

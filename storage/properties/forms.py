@@ -1,4 +1,4 @@
-"""How a property column keeps its values: the forms, their arrays, and which form holds a value."""
+"""The physical representations (forms) of property columns, and conversions of values to them."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from .pieces import decoded
 
 
 class Form(IntEnum):
-    """How a column keeps its values."""
+    """The physical representation of a column."""
 
     EMPTY = 0
     INTEGER = 1
@@ -64,31 +64,31 @@ _FORMS: dict[type, Form] = {
     **{TYPES[kind]: form for form, kind in TEMPORAL_KINDS.items()},
 }
 PLAIN_FORMS: dict[type, Form] = {int: Form.INTEGER, float: Form.FLOAT, bool: Form.BOOLEAN, str: Form.STRING}
-"""Of types that take one array, and need no look at the value."""
+"""Forms that use a single array and follow from the Python type alone."""
 _FROM_KIND = {Kind.INTEGER: Form.INTEGER, Kind.FLOAT: Form.FLOAT, Kind.BOOLEAN: Form.BOOLEAN}
 
 _NOTHING = np.zeros(0, np.bool_)
 
 
 class State(Struct, frozen=True):
-    """Form and arrays. The arrays' items change in place, under the protection of the undo."""
+    """A column's form and arrays. Items are updated in place; undo records protect readers."""
 
     form: Form
     data: Any
-    """numpy array of the form's type; for LIST a list, or one in pieces, which may be shorter than the column."""
+    """A numpy array. For LIST, a list or ``PiecedList``, which may be shorter than the column."""
     present: BoolArray = field(default_factory=lambda: _NOTHING)
     dictionary: StringDictionary | None = None
     misfits: dict[int, Value] = field(default_factory=dict)
-    """Values of another type than the form's, by slot; such a slot is not ``present``."""
+    """Values that do not fit the form, by slot. ``present`` is False for these slots."""
     rest: tuple[NDArray[np.int32], ...] = ()
-    """The other arrays of a temporal form that has several, each as long as ``data``."""
+    """Additional arrays of a multi-field temporal form, each as long as ``data``."""
     zones: ZoneDictionary | None = None
-    """Of the temporal forms with a zone."""
+    """The time zone dictionary of a zoned temporal form."""
     writable: bool = False
-    """Whether the arrays are known to be no file's: only then may they be written without a look at them."""
+    """True if the arrays are known to be writable, so that writes can skip the check."""
 
     def arrays(self) -> dict[str, NDArray[Any]]:
-        """By their names in a checkpoint."""
+        """Return the arrays keyed by their names in a checkpoint."""
         return {
             "data": self.data,
             "present": self.present,
@@ -96,16 +96,16 @@ class State(Struct, frozen=True):
         }
 
     def numbers(self, slot: int) -> list[int]:
-        """A slot's row in the arrays of a temporal form."""
+        """Return the integer fields of the temporal value at ``slot``."""
         return [array[slot].item() for array in (self.data, *self.rest)]
 
 
 EMPTY = State(Form.EMPTY, [])
-"""Shared: nothing is ever written to it."""
+"""The shared state of all empty columns. Do not modify."""
 
 
 def started(form: Form) -> State:
-    """A column of a form, without any value."""
+    """Create an empty state of the given form."""
     if form is Form.LIST:
         return State(form, [])
     dictionary = StringDictionary() if form is Form.STRING else None
@@ -118,7 +118,7 @@ def started(form: Form) -> State:
 def read_state(
     head: Section, chunks: Sequence[Section], strings: Sequence[Section], cache: DecodedCache | None
 ) -> State:
-    """A column's state out of the sections of a checkpoint; ``cache`` is for what is decoded in pieces."""
+    """Load a column's state from checkpoint sections. ``cache`` holds the decoded pieces of LIST columns."""
     form, length = Form(head.metadata["form"]), head.metadata["length"]
     if form is Form.EMPTY:
         return EMPTY
@@ -150,7 +150,7 @@ def read_state(
 
 
 def form_of(values: Column) -> Form:
-    """The form that holds a column's values."""
+    """Choose the form that can store all of ``values``."""
     if isinstance(values, TypedColumn):
         return _FROM_KIND.get(values.kind, Form.LIST)
     if isinstance(values, StringColumn):
@@ -164,32 +164,32 @@ def form_of(values: Column) -> Form:
         return Form.EMPTY
     if len(kinds) == 1:
         form = _FORMS.get(kinds.pop(), Form.LIST)
-        # A list of dates that has no typed form: one of them is out of bounds.
+        # Temporal values that are still untyped here include one that is out of range for the arrays.
         return Form.LIST if form in TEMPORAL_KINDS and not isinstance(values, ConstantColumn) else form
     return Form.LIST
 
 
 def form_for(value: Value) -> Form:
-    """The form that holds one value."""
+    """Choose the form that can store ``value``."""
     form = _FORMS.get(type(value), Form.LIST)
     return Form.LIST if form in TEMPORAL_KINDS and not valid(value) else form
 
 
 def codes_of(values: Column, dictionary: StringDictionary) -> NDArray[np.int32]:
-    """The codes of strings, given now where they have none; -1 for null."""
+    """Dictionary-encode a string column, assigning new codes as needed. Null maps to -1."""
     if isinstance(values, ConstantColumn):
         return np.full(values.length, dictionary.intern(values.value), np.int32)
     return np.array(dictionary.intern_all(values.values()), np.int32)
 
 
 def typed(column: ListColumn) -> Column:
-    """Dates and times as integers, where that is what a list holds; else the list."""
+    """Convert a list of temporal values to a typed column. Return other lists unchanged."""
     first = next((v for v in column.items if v is not None), None)
     return lift(column.items) if type(first) in KINDS else column
 
 
 def numbers_in(state: State, value: Value) -> Sequence[Any] | None:
-    """A value as it stands in the arrays, None where it does not."""
+    """Return the array fields that represent ``value``, or None if the arrays cannot represent it."""
     if value is None or form_for(value) is not state.form:
         return None
     if state.form in TEMPORAL_KINDS:

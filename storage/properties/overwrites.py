@@ -1,8 +1,8 @@
-"""What a column held before it was overwritten, for snapshots that are older.
+"""The old versions of a column's values, for readers on older snapshots.
 
-By slot for one value, and in the order of the writes for many: the first value after a position of every slot that was
-overwritten since is a *patch*, made once for a position and kept while it is asked for. A scan at an old snapshot so
-costs one more array access a row, not a look-up.
+Point reads follow a per-slot version chain. Batch reads use a *patch*: the values, as of one log position, of all slots
+overwritten since. Patches are cached, so scanning an old snapshot costs one extra array access per row rather than a
+dict lookup.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ from memoradb.core.temporal_columns import TemporalColumn, with_zones
 from memoradb.core.values import Value
 
 PATCHES_KEPT: Final = 4
-"""Positions whose patches are kept: of the readers that are at work."""
+"""Number of log positions whose patches are cached for active readers."""
 
 TAIL_MIN: Final = 256
-"""Overwrites since a patch was made that are looked up one by one, at least."""
+"""Minimum number of newer overwrites, resolved one at a time, before a patch is rebuilt."""
 
 
 class _Patch(Struct, frozen=True):
@@ -34,18 +34,18 @@ class _Patch(Struct, frozen=True):
 
     upto: int
     place: NDArray[np.int32]
-    """By slot: where in ``values`` its old value is, -1 where it was not overwritten; the last stands for the rest."""
+    """Maps each slot to its index in ``values``, or -1. The final -1 stands for all higher slots."""
     values: Column
 
 
 class Overwrites:
-    """One column's. One writer; readers look after they have read the column itself."""
+    """The version chains of one column. Single writer; readers consult them after reading the column."""
 
     def __init__(self) -> None:
         self.by_slot: dict[int, list[tuple[int, Value]]] = {}
-        """(position of the overwrite, value before it), oldest first; lists are replaced, never changed."""
+        """Per slot, a copy-on-write list of (position of the overwrite, previous value), oldest first."""
         self._log = (0, array("q"), array("q"))
-        """How many overwrites were dropped, and slots and positions of the others in their order."""
+        """(number of entries trimmed, slots, positions) of the overwrites, in write order."""
         self._dropped = 0
         self._patches: dict[int, _Patch] = {}
 
@@ -53,14 +53,14 @@ class Overwrites:
         return bool(self.by_slot)
 
     def add(self, slot: int, value: Value, position: int) -> None:
-        """``slot`` held ``value`` and is about to be overwritten at ``position``."""
+        """Record the old ``value`` of ``slot`` before it is overwritten at ``position``."""
         self.by_slot[slot] = [*self.by_slot.get(slot, ()), (position, value)]
         _, slots, positions = self._log
         slots.append(slot)
         positions.append(position)
 
     def add_all(self, slots: Sequence[int], values: Sequence[Value], position: int) -> None:
-        """The same for many slots, each named once."""
+        """Record the old values of distinct slots before they are overwritten at ``position``."""
         by_slot = self.by_slot
         changes = list(zip(repeat(position), values))
         if by_slot.keys().isdisjoint(slots):
@@ -73,7 +73,7 @@ class Overwrites:
         positions.extend(repeat(position, len(slots)))
 
     def forget(self, slots: Sequence[int], position: int) -> None:
-        """Nobody asks for what ``slots`` held before ``position``: called in the order of the writes."""
+        """Drop the versions of ``slots`` overwritten up to ``position``. Calls must follow write order."""
         by_slot = self.by_slot
         for slot in slots:
             changes = by_slot.get(slot)
@@ -90,29 +90,29 @@ class Overwrites:
             self._patches = {}
 
     def old(self, slot: int, position: int, value: Value) -> Value:
-        """What ``slot``, which has ``value`` now, held at ``position``."""
+        """Return the value of ``slot`` as of ``position``, given its current ``value``."""
         for at, before in self.by_slot.get(slot, ()):
             if at > position:
                 return before
         return value
 
     def since(self, position: int) -> IntArray:
-        """The slots that were overwritten after ``position``, ascending."""
+        """Return the sorted slots that were overwritten after ``position``."""
         _, slots, positions = self._log
         return distinct(np.array(slots[bisect_right(positions, position) :], np.int64))
 
     # --- columns
 
     def patched(self, column: Column, slots: IntArray, position: int) -> Column:
-        """``column``, the values of ``slots`` now, as it was at ``position``. Its arrays are taken over."""
+        """Roll ``column``, the current values of ``slots``, back to ``position``. May modify it in place."""
         if len(slots) < 64:
             return replaced(column, self._items(enumerate(slots.tolist()), position))
         patch = self._patch(position)
         place = patch.place
         if is_run(slots):
-            found = place[slots.item(0) : slots.item(-1) + 1]  # above its end nothing was overwritten
+            found = place[slots.item(0) : slots.item(-1) + 1]  # slots beyond the array were not overwritten
         else:
-            found = place.take(slots, mode="clip")  # its last one is -1, for all slots above
+            found = place.take(slots, mode="clip")  # higher slots clip to the final -1
         rows = (found >= 0).nonzero()[0]
         if len(rows):
             column = _merged(column, rows, patch.values.take(found.take(rows).astype(np.int64)))
@@ -141,7 +141,7 @@ class Overwrites:
         dropped, slots, _ = self._log
         if known is not None and dropped + len(slots) - known.upto <= max(TAIL_MIN, len(known.values) // 8):
             return known
-        upto = dropped + len(slots)  # before the values are looked up: what comes meanwhile is in the tail
+        upto = dropped + len(slots)  # read first, so that concurrent overwrites fall into the tail
         overwritten = self.since(position).tolist()
         before = [(slot, at) for slot in overwritten if (at := self._first(slot, position)) is not None]
         place = np.full(before[-1][0] + 2 if before else 1, -1, np.int32)
@@ -155,7 +155,7 @@ class Overwrites:
 
 
 def _merged(column: Column, rows: IntArray, values: Column) -> Column:
-    """``column`` with ``values`` at ``rows``; in its arrays where both are of one kind."""
+    """Write ``values`` to ``rows`` of ``column``, in place if their types match, and return the result."""
     if isinstance(column, TypedColumn) and isinstance(values, TypedColumn) and column.kind == values.kind:
         data = column.data
         data[rows] = values.data
@@ -187,7 +187,7 @@ def _mask(mask: BoolArray | None, new: BoolArray | None, rows: IntArray, length:
 
 
 def replaced(column: Column, items: dict[int, Value]) -> Column:
-    """``column`` with other values at some positions."""
+    """Return ``column`` with the rows in ``items`` replaced, leaving the original unchanged."""
     if not items:
         return column
     values = list(column.values())

@@ -1,7 +1,7 @@
-"""A list of values most of which are in files: a piece of them is decoded when one of it is asked for.
+"""A file-backed list of values that is decoded on demand, one piece at a time.
 
-Long strings, lists, maps and mixed values are kept like this in a database that was opened. Decoded pieces stay in a
-cache under a byte budget, those longest that are read most often. What is written later stands beside the files.
+It holds long strings, lists and mixed values loaded from a checkpoint. Decoded pieces live in a size-limited cache that
+favours frequently read pieces. Later writes are kept in memory on top of the files.
 """
 
 from __future__ import annotations
@@ -22,22 +22,22 @@ from ..disk.section import Section
 from .pieces import PIECE, decoded
 
 DecodedCache: TypeAlias = Cache[tuple[object, int], list[Value]]
-"""Decoded pieces by list and number."""
+"""A cache of decoded pieces, keyed by (list identity, piece number)."""
 
 TOGETHER_MIN: Final = 8
-"""Values from which on it is cheaper to look at their pieces first."""
+"""Minimum number of values for which a read fetches each piece once up front."""
 
 VALUE_BYTES: Final = 64
-"""What a Python object takes beside its content, about."""
+"""Approximate overhead of a decoded Python object, beyond its encoded size."""
 
 
 def decoded_cache(bytes_max: int = DECODED_CACHE_BYTES) -> DecodedCache:
-    """An empty cache; one scan of everything does not wash out what is read often."""
+    """Create a scan-resistant cache for decoded pieces."""
     return Cache(TinyLfuPolicy(bytes_max))
 
 
 class PiecedList:
-    """Behaves as the list of the values in ``chunks``, files of ``chunk_rows`` values each but the last."""
+    """A list backed by ``chunks``: files of ``chunk_rows`` values each, except for a shorter last one."""
 
     def __init__(self, chunks: Sequence[Section], chunk_rows: int, cache: DecodedCache) -> None:
         self._chunks = chunks
@@ -46,18 +46,18 @@ class PiecedList:
         self._chunk_rows = chunk_rows
         self._step = min(PIECE, chunk_rows)
         self._pieces = chunk_rows // self._step
-        """Of one chunk."""
+        """Number of pieces per chunk."""
         self._views: list[tuple[NDArray[np.int64], NDArray[Any]] | None] = [None] * len(chunks)
-        """Of each chunk that was read: where its pieces begin, and their bytes."""
+        """(piece offsets, encoded bytes) for each chunk that has been read."""
         self._held = sum(chunk.metadata["rows"] for chunk in chunks)
-        """Values in files."""
+        """Number of file-backed values."""
         self._changed: dict[int, Value] = {}
-        """Values that were written since where a file has another."""
+        """Updates that override file-backed values, by index."""
         self._fresh: list[Value] = []
-        """What came after those in files."""
+        """Values appended after the file-backed ones."""
 
     def over(self, chunks: Sequence[Section]) -> PiecedList:
-        """The same values, all of which are in files now."""
+        """Return a new list over freshly checkpointed ``chunks`` that shares this list's cache."""
         return PiecedList(chunks, self._chunk_rows, self._cache)
 
     def __len__(self) -> int:
@@ -78,7 +78,7 @@ class PiecedList:
         return self._piece(number)[row]
 
     def take(self, slots: IntArray, length: int) -> list[Value]:
-        """The values at ``slots``; None from ``length`` on."""
+        """Return the values at ``slots``, with None for slots at or beyond ``length``."""
         held, fresh = self._held, self._fresh
         stop = min(length, held + len(fresh))
         if len(slots) < TOGETHER_MIN:
@@ -108,16 +108,16 @@ class PiecedList:
             self._fresh[index - self._held] = value
 
     def in_memory(self, index: int) -> Value:
-        """The value at ``index`` where it was written since; None where a file has it."""
+        """Return the value at ``index`` if it is held in memory, otherwise None."""
         return self._changed.get(index) if index < self._held else self._fresh[index - self._held]
 
     @property
     def places(self) -> int:
-        """Values in memory."""
+        """The number of values held in memory."""
         return len(self._changed) + len(self._fresh)
 
     def extend(self, values: Iterable[Value]) -> None:
-        """More values."""
+        """Append values in memory."""
         self._fresh.extend(values)
 
     def _piece(self, number: int) -> list[Value]:

@@ -1,4 +1,4 @@
-"""Values of any types as bytes, in pieces: so that no step of writing or reading them takes long."""
+"""Serialization of untyped values in small pieces, which keeps each encoding or decoding step short."""
 
 from __future__ import annotations
 
@@ -12,21 +12,21 @@ from memoradb.core.serde import decode_column, encode_column
 from memoradb.core.values import Value
 
 PIECE: Final = 512
-"""Values that are encoded together."""
+"""Number of values per piece."""
 
 
 def encoded(items: list[Value]) -> NDArray[np.uint8]:
-    """Values as bytes."""
+    """Encode values as a byte array."""
     return np.frombuffer(encode_column(ListColumn(items)), np.uint8)
 
 
 def decoded(data: NDArray[Any]) -> list[Value]:
-    """The inverse of ``encoded``."""
+    """Decode a byte array produced by ``encoded``."""
     return list(decode_column(data.data).values())
 
 
 def encoded_pieces(items: list[Value]) -> dict[str, NDArray[Any]]:
-    """Values as the arrays of a section."""
+    """Encode values in pieces, and return the ``sizes`` and ``values`` arrays of a checkpoint section."""
     pieces = [encode_column(ListColumn(items[i : i + PIECE])) for i in range(0, len(items), PIECE)]
     sizes = np.fromiter(map(len, pieces), np.int64, len(pieces))
     return {"sizes": sizes, "values": np.frombuffer(b"".join(pieces), np.uint8)}

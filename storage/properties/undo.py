@@ -1,11 +1,10 @@
-"""Undo: what a column held before a write, kept as long as a snapshot may ask for it.
+"""The undo log, which decides how long overwritten property values stay available to snapshots.
 
-A write publishes its undo record (log position, old value) *before* it changes the column (DESIGN 5.2). Records are
-dropped as the oldest snapshot advances. They may take ``UNDO_BYTES_MAX`` together, and with a clock be kept for
-``UNDO_AGE_MS_MAX``: beyond that the oldest go, whoever may still want them, and ``horizon`` says from which position on
-a snapshot can be read; an older one fails with SnapshotTooOld. The writer never waits for a reader.
+The writer records (log position, old value) *before* it changes a column. Records are dropped as the oldest snapshot
+advances. Beyond ``UNDO_BYTES_MAX`` or ``UNDO_AGE_MS_MAX`` the oldest are dropped even if still needed: ``horizon``
+advances, and older snapshots fail with SnapshotTooOld. The writer never waits for readers.
 
-What readers get now, the published state, is never let go: undo of what is not published yet may exceed the budget.
+The published state always stays readable, so the undo of unpublished commits may exceed the budget.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ if TYPE_CHECKING:
     from .column import PropertyColumn
 
 RECORD_BYTES = 300
-"""What the undo of one slot takes without its value: two tuples, a list, places in a dictionary and in arrays."""
+"""Overhead of one slot's undo record: two tuples, a list, and entries in a dict and in arrays."""
 
 
 _PLAIN = frozenset((int, float, bool, type(None)))
@@ -34,7 +33,7 @@ def _size(old: Value) -> int:
 
 
 class UndoLog:
-    """All undo records of one store, oldest first. One writer; readers look at ``horizon`` alone."""
+    """All undo records of one store, oldest first. Single writer; readers access only ``horizon``."""
 
     def __init__(
         self, bytes_max: int = UNDO_BYTES_MAX, clock: Clock | None = None, age_ms_max: int = UNDO_AGE_MS_MAX
@@ -42,32 +41,32 @@ class UndoLog:
         self.horizon = -1
         """Snapshots below this position may lack undo."""
         self.published = -1
-        """Position of the newest state that readers get: what it needs stays. -1: not told, nothing is kept for it."""
+        """Log position of the published snapshot, whose undo is always kept. -1 if not set."""
         self.clock = clock
-        """Tells how old records are; without one they may be of any age."""
+        """The clock for the age limit. None disables that limit."""
         self._bytes_max = bytes_max
         self._age_ns_max = age_ms_max * 1_000_000
         self._bytes = self._count = 0
         self._records: deque[tuple[int, PropertyColumn, Sequence[int], int]] = deque()
         """(position, column, the slots that one write changed, bytes), oldest first."""
         self._ages: deque[tuple[int, int]] = deque()
-        """(monotonic time, position of the newest record then) of each look at the records' age."""
+        """(monotonic time, position of the latest record), sampled at each age check."""
 
     def __len__(self) -> int:
-        """Overwritten values that are kept."""
+        """Return the number of old values retained."""
         return self._count
 
     @property
     def bytes(self) -> int:
-        """About what the records take."""
+        """Estimated memory use of the undo records."""
         return self._bytes
 
     def note(self, column: PropertyColumn, slot: int, old: Value, position: int) -> None:
-        """``column`` has published its undo for ``slot``; called before the write."""
+        """Register the undo record that ``column`` created for ``slot``. Call this before the write."""
         self._add(position, column, (slot,), _size(old))
 
     def note_all(self, column: PropertyColumn, slots: Sequence[int], old: Sequence[Value], position: int) -> None:
-        """The same for many slots."""
+        """Register the undo records of a bulk write. Call this before the write."""
         plain = _PLAIN.issuperset(map(type, old))
         self._add(position, column, slots, RECORD_BYTES * len(old) if plain else sum(map(_size, old)))
 
@@ -79,17 +78,14 @@ class UndoLog:
             self._shrink()
 
     def since(self, position: int) -> Iterator[tuple[PropertyColumn, Sequence[int]]]:
-        """Column and slots of every write after ``position``, newest first; by the writer, not before ``horizon``."""
+        """Yield (column, slots) of the writes after ``position >= horizon``, newest first. Writer only."""
         for at, column, slots, _ in reversed(self._records):
             if at <= position:
                 return
             yield column, slots
 
     def prune(self, oldest: int | None) -> None:
-        """Drop what no snapshot can ask for: records at or below ``oldest``, all where it is None.
-
-        Then, where the rest is too large or too old, the oldest of the rest.
-        """
+        """Drop the records up to position ``oldest`` (all if None), then enforce the size and age limits."""
         records = self._records
         while records and (oldest is None or records[0][0] <= oldest):
             self._drop()
@@ -98,14 +94,14 @@ class UndoLog:
             self._forget_old(self.clock.monotonic_ns())
 
     def _shrink(self) -> None:
-        """The oldest records go until the rest is within the budget, or needed by what readers get now."""
+        """Drop the oldest records until the budget is met, except those the published snapshot needs."""
         records = self._records
         while records and self._bytes > self._bytes_max and (records[0][0] <= self.published or self.published < 0):
-            self.horizon = max(self.horizon, records[0][0])  # said before it is done: readers look afterwards
+            self.horizon = max(self.horizon, records[0][0])  # advance first: readers check it after reading
             self._drop()
 
     def _forget_old(self, now: int) -> None:
-        """What is older than it may be goes; to about the time between two looks."""
+        """Drop records past the age limit. Ages are only as precise as the interval between calls."""
         records, ages = self._records, self._ages
         aged = -1
         while ages and now - ages[0][0] > self._age_ns_max:

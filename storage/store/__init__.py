@@ -1,1 +1,7 @@
-"""The latest graph in memory, its snapshots, and the code that applies changesets."""
+"""The latest graph in memory, its snapshots, and the code that applies changesets.
+
+Start with ``graph_store``. ``apply`` writes one changeset to it after ``constraints`` has checked it, and ``replay``
+writes many at once. Readers use a ``snapshot``, whose nodes and relationships come from ``elements``. ``statistics``
+and ``facts`` serve the optimizer, ``index_builder`` builds indexes in the background, and ``state_hash`` compares
+stores.
+"""

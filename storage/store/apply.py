@@ -1,7 +1,7 @@
-"""Changeset to graph: the only code that changes a store. Exact, so that equal logs give equal states.
+"""Apply a changeset to the store deterministically, so that equal logs produce equal states.
 
-``check`` says beforehand what cannot be applied; ``apply`` itself does not fail. Each column gets its undo before it
-is written, bitmaps are replaced and not changed, and the new snapshot is published last.
+``check`` rejects invalid changesets beforehand; ``apply`` is not expected to fail. Concurrent readers are safe because
+undo is recorded before each column write, bitmaps are copy-on-write, and the new snapshot is published last.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ from .constraints import check as check_constraints
 from .graph_store import GraphStore
 
 ENDS_ONE_BY_ONE = 8
-"""Ends of new relationships up to which they are looked at one by one."""
+"""Maximum number of relationship endpoints checked in a Python loop rather than with numpy."""
 
 PUT_TOGETHER_MIN = 16
-"""Values of one key from which on they are written as a column."""
+"""Minimum number of values for which a property update is vectorized."""
 
 
 def apply(store: GraphStore, changeset: Changeset, position: int) -> None:
-    """Make ``changeset`` part of the newest state, as of ``position``; readers see it once it is published."""
+    """Apply ``changeset`` at log position ``position``. Readers see it only after it is published."""
     store.prune_if_due()
     for index in store.indexes.values():
         if not index.is_settled and upkeep.touches(changeset, index.definition):
@@ -75,7 +75,7 @@ def apply(store: GraphStore, changeset: Changeset, position: int) -> None:
 
 def _add_nodes(store: GraphStore, new: NewNodes, position: int) -> None:
     start = store.nodes.count
-    # In the order in which the log has the keys, so that a replayed graph meets them in the same order.
+    # Sort the keys as the log does, so that replay creates the columns in the same order.
     for key, column in sorted(new.properties.items()):
         store.column(Element.NODE, key).append(start, column)
     store.nodes.append(np.arange(new.first_id, new.first_id + new.count))
@@ -87,7 +87,7 @@ def _add_nodes(store: GraphStore, new: NewNodes, position: int) -> None:
 
 
 def _add_node(store: GraphStore, new: NewNodes, position: int) -> None:
-    """The same for one node: what most transactions do."""
+    """Add a single node. Fast path for the common case."""
     slot = store.nodes.count
     properties = new.properties
     columns = store.columns[Element.NODE]
@@ -104,7 +104,6 @@ def _add_node(store: GraphStore, new: NewNodes, position: int) -> None:
 
 
 def _add_relationship(store: GraphStore, new: NewRelationships, position: int) -> None:
-    """One relationship."""
     nodes, slot = store.nodes, store.relationships.count
     for key, column in sorted(new.properties.items()):
         store.column(Element.RELATIONSHIP, key).append_one(slot, column.item(0))
@@ -152,7 +151,7 @@ def _delete_relationships(store: GraphStore, slots: IntArray, position: int) -> 
 
 
 def bury_relationships(store: GraphStore, slots: IntArray) -> None:
-    """Relationships are gone; the indexes know it or are told by others. Those that were gone already do not count."""
+    """Mark relationships as deleted, ignoring those that already are. The caller updates the indexes."""
     gone = bitmap_of(slots) - store.relationships.dead
     store.relationships.dead = store.relationships.dead | gone
     codes = store.relationships.type_code.take(slots_of(gone))
@@ -166,7 +165,7 @@ def _delete_nodes(store: GraphStore, slots: IntArray, position: int) -> None:
 
 
 def bury_nodes(store: GraphStore, slots: IntArray) -> None:
-    """Nodes are gone; the indexes know it or are told by others."""
+    """Mark nodes as deleted and remove their labels. The caller updates the indexes."""
     gone = bitmap_of(slots)
     store.nodes.dead = store.nodes.dead | gone
     for label, bitmap in store.labels.items():
@@ -174,15 +173,15 @@ def bury_nodes(store: GraphStore, slots: IntArray) -> None:
             store.labels[label] = bitmap - gone
 
 
-# --- what cannot be applied --------------------------------------------------
+# --- validation
 
 
 def check(store: GraphStore, changeset: Changeset) -> None:
-    """Raise what would make ``changeset`` wrong on the newest state.
+    """Check that ``changeset`` can be applied to the latest state.
 
     Raises:
-        ConstraintError: a constraint forbids it.
-        WriteConflict: an element it builds on was deleted meanwhile.
+        ConstraintError: it violates a constraint.
+        WriteConflict: a concurrent commit deleted an endpoint, or connected a node that is being deleted.
     """
     if changeset.new_relationships or len(changeset.delete_nodes):
         _check_ends(store, changeset)
@@ -204,7 +203,7 @@ def _check_ends(store: GraphStore, changeset: Changeset) -> None:
             if slot < 0 or slot in table.dead:
                 raise _end_is_gone()
     elif ends:
-        # All at once: a statement of many clauses makes as many small chunks of nodes and of relationships.
+        # Check all ids in one pass: a statement with many clauses produces many small chunks.
         ids = np.concatenate(ends)
         fresh = sorted((n.first_id, n.first_id + n.count) for n in changeset.new_nodes)
         if fresh:

@@ -1,8 +1,8 @@
-"""What constraints say of data: uniqueness, keys, existence, types; asked of a whole view and of what a commit changes.
+"""Enforcement of uniqueness, key, existence and type constraints.
 
-A constraint is checked where it is created, of everything it covers, and at every commit, of the final state of the
-elements that the commit touches against the newest state. Typed columns are looked at as a whole; only where that finds
-fault is the element sought that is to be named.
+A new constraint is checked against all elements it covers. After that, each commit checks the final values of the
+elements it touches against the latest state. Typed columns are checked in bulk, and searched row by row only to name
+the offending element.
 """
 
 from __future__ import annotations
@@ -33,44 +33,44 @@ if TYPE_CHECKING:
     from .graph_store import GraphStore
 
 NAMED_MAX = 3
-"""How many of the elements that stand against a new constraint its error names."""
+"""Maximum number of offending elements listed in an error message."""
 
 VALUE_CHARACTERS_MAX = 80
-"""How much of a value an error shows."""
+"""Maximum length of a value quoted in an error message."""
 
 _UniqueIndex: TypeAlias = RangeIndex | CompositeIndex
 
 
 class Rows(Struct, frozen=True):
-    """Elements that a constraint covers, by id, and their values by key."""
+    """The ids of elements covered by a constraint, with one column per constrained key."""
 
     ids: IntArray
     columns: Sequence[Column]
 
     def rows(self) -> Iterator[tuple[Value, ...]]:
-        """The values of each."""
+        """Yield one tuple of values per element."""
         return zip(*(column.values() for column in self.columns), strict=True)
 
 
 class Touched(Struct):
-    """What a changeset makes of one constraint's elements."""
+    """The effect of a changeset on the elements of one constraint."""
 
     parts: list[Rows] = field(default_factory=list)
-    """The final values of those that it touches and that the constraint covers in the end."""
+    """Final values of the touched elements that the constraint covers after the commit."""
     leaving: Collection[int] = frozenset()
-    """Elements of which the store's index does not tell the final values."""
+    """Ids of changed or deleted elements, whose entries in the store's index are stale."""
 
 
 # --- at commit and at creation
 
 
 def check(store: GraphStore, changeset: Changeset) -> None:
-    """Raise what of ``changeset`` a constraint forbids, of the newest state or of those that it creates itself.
+    """Check ``changeset`` against the existing constraints and those it creates.
 
     Raises:
-        UniqueViolation: a value, or several together, would be there twice.
-        ExistenceViolation: a property would be missing.
-        TypeViolation: a value would be of another type.
+        UniqueViolation: a value or combination of values would be duplicated.
+        ExistenceViolation: a required property would be missing.
+        TypeViolation: a value would have the wrong type.
     """
     for index in store.indexes.values():
         definition = index.definition
@@ -89,13 +89,13 @@ def check(store: GraphStore, changeset: Changeset) -> None:
 
 
 def claimed_values(store: GraphStore, changeset: Changeset, definition: IndexDefinition) -> Iterator[tuple[Value, ...]]:
-    """What a constraint's elements that a changeset touches have in the end, by key."""
+    """Yield the final constrained values of each covered element that ``changeset`` touches."""
     for part in _touched(store, changeset, definition).parts:
         yield from part.rows()
 
 
 def check_view(view: GraphView, definition: IndexDefinition) -> None:
-    """Raise what in a view stands against a constraint that is to be created; errors as ``check`` has."""
+    """Check a new constraint against all data in ``view``. Raises the same errors as ``check``."""
     if definition.element is Element.NODE:
         slots = slots_of(view.nodes_with_label(definition.labels[0]))
     else:
@@ -105,7 +105,7 @@ def check_view(view: GraphView, definition: IndexDefinition) -> None:
 
 
 def violations(store: GraphStore, definition: IndexDefinition) -> list[str]:
-    """What in a store stands against a constraint: nothing, unless something went wrong."""
+    """Return a message if the stored data violates the constraint. Empty for a healthy store."""
     slots, columns = store.indexed_values(definition)
     try:
         _check_new(definition, [Rows(store.table(definition.element).ids_of(slots), columns)])
@@ -129,7 +129,7 @@ def _check_new(definition: IndexDefinition, parts: Sequence[Rows]) -> None:
 
 
 def _check_parts(definition: IndexDefinition, parts: Sequence[Rows]) -> None:
-    """Existence and types, which need only the elements themselves."""
+    """Check existence and type requirements, which do not depend on other elements."""
     if definition.kind in (IndexKind.EXISTENCE, IndexKind.KEY):
         for number, key in enumerate(definition.keys):
             missing = [part.ids.compress(_absent(part.columns[number])) for part in parts]
@@ -154,7 +154,7 @@ def _check_parts(definition: IndexDefinition, parts: Sequence[Rows]) -> None:
 
 
 def property_type(definition: IndexDefinition) -> PropertyType:
-    """The type that a TYPE constraint requires."""
+    """Return the type that a TYPE constraint requires."""
     return _parsed(str(dict(definition.options)["type"]))
 
 
@@ -173,7 +173,7 @@ def _check_unique(
     index: _UniqueIndex | None = None,
     leaving: Collection[int] = frozenset(),
 ) -> None:
-    """All values of the elements against each other, and against those that an index holds of others."""
+    """Check for duplicates within ``parts`` and against the other elements in ``index``."""
     seen: dict[Any, int] = {}
     for part in parts:
         keys = _own_keys(part.columns)
@@ -194,9 +194,9 @@ def _check_unique(
 
 
 def _is_plainly_unique(definition: IndexDefinition, index: Index, changeset: Changeset) -> bool:
-    """Whether only new elements concern a constraint, with values that are all there, different, and in no other.
+    """Return True if only inserts affect the constraint, with non-null, distinct and unused values.
 
-    So it is with most commits, and told by a look-up in the index. Of others all has to be looked at.
+    This fast path covers most commits with one index probe. False means that the full check is needed.
     """
     node, label = definition.element is Element.NODE, definition.labels[0]
     wanted = definition.keys
@@ -221,7 +221,7 @@ def _is_plainly_unique(definition: IndexDefinition, index: Index, changeset: Cha
 
 
 def _own_keys(columns: Sequence[Column]) -> list[Any] | None:
-    """The values as they are, where they are their own keys; None for other columns."""
+    """Return the values if they can serve as index keys without normalization, otherwise None."""
     if len(columns) == 1:
         return columns[0].values() if is_own_key(columns[0]) else None
     if not all(map(is_own_key, columns)):
@@ -237,7 +237,7 @@ def _holder(
     id: int,
     leaving: Collection[int],
 ) -> int:
-    """Another element that has the values and keeps them; ``id`` where there is none."""
+    """Return the id of another element that still holds ``row`` after the commit, or ``id`` if none does."""
     value = row[0] if isinstance(index, RangeIndex) else row
     slots = np.array(index.seek(value, store.position), np.int64)  # pyright: ignore[reportArgumentType]
     for holder in store.table(definition.element).ids_of(slots).tolist():
@@ -246,7 +246,7 @@ def _holder(
     return id
 
 
-# --- what errors say
+# --- error messages
 
 
 def _not_unique(definition: IndexDefinition, id: int, holder: int, row: Sequence[Value]) -> UniqueViolation:
@@ -257,7 +257,7 @@ def _not_unique(definition: IndexDefinition, id: int, holder: int, row: Sequence
 
 
 def _these(definition: IndexDefinition, ids: Collection[int] | IntArray) -> str:
-    """The subject of an error: ``There would be node 3 (:Person)``."""
+    """Format the start of an error message, such as ``There would be node 3 (:Person)``."""
     found = [int(id) for id, _ in zip(ids, range(NAMED_MAX), strict=False)]
     node = definition.element is Element.NODE
     label = f"(:{definition.labels[0]})" if node else f"[:{definition.labels[0]}]"
@@ -275,11 +275,11 @@ def _shown(value: Value) -> str:
     return text if len(text) <= VALUE_CHARACTERS_MAX else f"{text[:VALUE_CHARACTERS_MAX]}..."
 
 
-# --- what a changeset touches
+# --- effects of a changeset
 
 
 class _Chunk(Struct, frozen=True):
-    """New elements of one changeset entry, and whether the constraint covers them as they are created."""
+    """A run of new elements, and whether the constraint covers their initial labels or type."""
 
     first_id: int
     count: int
@@ -345,10 +345,10 @@ def _add_old(
     values: dict[int, list[Value]],
     covered: dict[int, bool],
 ) -> None:
-    """The stored values of those that are not new, and whether the constraint covers them now."""
+    """Fill ``values`` and ``covered`` from the store for the changed elements that already exist."""
     ids = np.array([id for id in changed.tolist() if id not in values], np.int64)
     slots = store.table(definition.element).slots_of(ids)
-    known = np.flatnonzero(slots >= 0)  # of others a changeset cannot be applied at all
+    known = np.flatnonzero(slots >= 0)  # a changeset with unknown ids cannot be applied anyway
     ids, slots = ids.take(known), slots.take(known)
     if definition.element is Element.NODE:
         has = contained(slots, store.labels.get(definition.labels[0], BitMap()))
@@ -366,7 +366,7 @@ def _column(items: list[Value]) -> Column:
 
 
 def _all_rows(store: GraphStore, changeset: Changeset, definition: IndexDefinition) -> list[Rows]:
-    """All that a new constraint will cover: old elements as they are, and those that come or change with it."""
+    """Return all rows that a new constraint will cover once ``changeset`` is applied."""
     touched = _touched(store, changeset, definition)
     slots, columns = store.indexed_values(definition)
     table = store.table(definition.element)

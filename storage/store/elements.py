@@ -1,4 +1,4 @@
-"""Nodes and relationships as of a log position: a snapshot but for what its indexes answer."""
+"""Reads of nodes, relationships and properties at a log position. ``Snapshot`` adds index lookups."""
 
 from __future__ import annotations
 
@@ -34,10 +34,10 @@ from .graph_store import GraphStore
 _NONE = np.zeros(0, np.int64)
 
 LABELS_AT_ONCE_MIN: Final = 64
-"""Nodes from which on labels are read label by label instead of node by node."""
+"""Minimum number of nodes for which labels are read per label instead of per node."""
 
 LABELS_AT_ONCE_MAX: Final = 60
-"""Labels of the graph up to which they are: each is one bit."""
+"""Maximum number of labels in the graph for that strategy, which uses one bit of an int64 per label."""
 
 
 class Elements:
@@ -59,11 +59,11 @@ class Elements:
         self.generation = store.generation
         self.notes = store.notes
         self.counts_by_type = store.live_by_type.pinned()
-        """Live relationships of each type. Read only."""
+        """Number of live relationships per type. Do not modify."""
         columns = store.columns
         self._node_keys, self._relationship_keys = len(columns[Element.NODE]), len(columns[Element.RELATIONSHIP])
         self._masks: dict[str | None, BoolArray] = {}
-        """Labels, and under None the deleted relationships, as a boolean for each slot: made once, for batches."""
+        """Cached per-slot masks for batch reads: one per label, and deleted relationships under None."""
         self._facts: dict[Fact, bool] = {}
 
     # --- names
@@ -78,21 +78,21 @@ class Elements:
         return sorted({key for element in Element for key in self.keys_of(element)})
 
     def keys_of(self, element: Element) -> Sequence[str]:
-        """The property keys of one kind of element, sorted."""
-        # Columns are in the order in which their keys came: those that came since are the last.
+        """Return the sorted property keys of nodes or relationships."""
+        # Columns are in creation order, so those added after this snapshot come last.
         count = self._node_keys if element is Element.NODE else self._relationship_keys
         return sorted(list(self.store.columns[element])[:count])
 
     def is_by_id(self, element: Element) -> bool:
-        """Whether elements have ascending ids."""
+        """Return whether slot order equals id order."""
         return self.store.table(element).runs.order is None
 
     def type_codes(self, slots: IntArray) -> NDArray[Any]:
-        """The code of each relationship's type."""
+        """Return the type code of each relationship."""
         return self.store.relationships.type_code.take(slots)
 
     def type_names(self, codes: NDArray[Any]) -> dict[str, int]:
-        """Types by name, and their codes."""
+        """Return a mapping from type name to code for the given codes."""
         return {self.store.types[code]: code for code in codes.tolist()}
 
     # --- nodes
@@ -148,7 +148,7 @@ class Elements:
         return slots.compress(self._alive(slots))
 
     def _alive(self, relationships: IntArray) -> BoolArray:
-        """False where a relationship was deleted by then; all are below the snapshot's top."""
+        """Return a mask of the relationships that are not deleted. Slots must exist in this snapshot."""
         dead = self._dead_relationships
         if len(relationships) < 64:
             return ~contained(relationships, dead)
@@ -173,7 +173,7 @@ class Elements:
         return [self._adjacency[t] for t in types if t in self._adjacency]
 
     def _follow(self, state: AdjacencyState, sources: IntArray, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
-        """(position, far end, relationship) of one type in one direction, in order, as of the snapshot."""
+        """Return ordered (source position, neighbour, relationship) arrays visible in this snapshot."""
         found = state.follow(sources, outgoing)
         relationships = found[2]
         if (state.delta.count or state.top > self.relationships_top) and len(relationships):
@@ -190,7 +190,7 @@ class Elements:
             if direction is not Direction.OUT:
                 positions, nodes, relationships = self._follow(state, sources, False)
                 if direction is Direction.BOTH and len(positions):
-                    # A self-loop was found going out already.
+                    # The outgoing pass already returned the self-loops.
                     kept = np.flatnonzero(nodes != sources.take(positions))
                     positions, nodes, relationships = (
                         positions.take(kept),
@@ -237,30 +237,30 @@ class Elements:
         return Neighbours(np.repeat(inside, counts), nodes, relationships)
 
     def adjacency_state(self, type: str) -> AdjacencyState | None:
-        """The relationships of one type as this snapshot began with them, None where it knows no such type."""
+        """Return the adjacency pinned for a relationship type, or None if the type is unknown."""
         return self._adjacency.get(type)
 
     @property
     def deleted_nodes(self) -> BitMap:
-        """Slots of the nodes that were deleted by then. Read only."""
+        """Slots of the nodes deleted as of this snapshot. Do not modify."""
         return self._dead_nodes
 
     @property
     def deleted_relationships(self) -> BitMap:
-        """Likewise."""
+        """Slots of the relationships deleted as of this snapshot. Do not modify."""
         return self._dead_relationships
 
     def label_changes(self, since: Elements) -> dict[str, BitMap]:
-        """By label: the nodes that gained or lost it since an older snapshot."""
+        """Return, for each label, the nodes that gained or lost it since an older snapshot."""
         before, found = since._labels, {}
         for name, nodes in self._labels.items():
             known = before.get(name)
-            if known is not nodes:  # a commit replaces what it changes
+            if known is not nodes:  # bitmaps are copy-on-write, so the same object means no change
                 found[name] = nodes if known is None else nodes ^ known
         return found
 
     def by_type(self, relationships: IntArray) -> Iterator[tuple[str, IntArray, IntArray]]:
-        """For each type among these: its name, and where its relationships start and end."""
+        """Group relationships by type and yield (type, start nodes, end nodes)."""
         codes = self.store.relationships.type_code.take(relationships)
         starts, ends = self.endpoints(relationships)
         for code in distinct(codes).tolist():
@@ -269,7 +269,7 @@ class Elements:
 
     @property
     def label_sets(self) -> Mapping[str, BitMap]:
-        """The nodes of every label that was ever used, in the order of first use. Read only."""
+        """The node bitmap of every label ever used, in order of first use. Do not modify."""
         return self._labels
 
     def indexes(self) -> Sequence[IndexDefinition]:
@@ -308,13 +308,13 @@ class Elements:
     def _sums(
         self, sources: IntArray, values: NDArray[Any] | None, types: Sequence[str] | None, direction: Direction
     ) -> NDArray[Any] | None:
-        """Sums over neighbours by the arrays alone; None where that is no gain."""
+        """Sum over neighbours directly on the adjacency arrays. Return None if the caller must expand."""
         names = [t for t in (self._adjacency if types is None else dict.fromkeys(types)) if t in self._adjacency]
         states = [self._adjacency[t] for t in names]
         if any(s.top > self.relationships_top for s in states) or len(self._dead_relationships) > 8 * len(sources):
             return None
         if len(self._dead_relationships) and values is not None and values.dtype != np.int64:
-            return None  # what deleted ones add cannot be taken back from a sum of floats
+            return None  # subtracting deleted relationships from a float sum would be inexact
         if direction is Direction.BOTH and not all(self.fact(LoopFree(t)) for t in names):
             return None
         total: NDArray[Any] | None = None
@@ -331,7 +331,7 @@ class Elements:
         return total
 
     def _dead_sums(self, types: Sequence[str], values: NDArray[Any] | None, outgoing: bool) -> IntArray:
-        """By node: what its deleted relationships of ``types`` would add."""
+        """Return, per node, the contribution of its deleted relationships of ``types``."""
         codes = [self.store.type_codes[t] for t in types]
         slots = np.asarray(self._dead_relationships.to_array(), np.int64)
         slots = slots.compress(np.isin(self.store.relationships.type_code.take(slots), codes))
@@ -377,7 +377,7 @@ class Elements:
         return value
 
     def check_undo(self) -> None:
-        """After reading: undo that was dropped meanwhile may have been needed."""
+        """Raise SnapshotTooOld if needed undo was dropped. Call it after a read, as pruning is concurrent."""
         if self.position < self.store.undo.horizon:
             raise SnapshotTooOld(
                 f"The state at position {self.position} is no longer kept: too much was changed since.",
@@ -435,7 +435,7 @@ Followed = tuple[IntArray, IntArray, IntArray]
 
 
 def _kept(found: Followed, keep: BoolArray) -> Followed:
-    """The rows of an expansion that are to stay."""
+    """Filter the rows of an expansion by a mask."""
     if keep.all():
         return found
     rows = np.flatnonzero(keep)

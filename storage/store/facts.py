@@ -1,9 +1,8 @@
-"""Facts that spare a query checks: statements about one snapshot, exact and cheap to decide.
+"""Evaluation of facts: exact invariants of a snapshot that let a plan skip checks.
 
-The planner may leave out a test for null, for a target's label or for a relationship used twice where a fact says that
-it can never fail; the statement then runs only on a view of which the fact holds. A fact is decided from the arrays at
-hand and remembered by the snapshot. What costs a pass over all relationships is remembered by their base, which is
-immutable: labels only have to be looked at again where the label lost a node.
+The planner may omit a null check, a label check or a relationship uniqueness check if a fact proves that it always
+passes. Such a plan runs only on views where the fact holds. Each snapshot caches its results. Results that need a scan
+of all relationships are cached on the immutable adjacency base or on the store, so later snapshots reuse them.
 """
 
 from __future__ import annotations
@@ -23,11 +22,11 @@ if TYPE_CHECKING:
     from .elements import Elements
 
 LOOP_PART = 1 << 20
-"""Relationships that are looked at together."""
+"""Number of relationships scanned per step when searching for self-loops."""
 
 
 def holds(fact: Fact, snapshot: Elements) -> bool:
-    """Whether ``fact`` is true of ``snapshot``. Deleted relationships count as if they were there: that is safe."""
+    """Return whether ``fact`` holds in ``snapshot``. Deleted relationships are conservatively included."""
     match fact:
         case NeverNull(label, key):
             if any(_requires(definition, label, key) for definition in snapshot.indexes()):
@@ -35,7 +34,7 @@ def holds(fact: Fact, snapshot: Elements) -> bool:
             slots = slots_of(snapshot.nodes_with_label(label))
             return snapshot.property(Element.NODE, slots, key).nulls() is None
         case EndsLabelled(type, outgoing, label):
-            # No live relationship has a deleted end; those that are dead themselves may have.
+            # Allow deleted nodes: only deleted relationships can have them as endpoints.
             allowed = snapshot.nodes_with_label(label) | snapshot.deleted_nodes
             return _ends_labelled(type, outgoing, allowed, snapshot)
         case LoopFree(type):
@@ -43,7 +42,7 @@ def holds(fact: Fact, snapshot: Elements) -> bool:
 
 
 def _requires(definition: IndexDefinition, label: str, key: str) -> bool:
-    """Whether a constraint says that every node with the label has the property."""
+    """Return whether ``definition`` requires every node with the label to have the property."""
     kinds = (IndexKind.EXISTENCE, IndexKind.KEY)
     node = definition.element is Element.NODE and definition.kind in kinds
     return node and definition.labels == (label,) and key in definition.keys
@@ -52,7 +51,7 @@ def _requires(definition: IndexDefinition, label: str, key: str) -> bool:
 def _ends_labelled(type: str, outgoing: bool, allowed: BitMap, snapshot: Elements) -> bool:
     state = snapshot.adjacency_state(type)
     if state is None or allowed.contains_range(0, snapshot.nodes_top):
-        return True  # there is none, or there are no other nodes
+        return True  # no such relationships, or every node is allowed
     ends = ends_of(state, outgoing)
     delta = state.delta
     new = (delta.target if outgoing else delta.source)[: delta.count]
@@ -60,15 +59,15 @@ def _ends_labelled(type: str, outgoing: bool, allowed: BitMap, snapshot: Element
 
 
 def ends_of(state: AdjacencyState, outgoing: bool) -> BitMap:
-    """The nodes that relationships of the base end (``outgoing``) or start at, deleted ones too. Read only."""
+    """Return the cached end (``outgoing``) or start nodes of the base's relationships, even deleted ones."""
     known: dict[object, object] = state.facts
     ends = known.get(("ends", outgoing))
     if not isinstance(ends, BitMap):
-        # A node is an end where it has relationships as seen from there.
+        # The endpoints are the nodes with a non-empty row in the opposite direction.
         offsets = (state.incoming if outgoing else state.outgoing).offsets
         without = offsets[1:] == offsets[:-1]
         rows = len(without)
-        if 2 * int(np.count_nonzero(without)) < rows:  # a range is made at once, and little is taken from it
+        if 2 * int(np.count_nonzero(without)) < rows:  # dense: subtracting from a full range is faster
             ends = BitMap(range(rows)) - bitmap_of(np.flatnonzero(without))
         else:
             ends = bitmap_of(np.flatnonzero(~without))
@@ -81,9 +80,9 @@ def _loop_free(type: str, snapshot: Elements) -> bool:
 
 
 def loops_of(type: str, snapshot: Elements) -> BitMap:
-    """The relationships of a type that start and end at one node, deleted ones too.
+    """Return the self-loops of a relationship type, including deleted ones.
 
-    Those of all types are looked for together, once: what comes later is looked at when somebody asks again.
+    One scan covers all types and is cached. Later calls scan only the relationships added since.
     """
     table, top, measured = snapshot.store.relationships, snapshot.relationships_top, snapshot.store.measured
     known, found = measured.loops

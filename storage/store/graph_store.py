@@ -1,11 +1,11 @@
-"""The newest graph, in place: what ``apply`` changes and snapshots read.
+"""The latest graph, updated in place by ``apply`` and read through snapshots.
 
-Elements live at slots, dense positions in apply order. Reading at a log position takes the pinned bitmaps of a
-``Snapshot``, the columns' undo, and slots as their own visibility: what is below the snapshot's count existed then.
+Elements occupy slots: dense numbers assigned in apply order. A ``Snapshot`` reads an older log position through its
+pinned bitmaps, the columns' undo records and its slot counts, since higher slots did not exist yet.
 
-The writer may be ahead of what is committed: ``apply`` changes the store as soon as a changeset has its place in the
-log, so that the next writer builds on it and both share one sync, but readers get the *published* snapshot, which is
-committed. The newest applied one is the *head*.
+The store can be ahead of the commit position. A changeset is applied as soon as it is appended to the log, so that the
+next writer can build on it and share its sync. That state is the *head*. Readers get the *published* snapshot, which
+contains only committed changes.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ if TYPE_CHECKING:
     from .snapshot import Snapshot
 
 PRUNE_CHANGES = 1_024
-"""Changed elements between two looks for undo that can go."""
+"""Minimum number of changed elements between two passes that prune undo."""
 
 
 _Key = TypeVar("_Key")
@@ -57,7 +57,7 @@ _Item = TypeVar("_Item")
 
 
 class PinnedDict(dict[_Key, _Item]):
-    """A dictionary of which copies are taken often: one serves until it changes. One writer."""
+    """A dict that caches a copy of itself until the next assignment. Single writer."""
 
     _copy: dict[_Key, _Item] | None = None
 
@@ -66,7 +66,7 @@ class PinnedDict(dict[_Key, _Item]):
         self._copy = None
 
     def pinned(self) -> dict[_Key, _Item]:
-        """What it holds now; never changed."""
+        """Return a shared copy of the current contents. Do not modify it."""
         found = self._copy
         if found is None:
             found = self._copy = dict(self)
@@ -81,11 +81,11 @@ def _snapshot_class() -> type[Snapshot]:
 
 
 _NEWEST = 1 << 62
-"""A position that no commit reaches: a changeset that is half applied is ahead of the store's own."""
+"""A log position beyond any commit. Reads the latest values, including a partly applied changeset."""
 
 
 class GraphStore:
-    """All of one graph. One writer; readers go through snapshots."""
+    """All in-memory data of one graph. It has a single writer; readers use snapshots."""
 
     def __init__(self, uuid: str) -> None:
         self.uuid = uuid
@@ -100,59 +100,58 @@ class GraphStore:
         self.live_by_type: PinnedDict[str, int] = PinnedDict()
         self.undo = UndoLog()
         self.decoded = decoded_cache()
-        """What was decoded of columns that are in files."""
+        """Cache of decoded values from file-backed columns."""
         self.columns: dict[Element, dict[str, PropertyColumn]] = {Element.NODE: {}, Element.RELATIONSHIP: {}}
         self.indexes: dict[str, Index] = {}
         self.notes: dict[str, Value] = {}
-        """Facts about the graph itself, by name, which commit with the data: how far an import has come. No query sees
-        them. Replaced, never changed."""
+        """Transactional metadata hidden from queries, such as the progress of an import. Copy-on-write."""
         self.builder: IndexBuilder | None = None
-        """Builds large indexes in the background; None: they are built at once."""
+        """Builds large indexes in the background. If None, they are built synchronously."""
         self.schema_version = 0
         self.generation = 0
         self.folds_elsewhere = False
-        """A thread folds deltas: the writer need not, unless that cannot keep up."""
+        """Whether a background thread merges adjacency deltas. If so, the writer merges only if it lags."""
         self._states: dict[str, AdjacencyState] | None = None
         self._changes = 0
         self._snapshots: list[weakref.ref[Snapshot]] = []
-        """All that may still be read; those that nobody holds any more go now and then."""
+        """Weak references to all snapshots. Dead ones are removed periodically."""
         self._unpublished: deque[Snapshot] = deque()
         self._published: Snapshot | None = None
         self._head: Snapshot | None = None
         self._prune_due = PRUNE_CHANGES
         self._snapshots_due = 2 * PRUNE_CHANGES
         self.measured = Measured()
-        """What was found out about its states, for their statistics."""
+        """The statistics cache shared by all snapshots."""
 
     @property
     def statistics(self) -> Statistics:
-        """Of the newest applied state; called by the writer."""
+        """Statistics of the latest applied state. Writer only."""
         return self.pin().statistics
 
     # --- ids
 
     def table(self, element: Element) -> ElementTable:
-        """Ids and slots of one kind of element."""
+        """Return the node table or the relationship table."""
         return self.nodes if element is Element.NODE else self.relationships
 
     def reserve(self, element: Element, count: int) -> int:
-        """The first of ``count`` new ids; never handed out again, used or not."""
+        """Reserve ``count`` consecutive ids and return the first. Ids are never reused."""
         return self.table(element).reserve(count)
 
     # --- snapshots
 
     def snapshot(self) -> Snapshot:
-        """The newest committed state; one object for as long as nothing is published."""
+        """Return the published snapshot, which readers share until the next one is published."""
         if self._published is None:
             self._published = self.pin()
         return self._published
 
     def head(self) -> Snapshot:
-        """The newest applied state, for the writer that goes on from it; it may not be committed yet."""
+        """Return the latest applied state, which may not be committed yet. Writer only."""
         return self._head or self.snapshot()
 
     def pin(self) -> Snapshot:
-        """A snapshot of the newest applied state, of its own; called by the writer."""
+        """Create a new snapshot of the latest applied state. Writer only."""
         pinned = _snapshot_class()(self)
         self._snapshots.append(weakref.ref(pinned))
         if len(self._snapshots) > self._snapshots_due:
@@ -160,14 +159,14 @@ class GraphStore:
         return pinned
 
     def _living(self) -> list[Snapshot]:
-        """The snapshots that somebody may read; by the writer."""
+        """Return the snapshots that are still referenced and forget the rest. Writer only."""
         living = [found for held in self._snapshots if (found := held()) is not None]
         self._snapshots = [weakref.ref(snapshot) for snapshot in living]
         self._snapshots_due = 2 * max(PRUNE_CHANGES, len(living))
         return living
 
     def applied(self, position: int, changed: int) -> None:
-        """A changeset of so many elements is in place; called by the writer. Readers see it once it is published."""
+        """Advance the head after applying ``changed`` elements, and queue it for publishing. Writer only."""
         self.position = position
         self._changes += changed
         self._prune_due -= changed
@@ -178,7 +177,7 @@ class GraphStore:
         self._unpublished.append(self._head)
 
     def publish(self, position: int) -> None:
-        """Everything up to ``position`` is committed: new readers see it. One caller at a time."""
+        """Show new readers the committed changes up to ``position``. Callers must serialize calls."""
         waiting = self._unpublished
         while waiting and waiting[0].position <= position:
             self._published = waiting.popleft()
@@ -186,26 +185,26 @@ class GraphStore:
             self.undo.published = self._published.position
 
     def adjacency_states(self) -> dict[str, AdjacencyState]:
-        """The adjacency of every type; one object for as long as there is no other type and no other base."""
+        """Return the adjacency of every type. The dict is shared until a type is added or a base replaced."""
         found = self._states
         if found is None:
             found = self._states = {type: adjacency.state for type, adjacency in self.adjacency.items()}
         return found
 
     def refresh(self) -> None:
-        """Let new readers see bases that were folded since; called by the writer, the graph is the same."""
+        """Republish the same data so that readers pick up new adjacency bases and indexes. Writer only."""
         self._states = None
         if not self._unpublished:
             self._head = self._published = self.pin()
 
     def prune_if_due(self) -> None:
-        """Now and then, drop undo that no snapshot can ask for; called by the writer before it writes."""
+        """Periodically drop old versions that no snapshot needs. The writer calls this before each write."""
         if self._prune_due > 0:
             return
         oldest = min((snapshot.position for snapshot in self._living()), default=None)
         self.undo.prune(oldest)
         if oldest is not None:
-            oldest = max(oldest, self.undo.horizon)  # who is older can read no more
+            oldest = max(oldest, self.undo.horizon)  # snapshots below the horizon are already unreadable
         for index in self.indexes.values():
             index.prune(oldest)
             if self.builder is not None:
@@ -214,7 +213,7 @@ class GraphStore:
 
     @property
     def memory_bytes(self) -> int:
-        """About what the graph takes in memory: told from its structure, however much is in it."""
+        """Estimated memory use of the graph, summed from per-structure totals without visiting elements."""
         parts: list[Any] = [self.nodes, self.relationships, *self.indexes.values()]
         parts += [adjacency.state for adjacency in self.adjacency.values()]
         parts += [column for columns in self.columns.values() for column in columns.values()]
@@ -223,19 +222,19 @@ class GraphStore:
     # --- relationships
 
     def add_relationships(self, type: str, ids: IntArray, sources: IntArray, targets: IntArray) -> IntArray:
-        """New relationships of one type between slots; returns their slots."""
+        """Add relationships of one type between node slots, and return their slots."""
         slots = self.relationships.extend(ids, self.type_code(type), sources, targets)
         self.link(type, sources, targets, slots)
         return slots
 
     def add_relationship(self, type: str, id: int, source: int, target: int) -> None:
-        """One new relationship between slots."""
+        """Add a single relationship between two node slots."""
         slot = self.relationships.extend_one(id, self.type_code(type), source, target)
         self.adjacency[type].append_one(source, target, slot)
         self._linked(type, 1)
 
     def type_code(self, type: str) -> int:
-        """The code of a relationship type, given now if it has none."""
+        """Return the code of a relationship type, assigning one on first use."""
         code = self.type_codes.get(type)
         if code is None:
             code = len(self.types)
@@ -246,7 +245,7 @@ class GraphStore:
         return code
 
     def link(self, type: str, sources: IntArray, targets: IntArray, slots: IntArray) -> None:
-        """Let new relationships of one type, which have their slots, be followed."""
+        """Add relationships that already have slots to the adjacency of their type."""
         self.adjacency[type].append(sources, targets, slots, self.nodes.count)
         self._linked(type, len(slots))
 
@@ -259,7 +258,7 @@ class GraphStore:
             self._states = None
 
     def fold(self) -> None:
-        """All deltas into their bases: after bulk loads and before checkpoints."""
+        """Merge every adjacency delta into its base, for example after a bulk load."""
         for adjacency in self.adjacency.values():
             adjacency.fold(self.nodes.count)
         self.refresh()
@@ -267,7 +266,7 @@ class GraphStore:
     # --- properties
 
     def column(self, element: Element, key: str) -> PropertyColumn:
-        """The column of a key, made if there is none."""
+        """Return the column of a property key, creating it on first use."""
         columns = self.columns[element]
         found = columns.get(key)
         if found is None:
@@ -277,10 +276,10 @@ class GraphStore:
     # --- indexes
 
     def make_index(self, definition: IndexDefinition) -> Index:
-        """An empty index of the definition's kind; one that is ``FAILED`` where it cannot be made.
+        """Create an empty index, or a ``FAILED`` placeholder if that raises.
 
-        The definition is in the log by now, maybe written by another version: an error would keep the database from
-        opening. A constraint is no such thing: without its index data would go unchecked.
+        The definition is already in the log, possibly from another version, so raising would keep the database from
+        opening. Constraints do raise, because without their index writes would go unchecked.
         """
         try:
             return self._empty_index(definition)
@@ -306,9 +305,9 @@ class GraphStore:
                 return Declared(definition)
 
     def refill_later(self, definition: IndexDefinition) -> None:
-        """A new index in the place of the one with that name, filled from the columns when it is first used.
+        """Replace an index with one that is rebuilt from the columns on first use.
 
-        For indexes that checkpoints do not keep, and where nobody reads an older state.
+        Only valid for indexes that checkpoints do not store, and if no reader needs an older state.
         """
         index = self.make_index(definition)
         assert isinstance(index, RebuiltIndex)
@@ -316,13 +315,13 @@ class GraphStore:
         self.indexes = {**self.indexes, definition.name: index}
 
     def filled_index(self, definition: IndexDefinition, position: int) -> Index:
-        """A complete index, or one that is ``FAILED``, as ``make_index`` gives them."""
+        """Build a complete index. Failures are handled as in ``make_index``."""
         index = self.make_index(definition)
         try:
             self.fill_index(index, position)
             index.seal()
         except (StorageError, OSError):
-            raise  # what is to be indexed cannot be read: that is the data's damage, not the index's
+            raise  # unreadable data is a storage failure, not an index failure
         except Exception as error:
             if definition.kind.is_constraint:
                 raise
@@ -330,13 +329,13 @@ class GraphStore:
         return index
 
     def fill_index(self, index: Index, position: int) -> None:
-        """All live elements that the definition covers into a new index."""
+        """Add all covered live elements to a new index."""
         slots, values = self.indexed_values(index.definition)
         if len(slots):
             index.add(slots, values, position)
 
     def covered_slots(self, definition: IndexDefinition) -> IntArray:
-        """The live elements with any of an index's labels, or of its types, ascending."""
+        """Return the sorted slots of the live elements with any of an index's labels or types."""
         if definition.element is Element.NODE:
             covered = BitMap()
             for label in definition.labels:
@@ -348,7 +347,7 @@ class GraphStore:
         return slots.compress(~mask_of(table.dead, table.count).take(slots)) if len(table.dead) else slots
 
     def indexed_values(self, definition: IndexDefinition) -> tuple[IntArray, list[Column]]:
-        """The elements with any of an index's labels, and their newest values by key."""
+        """Return the slots that an index covers and their latest values, one column per key."""
         slots = self.covered_slots(definition)
         columns, null = self.columns[definition.element], ConstantColumn(None, len(slots))
         held = (columns.get(key) for key in definition.keys)
@@ -357,5 +356,5 @@ class GraphStore:
     # --- state hash
 
     def state_hash(self) -> bytes:
-        """A hash of what the graph holds, by id: equal on every machine for equal logs, whatever the layout."""
+        """Hash the graph's logical contents. Equal logs give equal hashes, whatever the physical layout."""
         return self.head().state_hash()

@@ -1,7 +1,7 @@
-"""Builds large indexes in the background, so that no writer waits for one.
+"""Background builds of large indexes, which do not block writers.
 
-A builder belongs to an open database; recovery, replicas and views of the past have none and build at once, which gives
-the same index. What is not complete when the database closes is not kept: opening it again builds it.
+Only an open database has a builder. Recovery, replicas and historical views build synchronously, with the same result.
+An unfinished build is discarded on close and redone on the next open.
 """
 
 from __future__ import annotations
@@ -22,20 +22,20 @@ if TYPE_CHECKING:
     from .snapshot import Snapshot
 
 ONLINE_ROWS_MIN: Final = 20_000
-"""Elements from which on an index is built in the background: fewer take less time than a reader notices."""
+"""Minimum number of elements for a background build. Smaller builds cause no noticeable pause."""
 
 ATTEMPTS: Final = 3
-"""Snapshots that may get too old while they are read; the last one is read while the writer waits."""
+"""Maximum build attempts if snapshots expire. The last attempt holds the writer lock."""
 
 CATCH_UP: Final = 1_000
-"""Changes told between two looks at whether to stop."""
+"""Number of queued changes applied between two cancellation checks."""
 
 PATIENCE_SECONDS: Final = 0.005
-"""Between two tries to show a complete index to readers, while commits are on their way to the disk."""
+"""Delay between attempts to publish a finished index while commits are in flight."""
 
 
 class IndexBuilder:
-    """One thread for each index that is being built."""
+    """Runs one thread per index build."""
 
     def __init__(
         self, store: GraphStore, write_lock: AbstractContextManager[Any], rows_min: int = ONLINE_ROWS_MIN
@@ -47,14 +47,14 @@ class IndexBuilder:
         self._stopping = threading.Event()
         self._completed = threading.Condition()
         self.pace: Callable[[int], None] = lambda _: None
-        """Called after each piece with how many elements it had: who wants to slow a build down waits here."""
+        """Called with the element count after each build step. It may block to throttle the build."""
 
     def takes(self, rows: int) -> bool:
-        """Whether an index of so many elements is built in the background."""
+        """Return whether an index over ``rows`` elements should be built in the background."""
         return rows >= self._rows_min and not self._stopping.is_set()
 
     def start(self, index: PopulatingIndex, snapshot: Snapshot) -> None:
-        """Build ``index``; called by the writer: what it changes after ``snapshot`` it tells the index."""
+        """Start building ``index`` from ``snapshot``. The writer calls this, then queues later changes."""
         self._threads = [thread for thread in self._threads if thread.is_alive()]
         name = f"memoradb index {index.definition.name}"
         thread = threading.Thread(target=self._run, args=(index, snapshot), name=name, daemon=True)
@@ -62,7 +62,7 @@ class IndexBuilder:
         thread.start()
 
     def renew(self, index: Index) -> None:
-        """Have a vector index whose graph is worn build another; called by the writer, who does not wait for it."""
+        """Start rebuilding a vector index's search graph in the background if it has degraded. Writer only."""
         name = f"memoradb graph {index.definition.name}"
         if not isinstance(index, VectorIndex) or not index.is_worn or self._stopping.is_set():
             return
@@ -73,13 +73,13 @@ class IndexBuilder:
             thread.start()
 
     def stop(self) -> None:
-        """Give up what is not complete, and wait for the threads to end. Not to be called by the writer."""
+        """Cancel unfinished builds and join their threads. Do not call this with the writer lock held."""
         self._stopping.set()
         for thread in self._threads:
             thread.join()
 
     def wait(self, done: Callable[[], bool], seconds: float) -> bool:
-        """Until ``done``, which is asked whenever a build ends, or for so long; whether it is done."""
+        """Wait up to ``seconds`` for ``done``, checking it whenever a build ends. Return its last result."""
         with self._completed:
             self._completed.wait_for(lambda: done() or self._stopping.is_set(), seconds)
         return done()
@@ -88,7 +88,7 @@ class IndexBuilder:
         try:
             self._build(index, snapshot)
         except Exception as error:
-            # The index is ``FAILED``: opening the database again builds it, or it can be dropped and created again.
+            # The index stays FAILED until the database is reopened or the index is dropped and recreated.
             index.fail(repr(error))
         finally:
             with self._completed:
@@ -110,7 +110,7 @@ class IndexBuilder:
                     break
                 except SnapshotTooOld:
                     continue
-        del snapshot  # undo is kept for it no more
+        del snapshot  # allow its undo to be pruned
         index.target.seal()
         while not index.catch_up(CATCH_UP):
             if not self._is_wanted(index):
@@ -118,11 +118,11 @@ class IndexBuilder:
         self._put_in_place(index)
 
     def _is_wanted(self, index: Index) -> bool:
-        """Whether the build goes on: the index was not dropped, and the database is open."""
+        """Return False if the index was dropped or the database is closing."""
         return not self._stopping.is_set() and self._store.indexes.get(index.definition.name) is index
 
     def _put_in_place(self, index: PopulatingIndex) -> None:
-        """Let the writer go on with the index itself, and show it to readers."""
+        """Swap the finished index into the store and publish it to readers."""
         store, name = self._store, index.definition.name
         with self._write_lock:
             if not self._is_wanted(index):

@@ -1,9 +1,9 @@
-"""Applying a log to a store: consecutive changesets together, as far as that gives the same.
+"""Log replay that applies consecutive changesets in batches.
 
-Most of a log is small changesets, many of them alike. Applied one by one each costs its decoding, its place in every
-bitmap and array, and a snapshot; applied together (``changeset.batch``) these are paid once for thousands. The state
-is the same: elements in the same slots, names met in the same order, equal values. What is not kept are the states in
-between, nor undo for them. Indexes that are rebuilt from columns are left to be filled when they are first used.
+A log consists mostly of small, similar changesets. Applied singly, each pays for decoding, bitmap and array updates,
+and a snapshot. Merged by ``changeset.batch``, thousands share those costs. The final state is identical, including
+slots and the order of names, but intermediate states are not readable. Indexes that are derived from columns are
+rebuilt on first use.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ from .apply import apply, bury_nodes, bury_relationships
 from .graph_store import GraphStore
 
 BATCH_RECORDS: Final = 32_768
-"""Changesets that are applied together at most."""
+"""Maximum number of changesets per batch."""
 BATCH_BYTES: Final = 8 << 20
-"""Bytes of them."""
+"""Encoded size at which a batch is flushed."""
 
 
 class Unreadable(CorruptionError):
-    """A changeset that cannot be understood, and its position in the log."""
+    """A changeset cannot be decoded. The error carries its log position."""
 
     def __init__(self, position: int, message: str) -> None:
         super().__init__(message)
@@ -47,24 +47,24 @@ class Unreadable(CorruptionError):
 
 
 class Replay:
-    """Brings a store forward. One writer; what was given is in the store after ``flush``."""
+    """Replays changesets into a store. Call ``flush`` to apply the last batch. Single writer."""
 
     def __init__(self, store: GraphStore, keep_undo: bool = False) -> None:
-        """``keep_undo``: somebody reads the store at an earlier position and goes on to do so."""
+        """Set ``keep_undo`` if readers still hold older snapshots of the store."""
         self._store = store
         self._keep_undo = keep_undo
         self._batch = Batch()
         self._pending: list[tuple[int, bytes]] = []
 
     def add(self, position: int, payload: bytes | Changeset) -> None:
-        """The next changeset.
+        """Queue or apply the next changeset.
 
         Raises:
-            Unreadable: it, or one before it, cannot be understood; the store stands somewhere before it.
+            Unreadable: this or a queued changeset cannot be decoded. The store stops before that changeset.
         """
         if isinstance(payload, bytes):
             try:
-                _, payload = split(payload)  # whoever asked for it, it does the same
+                _, payload = split(payload)  # the origin does not affect the graph
                 shape = shape_of(payload)
                 changeset = None if shape is not None else decode(payload)
             except CorruptionError as error:
@@ -87,10 +87,10 @@ class Replay:
         self._apply(position, payload)
 
     def flush(self) -> None:
-        """Apply what is still waiting.
+        """Apply all queued changesets.
 
         Raises:
-            Unreadable: one of it cannot be understood.
+            Unreadable: a changeset cannot be decoded.
         """
         batch, pending = self._batch, self._pending
         if not pending:
@@ -98,7 +98,7 @@ class Replay:
         self._batch, self._pending = Batch(), []
         merged = None
         if batch.is_worth_merging:
-            with contextlib.suppress(CorruptionError):  # which one is damaged comes out below
+            with contextlib.suppress(CorruptionError):  # the fallback below identifies the damaged changeset
                 merged = batch.merge()
         if merged is None:
             for position, payload in pending:
@@ -118,7 +118,7 @@ class Replay:
 
 
 def apply_merged(store: GraphStore, merged: Merged, position: int, keep_undo: bool = False) -> None:
-    """Make a batch part of the newest state, as of ``position``, its last changeset's."""
+    """Apply a merged batch. ``position`` is the log position of its last changeset."""
     store.prune_if_due()
     _introduce(store, merged)
     follow = _Follow(store, merged, keep_undo)
@@ -142,7 +142,7 @@ def apply_merged(store: GraphStore, merged: Merged, position: int, keep_undo: bo
 
 
 def _introduce(store: GraphStore, merged: Merged) -> None:
-    """Let the store meet every name in the order in which the changesets have them."""
+    """Register labels, types and keys in the order in which the changesets first use them."""
     for step in merged.names:
         match step.action:
             case "node":
@@ -216,7 +216,7 @@ def _create_values(store: GraphStore, element: Element, start: int, new: Created
 
 
 def _append(column: PropertyColumn, start: int, values: Column) -> None:
-    """Values of new slots. The first of them gives an empty column its form, as it does one by one."""
+    """Append values. As in unbatched replay, the first value decides the form of an empty column."""
     if column.form is Form.EMPTY and isinstance(values, ListColumn):
         first = next(i for i, value in enumerate(values.items) if value is not None)
         if any(type(value) is not type(values.items[first]) for value in values.items[first:] if value is not None):
@@ -228,7 +228,7 @@ def _append(column: PropertyColumn, start: int, values: Column) -> None:
 
 
 class _Follow:
-    """Keeps indexes in step with a batch: what they held before it, and what they must hold after it."""
+    """Maintains indexes across a batch by comparing the indexed values before and after it."""
 
     def __init__(self, store: GraphStore, merged: Merged, keep_undo: bool) -> None:
         self._store = store
@@ -245,7 +245,7 @@ class _Follow:
             self._rows.append((index, slots, upkeep.rows_of(store, index.definition, slots)))
 
     def _changed(self, merged: Merged, index: Index) -> Ints:
-        """Elements that were there before and that the index may have to hear of."""
+        """Return the slots of existing elements whose index entries the batch may change."""
         definition = index.definition
         element = definition.element
         ids = [found.ids for (e, key), found in merged.assigned.items() if e is element and key in definition.keys]
@@ -260,7 +260,7 @@ class _Follow:
         return slots.compress((slots >= 0) & (slots < self._tops[element]))
 
     def finish(self, position: int) -> None:
-        """The batch is in the columns and bitmaps."""
+        """Update the indexes after the batch has been written to columns and bitmaps."""
         store = self._store
         for index, changed, rows in self._rows:
             upkeep.replaced(store, [index], changed, [rows], position)

@@ -1,4 +1,4 @@
-"""A snapshot: a log position, and what a reader needs to see the graph at it."""
+"""Snapshots: consistent read-only views of the graph and its indexes at a log position."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ from .statistics import SnapshotStatistics
 
 
 class Snapshot(Elements):
-    """An immutable view. Made by the writer's ``GraphStore``; several readers may share it."""
+    """An immutable ``GraphView``, created by ``GraphStore``. Readers may share it."""
 
     is_writable = False
 
     _statistics: weakref.ref[SnapshotStatistics] | None = None
-    """Weakly: they hold the snapshot, and it should go, with the undo that it needs, as soon as nobody reads it."""
+    """Weak, because statistics refer back to the snapshot and a cycle would delay releasing its undo."""
 
     @property
     def statistics(self) -> Statistics:
@@ -53,10 +53,10 @@ class Snapshot(Elements):
         return SnapshotStatistics(self, shares=False)
 
     def state_hash(self) -> bytes:
-        """See ``storage.state_hash``."""
+        """Return a hash of the graph's logical contents; see ``store.state_hash``."""
         return state_hash(self)
 
-    # --- indexes: their answers are candidates, see ``storage.index``
+    # --- indexes: they return candidates that may need rechecking, see ``storage.index``
 
     def _index(self, name: str) -> Index:
         found = self._indexes.get(name)
@@ -73,11 +73,11 @@ class Snapshot(Elements):
     def index_seek(self, name: str, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
         index = self._range_index(name)
         owners, slots = index.seek_all(values, self.position)
-        if index.last_change > self.position:  # asked afterwards: a writer goes on meanwhile
+        if index.last_change > self.position:  # check after the seek, because the writer runs concurrently
             kept = self._right(index, slots, lambda i, value: equals(value, values[owners[i]]) is True)
             return owners.take(kept), slots.take(kept)
         top = self.nodes_top if index.definition.element is Element.NODE else self.relationships_top
-        if len(slots) and int(slots.max()) >= top:  # elements that came later have higher slots: see ``_right``
+        if len(slots) and int(slots.max()) >= top:  # drop elements created after this snapshot
             kept = np.flatnonzero(slots < top)
             return owners.take(kept), slots.take(kept)
         return owners, slots
@@ -101,9 +101,9 @@ class Snapshot(Elements):
         return slots.take(self._right(index, slots, lambda _, v: type(v) is str and v.startswith(prefix)))
 
     def _right(self, index: RangeIndex, slots: IntArray, test: Callable[[int, Value], bool]) -> IntArray:
-        """Positions of the candidates that are right as of the snapshot.
+        """Return the positions of the candidates that really match in this snapshot.
 
-        Elements that came later have higher slots. Only where anything else changed since are values read.
+        Newer elements are excluded by slot. Values are rechecked only if existing index entries have changed since.
         """
         inside = self._inside(index.definition, slots)
         if index.last_change <= self.position:
@@ -118,7 +118,7 @@ class Snapshot(Elements):
         return slots < (self.nodes_top if definition.element is Element.NODE else self.relationships_top)
 
     def _covered(self, definition: IndexDefinition, slots: IntArray) -> BoolArray:
-        """Whether an index is about each of these elements, which were there by then or came before."""
+        """Return a mask of the elements with one of the index's labels or types in this snapshot."""
         if definition.element is Element.RELATIONSHIP:
             codes = [self.store.type_codes[t] for t in definition.labels if t in self._adjacency]
             return np.isin(self.store.relationships.type_code.take(slots), codes) & self._alive(slots)
@@ -136,13 +136,13 @@ class Snapshot(Elements):
         slots = slots.compress(self._inside(definition, slots))
         if index.last_change <= self.position and index.is_exact(condition):
             return slots
-        slots = slots.compress(self._covered(definition, slots))  # candidates may have left the index long ago
+        slots = slots.compress(self._covered(definition, slots))  # candidates may include stale entries
         columns = [self.property(definition.element, slots, key).values() for key in definition.keys]
         right = (condition.holds(row) for row in zip(*columns, strict=True))
         return slots.compress(np.fromiter(right, np.bool_, len(slots)))
 
     def has_index(self, index: Index) -> bool:
-        """Whether this very index answers for the snapshot."""
+        """Return whether this snapshot uses exactly this index object."""
         return self._indexes.get(index.definition.name) is index
 
     def index_state(self, name: str) -> IndexState:

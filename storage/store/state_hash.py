@@ -1,9 +1,8 @@
-"""A hash of what a graph holds: equal on every machine for equal logs, whatever the layout.
+"""A hash of a graph's logical contents. Equal logs give equal hashes on any machine and in any physical layout.
 
-Elements are taken by id, ``BLOCK`` ids at a time, so that it can be made in the background from a snapshot: no step
-takes long. For each block: the ids in use, who has which label or type, the ends of relationships, and for each key
-who has it and the values, in a form that does not tell how they are kept. Names in use are sorted; what is empty is
-left out.
+Elements are hashed in id order, ``BLOCK`` ids at a time, so a background thread can work in short steps. Each block
+contributes its live ids, label and type membership, relationship endpoints, and property values in a canonical
+encoding. Names are sorted, and names without elements are skipped.
 """
 
 from __future__ import annotations
@@ -29,10 +28,10 @@ BLOCK: Final = 1 << 14
 
 
 def state_hash(snapshot: Snapshot, rest: Callable[[], None] | None = None) -> bytes:
-    """16 bytes. ``rest`` is called between the steps.
+    """Return the 16-byte hash of a snapshot, calling ``rest`` after each block.
 
     Raises:
-        SnapshotTooOld: the snapshot's undo was dropped meanwhile.
+        SnapshotTooOld: the snapshot's undo was dropped during hashing.
     """
     hashed = hashlib.blake2b(digest_size=16)
     for element, parts in ((Element.NODE, _node_parts), (Element.RELATIONSHIP, _relationship_parts)):
@@ -51,7 +50,7 @@ def state_hash(snapshot: Snapshot, rest: Callable[[], None] | None = None) -> by
 
 
 def _blocks(snapshot: Snapshot, element: Element) -> Iterator[tuple[IntArray, IntArray]]:
-    """(ids, slots) of the live elements, by ascending id, for each block that has any."""
+    """Yield (ids, slots) of the live elements of each non-empty block, in id order."""
     top = snapshot.nodes_top if element is Element.NODE else snapshot.relationships_top
     dead = snapshot.deleted_nodes if element is Element.NODE else snapshot.deleted_relationships
     ordered = None if snapshot.is_by_id(element) else np.argsort(snapshot.ids(element, np.arange(top)), kind="stable")
@@ -105,5 +104,5 @@ def _property_parts(snapshot: Snapshot, element: Element, ids: IntArray, slots: 
 
 
 def _packed(ids: NDArray[np.int64]) -> bytes:
-    """Ids as bytes that end where they say: parts of a hash must not run into each other."""
+    """Encode ids with a length prefix, so that adjacent hash inputs are unambiguous."""
     return encode(np.ascontiguousarray(ids, "<i8").tobytes())

@@ -1,13 +1,11 @@
-"""Statistics of one state of the graph: what the optimizer estimates by.
+"""Graph statistics for the optimizer.
 
-What bitmaps and offsets tell is exact and free: nodes with labels, relationships by type. Relationships between labels
-are counted once, and from then on brought up to date: a later snapshot adds what came, and takes away what went, since
-they were counted. Degrees and values are measured when somebody first asks, once a generation, and shared by its
-snapshots; where there are very many elements a part of them is looked at. A commit pays for none of this, and neither
-does opening a database: nothing of it is written down, for its sources (bitmaps, offsets, columns) are.
+Counts per label and type come directly from bitmaps and offsets. Relationship counts between labels are computed once
+and then updated incrementally. Degree and value distributions are computed on demand, sampled for large inputs, and
+shared by the snapshots of one generation. Statistics are never persisted and add no cost to commits or startup.
 
-``ViewStatistics`` reads any view through its own methods, a transaction's too, whose reads are then noted like others;
-``SnapshotStatistics`` does the same faster, by the arrays of a snapshot, and keeps what it found.
+``ViewStatistics`` works on any view through its public methods, so a transaction records the reads.
+``SnapshotStatistics`` reads a snapshot's arrays directly and caches its results.
 """
 
 from __future__ import annotations
@@ -32,25 +30,25 @@ if TYPE_CHECKING:
     from .snapshot import Snapshot
 
 EXACT_ROWS: Final = 1 << 17
-"""Nodes or values up to which all are looked at: a millisecond or two, once a generation."""
+"""Maximum number of nodes or values measured without sampling. Costs 1-2 ms, once per generation."""
 
 SAMPLE_ROWS: Final = 1 << 15
-"""How many are looked at where there are more."""
+"""Sample size for inputs larger than ``EXACT_ROWS``."""
 
 UNIQUE_ROWS: Final = 1 << 12
-"""How many are looked at where a constraint says that no value is there twice: they only tell how the values lie."""
+"""Sample size for a property with a uniqueness constraint, where only the histogram is unknown."""
 
 COUNTED_EDGES: Final = 1 << 18
-"""Relationships between two labels that are looked at to count them: some milliseconds."""
+"""Maximum number of relationships scanned to count those between two labels. Costs a few milliseconds."""
 
 MEASURES_MAX: Final = 4_096
-"""Measurements kept; beyond them all are made again."""
+"""Maximum number of cached measurements. A full cache is cleared."""
 
 _T = TypeVar("_T")
 
 
 class ViewStatistics:
-    """Statistics of a view, by what it answers. For one use: nothing is kept."""
+    """Uncached statistics computed through the ``GraphView`` interface."""
 
     def __init__(self, view: GraphView) -> None:
         self._view = view
@@ -123,7 +121,7 @@ class ViewStatistics:
     def generation(self) -> int:
         return 0
 
-    # --- how it is read
+    # --- sampling and data access
 
     def _members(self, label: str | None) -> BitMap:
         return self._view.nodes() if label is None else self._view.nodes_with_label(label)
@@ -132,12 +130,12 @@ class ViewStatistics:
         return min(labels, key=self.nodes_with_label, default=None)
 
     def _is_unique(self, label: str | None, key: str) -> bool:
-        """Whether no two nodes with a label have the same value, by a constraint."""
+        """Return whether the label and key have a uniqueness constraint."""
         about = (Element.NODE, (label,), (key,))
         return any(i.kind.is_unique and (i.element, i.labels, i.keys) == about for i in self._view.indexes())
 
     def _sample(self, label: str | None, most: int) -> tuple[int, IntArray]:
-        """How many nodes have a label, and the slots of at most ``most`` of them."""
+        """Return the number of nodes with a label and a sample of at most ``most`` of their slots."""
         members = self._members(label)
         count = len(members)
         places = places_of(count, most if count <= most else min(most, SAMPLE_ROWS))
@@ -145,7 +143,7 @@ class ViewStatistics:
         return count, places + run.start if run is not None else slots_of(members).take(places)
 
     def _ends(self, label: str | None, met_by: Follows) -> tuple[int, IntArray]:
-        """How many relationships lead to nodes with a label, and some of these nodes, each as often as it is met."""
+        """Return the number of relationship endpoints with a label, and a degree-weighted sample of them."""
         view = self._view
         relationships = view.relationships(met_by.types or None)
         starts, ends = view.endpoints(relationships.take(places_of(len(relationships), SAMPLE_ROWS)))
@@ -153,7 +151,7 @@ class ViewStatistics:
         return self._labelled(label, np.concatenate(parts), len(parts) * len(relationships))
 
     def _labelled(self, label: str | None, nodes: IntArray, total: int) -> tuple[int, IntArray]:
-        """Of nodes, a sample of ``total``, those with a label; with their number in all."""
+        """Filter a sample of ``total`` nodes by label. Return the scaled count and the remaining nodes."""
         if label is None or not len(nodes):
             return total, nodes
         members = self._view.nodes_with_label(label)
@@ -170,7 +168,7 @@ class ViewStatistics:
 
 
 def has_duplicates(starts: IntArray, ends: IntArray) -> bool:
-    """Whether two relationships have the same start and the same end."""
+    """Return whether any (start, end) pair occurs twice."""
     if len(starts) < 2:
         return False
     pairs = starts.astype(np.int64) << 32 | ends.astype(np.int64)
@@ -179,7 +177,7 @@ def has_duplicates(starts: IntArray, ends: IntArray) -> bool:
 
 
 class _Counted(Struct, frozen=True):
-    """Relationships between two labels in one state, and what of it is needed to bring them up to date."""
+    """A cached relationship count between two labels, with the state needed to update it incrementally."""
 
     count: int
     position: int
@@ -191,18 +189,18 @@ class _Counted(Struct, frozen=True):
 
 
 class Measured:
-    """What the snapshots of one store have found out; shared by them. Replaced entry by entry, never changed."""
+    """The statistics cache shared by a store's snapshots. Entries are replaced, never mutated."""
 
     def __init__(self) -> None:
         self.counted: dict[tuple[str | None, str, str | None], _Counted] = {}
         self.made: dict[tuple[object, ...], tuple[int, Any]] = {}
-        """By what it is of: the generation, and the measurement."""
+        """Maps a measurement's key to (generation, result)."""
         self.loops: tuple[int, IntArray] = (0, np.zeros(0, np.int64))
-        """Relationships from a node to itself among those below a slot: see ``facts.loops_of``."""
+        """(number of slots scanned, self-loops found); see ``facts.loops_of``."""
 
 
 class SnapshotStatistics(ViewStatistics):
-    """Statistics of a snapshot: its own counts, and measurements of its generation; its own where it shares none."""
+    """Cached statistics of a snapshot. With ``shares``, distributions are reused within a generation."""
 
     def __init__(self, snapshot: Snapshot, shares: bool = True) -> None:
         self._view = self._snapshot = snapshot
@@ -242,12 +240,12 @@ class SnapshotStatistics(ViewStatistics):
         else:
             count = self._counted(source, state, type, target)
             if known is not None:
-                return count  # of the past: what is shared is of a newer state
+                return count  # do not overwrite the cached count of a newer state
         self._snapshot.store.measured.counted[key] = self._noted(count, source, target)
         return count
 
     def _telling(self, label: str | None, type: str, outgoing: bool) -> str | None:
-        """The label, None where all relationships of the type have it at that end."""
+        """Return the label, or None if it filters nothing because all endpoints of the type have it."""
         if label is None or self._snapshot.fact(EndsLabelled(type, outgoing, label)):
             return None
         return label
@@ -261,7 +259,7 @@ class SnapshotStatistics(ViewStatistics):
         return _Counted(count, at.position, at.relationships_top, at.nodes_top, at.deleted_relationships, *sets)
 
     def _brought_up(self, known: _Counted, key: tuple[str | None, str, str | None]) -> int | None:
-        """A count of an older state as of this one; None where it has to be counted anew."""
+        """Update an older count to this snapshot. Return None if a recount is needed."""
         at = self._snapshot
         source, type, target = key
         if at.relationships_top - known.top > COUNTED_EDGES:
@@ -270,7 +268,7 @@ class SnapshotStatistics(ViewStatistics):
         for before, now in zip((known.source, known.target), sets, strict=True):
             if before is not now and before is not None and now is not None:
                 changed = before ^ now
-                changed -= at.deleted_nodes  # they have no relationships any more
+                changed -= at.deleted_nodes  # deleted nodes have no relationships
                 if len(changed) and changed.min() < known.nodes_top:
                     return None
         count = known.count
@@ -285,7 +283,7 @@ class SnapshotStatistics(ViewStatistics):
         return count
 
     def _among(self, relationships: IntArray, type: str, source: BitMap | None, target: BitMap | None) -> int:
-        """How many of these are of a type and between the sets."""
+        """Count the given relationships that have ``type`` and lead from ``source`` to ``target``."""
         at = self._snapshot
         if not len(relationships):
             return 0
@@ -302,7 +300,7 @@ class SnapshotStatistics(ViewStatistics):
         sizes = [self._degree_sum(members, state, type, i == 0) for i, members in enumerate(sets)]
         if sets[0] is None or sets[1] is None:
             return sizes[1] if sets[0] is None else sizes[0]
-        # The side that has fewer relationships is followed; where they are very many, a part of its nodes is.
+        # Expand from the side with fewer relationships, sampling its nodes if there are still too many.
         outgoing = sizes[0] <= sizes[1]
         near, far = sets if outgoing else sets[::-1]
         assert near is not None and far is not None
@@ -318,7 +316,7 @@ class SnapshotStatistics(ViewStatistics):
         return inside if len(nodes) == count else round(inside * size / max(1, len(found.node)))
 
     def _degree_sum(self, members: BitMap | None, state: AdjacencyState, type: str, outgoing: bool) -> int:
-        """Relationships of a type that leave, or reach, the nodes of a set; by offsets where their slots are a run."""
+        """Sum the degrees of a set of nodes. For contiguous slots, two CSR offsets give the answer."""
         if members is None:
             return self.relationships(type)
         run = run_of(members)
@@ -353,7 +351,7 @@ class SnapshotStatistics(ViewStatistics):
         return self._measured(name, None, lambda: self._relationship_values(label, key))
 
     def _relationship_values(self, type: str | None, key: str) -> ValueSummary:
-        """Values of relationships, which the adjacency lists: their slots need not be looked for."""
+        """Summarize a relationship property, taking the slots from the adjacency to avoid a scan."""
         at = self._snapshot
         if key not in at.store.columns[Element.RELATIONSHIP]:
             return ValueSummary(self.relationships(type), 1.0, 0)
@@ -375,7 +373,7 @@ class SnapshotStatistics(ViewStatistics):
         state = at.adjacency_state(met_by.types[0]) if len(met_by.types) == 1 else None
         if state is None or state.delta.count * 4 > state.size or len(at.deleted_relationships) * 4 > state.size:
             return super()._ends(label, met_by)
-        # Far ends as the base has them: those of the few that came or went since are as good as any.
+        # Sample the base only: the few relationships added or deleted since barely affect the estimate.
         parts = []
         for csr, other in ((state.outgoing, Direction.OUT), (state.incoming, Direction.IN)):
             if met_by.direction is not other:
@@ -391,7 +389,7 @@ class SnapshotStatistics(ViewStatistics):
         return bool(len(loops - at.deleted_relationships if len(at.deleted_relationships) else loops))
 
     def has_parallels(self, type: str) -> bool | None:
-        """By the base where it tells, else by all relationships; a deleted one counts as if it were there."""
+        """Return whether the type has parallel relationships. Deleted ones in the base still count."""
         state = self._snapshot.adjacency_state(type)
         if state is None:
             return False
@@ -401,16 +399,15 @@ class SnapshotStatistics(ViewStatistics):
             known = state.facts["parallels"] = has_duplicates(csr.keys().astype(np.int64), csr.node.astype(np.int64))
         if known or not state.delta.count:
             return bool(known)
-        # Only what has come since can have a twin: of its starts all relationships are looked at.
+        # The base has no parallels, so any pair involves the delta: check only the delta's start nodes.
         fresh = slots_of(bitmap_of(state.delta.source[: state.delta.count]))
         found = self._snapshot.expand(fresh, [type], Direction.OUT)
         return has_duplicates(found.source_position, found.node)
 
     def _measured(self, key: tuple[object, ...], label: str | None, make: Callable[[], _T]) -> _T:
-        """A measurement of this generation, shared where it is the newest one's.
+        """Return a cached measurement, or compute it with ``make``. Only the latest generation is shared.
 
-        One of a label that has twice the nodes, or half, is made again: a small label may change much in a graph that
-        hardly does.
+        The key includes log2 of the label's size, because a small label can change a lot within one generation.
         """
         key = (*key, len(self._members(label)).bit_length())
         shared, generation = self._snapshot.store.measured.made, self._snapshot.generation
@@ -429,6 +426,6 @@ class SnapshotStatistics(ViewStatistics):
         return made
 
     def _gather(self, element: Element, slots: IntArray, key: str) -> Column:
-        # Not through the view: should undo be gone, a plan may rest on a value that is too new.
+        # Bypass the view's SnapshotTooOld check: values that are too new are good enough for an estimate.
         column = self._snapshot.store.columns[element].get(key)
         return ConstantColumn(None, len(slots)) if column is None else column.gather(slots, self._snapshot.position)

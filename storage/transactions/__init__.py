@@ -1,1 +1,5 @@
-"""Transactions: locking, validation and commit order."""
+"""Transactions: their lifecycle, conflict detection and commit order.
+
+Start with ``transaction``. A commit takes the ``writer_lock``, passes ``validation`` and the ``disk_space`` check, and
+gets its log position from the ``sequencer``. ``gil_handoff`` keeps a busy writer from starving other threads.
+"""

@@ -1,8 +1,8 @@
-"""Low disk: the database stops taking writes while there is still room, and goes on by itself when there is again.
+"""Admission control for low disk space: refuse writes before the disk fills, and resume when space returns.
 
-Below the *reserve* only deletes are taken: they use it. Reads need no disk; an export goes to another one. A disk that
-other programs fill faster than is looked is no harm either: the log then refuses the commit, and nothing of it is
-there. What is free is asked for again after a part of it has been written, and before anything is refused.
+Once only the *reserve* is free, only deletes may commit. Reads and exports to other disks still work. Free space is
+rechecked after part of it has been written, and before any refusal. If another program fills the disk between checks,
+the log rejects the commit atomically.
 """
 
 from __future__ import annotations
@@ -17,23 +17,23 @@ from ..changeset import Changeset
 from ..disk.vfs import Vfs
 
 RESERVE_FRACTION: Final = 1 / 8
-"""The reserve is not more than this part of the whole disk."""
+"""Upper bound on the reserve, as a fraction of the disk's capacity."""
 
 LOOK_BYTES_MAX: Final = 4 << 20
-"""Written at most between two looks at the disk."""
+"""Maximum number of bytes written between two checks of free space."""
 
 
 class DiskSpace:
-    """The room on a data directory's disk. Asked by the writer."""
+    """Tracks free space on a data directory's disk for the writer."""
 
     def __init__(self, vfs: Vfs, path: str, reserve: int = DISK_RESERVE_BYTES) -> None:
         self._vfs = vfs
         self._path = path
         self._reserve = reserve
         self.is_low = False
-        """Whether a write was refused when last one was asked for."""
+        """Whether the last check found too little space for a write."""
         self._unasked = 0
-        """Bytes that may still be written before the disk is looked at."""
+        """Bytes that may be written before the next check."""
         self._lock = threading.Lock()
 
     @property
@@ -43,19 +43,19 @@ class DiskSpace:
         return self._reserve if total is None else min(self._reserve, int(total * RESERVE_FRACTION))
 
     def free(self) -> int | None:
-        """Room on the disk now, None where nobody knows."""
+        """Return the free bytes on the disk, or None if unknown."""
         return self._vfs.free_bytes(self._path)
 
     def look(self) -> None:
-        """Look at the disk before the next write."""
+        """Force a check of free space before the next write."""
         with self._lock:
             self._unasked = 0
 
     def admit(self, changeset: Changeset, size: int) -> None:
-        """Let a commit of ``size`` bytes go to the log.
+        """Check that a commit of ``size`` bytes may be written to the log.
 
         Raises:
-            DiskFull: only the reserve is left, and the commit is not one that deletes alone.
+            DiskFull: the commit would use the reserve, and it does more than delete.
         """
         with self._lock:
             self._unasked -= size
@@ -77,14 +77,14 @@ class DiskSpace:
             )
 
     def metrics(self) -> dict[str, int | float]:
-        """For ``Engine.metrics``."""
+        """Return the disk gauges for ``Engine.metrics``."""
         free = self.free()
         found: dict[str, int | float] = {"disk_reserve_bytes": self.reserve, "disk_low": int(self.is_low)}
         return found if free is None else {**found, "disk_free_bytes": free}
 
 
 def only_deletes(changeset: Changeset) -> bool:
-    """Whether a commit adds nothing: elements, values, labels and indexes only go."""
+    """Return whether a changeset only removes elements, properties, labels or indexes."""
     return not (
         changeset.new_nodes
         or changeset.new_relationships

@@ -1,7 +1,7 @@
-"""The sequencer: propose a changeset, learn its committed position.
+"""Sequencers assign log positions to changesets and report when they are committed.
 
-The one door from storage to an ordered log. An embedded database has the local sequencer, which commits what its own
-log made durable; a cluster member will have one that asks its consensus group. Neither knows what a changeset means.
+This is the engine's only interface for appending to an ordered log. An embedded database commits what its local log has
+made durable; a cluster member defers to its consensus group. Payloads are opaque to both.
 """
 
 from __future__ import annotations
@@ -12,33 +12,33 @@ from ..log.writer import LogWriter
 
 
 class Sequencer(Protocol):
-    """Orders payloads."""
+    """Puts payloads into a total order and commits them."""
 
     @property
     def committed(self) -> int:
-        """The newest position that is committed: everything up to it stays."""
+        """The highest committed position. Entries up to it are final."""
         ...
 
     @property
     def transaction(self) -> int:
-        """Number of the newest transaction that was appended; goes on after reopening."""
+        """The number of the last appended transaction. Numbering continues across restarts."""
         ...
 
     def append(self, payload: bytes, time_us: int) -> int:
-        """Give ``payload`` a place in the order, at a time in microseconds since 1970; it is not committed yet."""
+        """Append ``payload`` at ``time_us`` (epoch microseconds). Return its position, not yet committed."""
         ...
 
     def wait(self, position: int) -> int:
-        """Return once everything up to ``position`` is committed; up to where everything is by then."""
+        """Block until ``position`` is committed, and return the highest committed position."""
         ...
 
     def close(self) -> None:
-        """Finish what is under way."""
+        """Finish pending writes and release resources."""
         ...
 
 
 class LocalSequencer:
-    """Commits what the local log has made durable; with relaxed durability, what it was given."""
+    """Commits entries once the local log has synced them, or on append under relaxed durability."""
 
     def __init__(self, writer: LogWriter) -> None:
         self.writer = writer
@@ -64,7 +64,7 @@ class LocalSequencer:
 
 
 class MemorySequencer:
-    """Counts positions and keeps nothing: for databases in memory."""
+    """The sequencer of in-memory databases. It assigns positions and discards the payloads."""
 
     def __init__(self) -> None:
         self.committed = 0

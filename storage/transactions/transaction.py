@@ -1,12 +1,11 @@
-"""Transactions: an overlay over a snapshot, validated and logged at commit.
+"""Transactions: an overlay on a snapshot, validated and logged at commit.
 
-An auto-commit statement holds the writer's lock from its start, so it never loses. An explicit transaction works on its
-snapshot without any lock; at commit it takes the lock, and loses if another one committed first what it wrote or, where
-it is serializable, what it read: see ``validation``. One that writes nothing is never validated: a snapshot is a state
-between two commits, so that whoever only reads it stands there in their order.
+An auto-commit statement holds the writer lock from the start, so it never conflicts. An explicit transaction is
+optimistic and locks only to commit. It fails if a concurrent commit changed data that it wrote or, when serializable,
+read (see ``validation``). Read-only transactions need no validation: they serialize at their snapshot.
 
-An explicit transaction may have a time-out. When that has passed it is rolled back, whether its owner comes by or not:
-what it wrote is dropped, its snapshot is let go, and every further statement and its commit say so.
+An explicit transaction that times out is rolled back even if its owner has abandoned it. Its writes and snapshot are
+released, and later statements and the commit raise DeadlineExceeded.
 """
 
 from __future__ import annotations
@@ -29,13 +28,13 @@ if TYPE_CHECKING:
     from ..engine import Engine
 
 Isolation: TypeAlias = Literal["serializable", "snapshot"]
-"""``serializable``: as if transactions ran one after another. ``snapshot``: what was only read is not validated."""
+"""The isolation level. ``serializable`` validates reads and writes; ``snapshot`` validates only writes."""
 
 ISOLATIONS: Final = ("serializable", "snapshot")
 
 
 def check_begin(isolation: str, timeout_ms: int | None) -> None:
-    """ConfigurationError for what is no isolation level, or no time."""
+    """Raise ConfigurationError if the isolation level or timeout is invalid."""
     if isolation not in ISOLATIONS:
         raise ConfigurationError(
             f"There is no isolation {isolation!r}.", hint='Isolation is "serializable" (the default) or "snapshot".'
@@ -45,7 +44,7 @@ def check_begin(isolation: str, timeout_ms: int | None) -> None:
 
 
 class Committed(msgspec.Struct, frozen=True):
-    """Where a transaction stands in the log; ``transaction`` is None where it changed nothing."""
+    """The result of a commit. ``transaction`` is None if nothing was written."""
 
     position: int
     transaction: int | None
@@ -53,12 +52,12 @@ class Committed(msgspec.Struct, frozen=True):
 
 
 class Transaction:
-    """What all transactions can. Used by one thread at a time. This one is a single statement's, run exclusively."""
+    """An exclusive single-statement transaction, and the base class of explicit ones. Not thread-safe."""
 
     reads: ReadSet | None = None
-    """What it read, where that is validated."""
+    """The read set, or None if reads are not validated."""
     is_exclusive = True
-    """Whether it holds the writer's lock."""
+    """Whether the transaction holds the writer lock."""
 
     def __init__(self, engine: Engine, snapshot: Snapshot) -> None:
         self._engine = engine
@@ -68,7 +67,7 @@ class Transaction:
 
     @property
     def overlay(self) -> Overlay:
-        """What it changed, over its snapshot; reading here is not noted: for planning, and for the commit."""
+        """The underlying overlay, for planning and commit. Reads through it bypass the read set."""
         if self._overlay is None:
             raise self._closed()
         return self._overlay
@@ -80,7 +79,7 @@ class Transaction:
 
     @property
     def origin(self) -> Origin | None:
-        """Who asked for it, and why; may be set until the commit."""
+        """The provenance recorded with the commit. It can be set until then."""
         return self.overlay.changes.origin
 
     @origin.setter
@@ -89,49 +88,49 @@ class Transaction:
 
     @property
     def is_ended(self) -> bool:
-        """Whether its owner committed it or rolled it back; not where its time was up."""
+        """Whether the owner committed or rolled back the transaction. False after a timeout."""
         return not self.is_open
 
     def check_open(self) -> None:
-        """An error that says why where it takes no more statements."""
+        """Raise a TransactionError if the transaction has ended or timed out."""
         if not self.is_open:
             raise self._closed()
 
     def commit(self) -> Committed:
-        """Make the changes durable, then visible. The transaction is over, whether it fails or not.
+        """Make the changes durable, then visible. The transaction ends even if this fails.
 
         Raises:
-            WriteConflict: another transaction committed first what this one wrote or read.
-            UniqueViolation: a value that must be unique is there already.
-            DeadlineExceeded: it was open for too long.
-            ReadOnlyDatabase, DiskFull: the log takes no more.
+            WriteConflict: a concurrent commit changed data that this transaction wrote or read.
+            UniqueViolation: the changes violate a uniqueness constraint.
+            DeadlineExceeded: the transaction timed out.
+            ReadOnlyDatabase, DiskFull: the log does not accept writes.
         """
         self.check_open()
         return self._engine.commit(self)
 
     def _closed(self) -> TransactionError:
-        """What to say to whoever still wants something."""
+        """Build the error for using a closed transaction."""
         return TransactionClosed("The transaction was committed or rolled back before.")
 
     def rollback(self) -> None:
-        """Forget the changes; a second time is no error."""
+        """Discard the changes. Idempotent."""
         self.end()
 
     def end(self) -> None:
-        """The transaction is over: let the next writer go on, once."""
+        """Close the transaction and release the writer lock. Idempotent."""
         if self.is_open:
             self.is_open = False
             self._engine.release_writer()
 
     def begin_statement(self) -> None:
-        """A statement is about to run in it."""
+        """Mark the start of a statement."""
 
     def end_statement(self) -> None:
-        """It has run."""
+        """Mark the end of a statement."""
 
     @property
     def deadline_ns(self) -> int | None:
-        """When it is rolled back, by the engine's monotonic clock; None: never."""
+        """The deadline on the engine's monotonic clock, or None without a timeout."""
         return None
 
     def __enter__(self) -> Transaction:
@@ -143,7 +142,7 @@ class Transaction:
 
 
 class ExplicitTransaction(Transaction):
-    """Several statements. Another thread may find that its time is up."""
+    """An optimistic multi-statement transaction. Another thread may expire it."""
 
     is_exclusive = False
 
@@ -156,7 +155,7 @@ class ExplicitTransaction(Transaction):
         self._timeout_ms = timeout_ms
         self._deadline_ns = deadline_ns
         self._guard = threading.Lock()
-        """Held to say that a statement begins or ends, or that the time is up; never while one runs."""
+        """Protects state transitions. It is never held while a statement runs."""
         self._is_running = False
         self._is_late = False
 
@@ -173,11 +172,11 @@ class ExplicitTransaction(Transaction):
         return not self.is_open and not self._is_late
 
     def begin_statement(self) -> None:
-        """A statement is about to run in it; what it sees stays until ``end_statement``.
+        """Mark the start of a statement. Its view stays valid until ``end_statement``.
 
         Raises:
-            DeadlineExceeded: the transaction was open for too long.
-            TransactionClosed: it was committed or rolled back.
+            DeadlineExceeded: the transaction timed out.
+            TransactionClosed: the transaction was committed or rolled back.
         """
         if self._deadline_ns is not None:
             self.expire_if_due(self._engine.monotonic_ns())
@@ -187,11 +186,11 @@ class ExplicitTransaction(Transaction):
             self._is_running = True
 
     def end_statement(self) -> None:
-        """It has run.
+        """Mark the end of a statement.
 
         Raises:
-            DeadlineExceeded: the time was up while it ran: it has not happened.
-            TransactionClosed: another thread rolled the transaction back meanwhile.
+            DeadlineExceeded: the transaction timed out during the statement, whose changes are discarded.
+            TransactionClosed: another thread rolled the transaction back.
         """
         if self._deadline_ns is not None:
             self.expire_if_due(self._engine.monotonic_ns())
@@ -211,7 +210,7 @@ class ExplicitTransaction(Transaction):
         return super()._closed()
 
     def expire_if_due(self, now_ns: int) -> None:
-        """Roll back where the time is up; by any thread. A statement that runs keeps its view until it ends."""
+        """Roll back if the deadline has passed. Thread-safe; a running statement keeps its view."""
         if self._deadline_ns is None or now_ns <= self._deadline_ns:
             return
         with self._guard:
@@ -239,5 +238,5 @@ class ExplicitTransaction(Transaction):
             self._engine.forget(self)
 
     def _let_go(self) -> None:
-        """Drop the changes, the notes and, which matters to the undo, the snapshot."""
+        """Release the changes, the read set and the snapshot, so that undo can be pruned."""
         self._overlay = self._view = self.reads = None

@@ -1,11 +1,11 @@
-"""Whether a transaction may commit: what it read and wrote, against what commits since its snapshot wrote.
+"""Commit-time validation of optimistic transactions: the first committer wins.
 
-First committer wins. ``Since`` tells what was written since from the versions that are kept anyhow: bitmaps and counts
-of the two snapshots, and the undo of the columns, which reaches back as far as any open transaction needs. So a commit
-leaves no trace of its own for others to check, and a transaction that meets no other is not checked at all.
+``Since`` derives the concurrent writes from data that MVCC keeps anyway: the bitmaps and counts of two snapshots, and
+the columns' undo. Commits therefore store nothing extra for validation, and a transaction with no concurrent commit
+skips it.
 
-What two transactions write is a conflict as ``touches`` says; what was read is one where reading it now would answer
-otherwise (``ReadSet``); with ``isolation="snapshot"`` there are no such notes.
+``WriteSet`` defines write-write conflicts. A read in the ``ReadSet`` conflicts if repeating it could give a different
+result. Snapshot isolation keeps no read set.
 """
 
 from __future__ import annotations
@@ -38,11 +38,11 @@ if TYPE_CHECKING:
     from .transaction import Transaction
 
 Changed: TypeAlias = tuple[list[Value] | None, list[Value] | None]
-"""An element's values in an index before and after; None where it was not, or is not, in it."""
+"""An element's indexed values (before, after). None means that it is not in the index."""
 
 
 class Since:
-    """What commits between two snapshots of one store wrote. Slots mean the same in both."""
+    """The writes committed between two snapshots of one store. "Existing" elements are those in ``base``."""
 
     def __init__(self, base: Snapshot, head: Snapshot, undo: UndoLog) -> None:
         self.base = base
@@ -54,7 +54,7 @@ class Since:
 
     @cached_property
     def _written(self) -> dict[tuple[Element, str], BitMap]:
-        """Older elements of which a property was written."""
+        """The overwritten slots for each (element kind, key), read from the undo log."""
         store, found = self.base.store, {}
         for column, slots in self._undo.since(self.base.position):
             found.setdefault(column, []).extend(slots)
@@ -62,7 +62,7 @@ class Since:
         return {names[column]: BitMap(slots) for column, slots in found.items()}
 
     def written(self, element: Element, key: str | None = None) -> BitMap:
-        """Older elements of which a property was written: that one, or any."""
+        """Return the existing elements whose property ``key`` (any property if None) was written."""
         if key is not None:
             found = self._written.get((element, key), _NONE)
         else:
@@ -71,11 +71,11 @@ class Since:
 
     @cached_property
     def relabelled(self) -> dict[str, BitMap]:
-        """By label: nodes that gained or lost it, also by being created or deleted."""
+        """Maps each label to the nodes that gained or lost it, including by creation or deletion."""
         return self.head.label_changes(self.base)
 
     def relabelled_nodes(self, label: str | None = None) -> BitMap:
-        """Older nodes that gained or lost a label: that one, or any."""
+        """Return the existing nodes that gained or lost ``label`` (any label if None)."""
         if label is not None:
             found = self.relabelled.get(label, _NONE)
         else:
@@ -93,18 +93,18 @@ class Since:
         }
 
     def deleted(self, element: Element) -> BitMap:
-        """Older elements that are no more."""
+        """Return the existing elements that were deleted."""
         return self._deleted[element]
 
     @cached_property
     def created_relationships(self) -> IntArray:
-        """Slots of new relationships, without those that are gone again."""
+        """Slots of the new relationships that are still live."""
         slots = np.arange(self.base.relationships_top, self.head.relationships_top)
         return slots.compress(~contained(slots, self.head.deleted_relationships))
 
     @cached_property
     def links(self) -> dict[str, tuple[BitMap, BitMap]]:
-        """By type: older nodes where a relationship that came or went starts, and where one ends."""
+        """Maps each type to the existing (start nodes, end nodes) of created or deleted relationships."""
         gone = slots_of(self.deleted(Element.RELATIONSHIP))
         return {
             type: (below(bitmap_of(starts), self.base.nodes_top), below(bitmap_of(ends), self.base.nodes_top))
@@ -113,7 +113,7 @@ class Since:
 
     @cached_property
     def write_set(self) -> WriteSet:
-        """The same as one transaction's touches."""
+        """The combined write set of all commits between the snapshots."""
         ends = self.head.endpoints(self.created_relationships)
         return WriteSet(
             self.written(Element.NODE) | self.relabelled_nodes(),
@@ -125,7 +125,7 @@ class Since:
     # --- indexes
 
     def index_changes(self, place: Place) -> Iterator[Changed]:
-        """The values, before and after, of every element whose place in such an index changed."""
+        """Yield (old values, new values) for each element whose entry in an index over ``place`` changed."""
         element, names, keys = place
         changed = BitMap.union(_NONE, *(self.written(element, key) for key in keys))
         if element is Element.NODE:
@@ -138,15 +138,15 @@ class Since:
             yield from ((old, new) for old, new in pairs if not _same(old, new))
 
     def violates(self, place: Place, values: set[object]) -> bool:
-        """Whether one of these values, by ``index_key``, has come into an index since."""
+        """Return whether a commit added any of these ``index_key`` values to the index."""
         return any(new is not None and index_key(new) in values for _, new in self.index_changes(place))
 
 
 def validate(own: WriteSet, reads: ReadSet | None, since: Since) -> None:
-    """Let a transaction commit, or not.
+    """Validate a transaction's writes and reads against concurrent commits.
 
     Raises:
-        WriteConflict: another transaction committed first what this one wrote or read.
+        WriteConflict: a concurrent commit changed data that the transaction wrote or read.
     """
     element = own.conflict_with(since.write_set)
     if element is not None:
@@ -162,7 +162,7 @@ def validate(own: WriteSet, reads: ReadSet | None, since: Since) -> None:
             )
 
 
-# --- what was read -----------------------------------------------------------
+# --- read validation
 
 
 def _elements_differ(reads: ReadSet, since: Since) -> bool:
@@ -178,7 +178,7 @@ def _elements_differ(reads: ReadSet, since: Since) -> bool:
 
 
 def _have_come(since: Since, element: Element, ids: set[int]) -> bool:
-    """Whether one of these ids stands for a new element by now; a transaction's own deletions are none."""
+    """Return whether any id now refers to a new element. Ids that the transaction deleted do not count."""
     slots = since.head.slots_of_ids(element, np.fromiter(ids, np.int64, len(ids)))
     top = since.base.nodes_top if element is Element.NODE else since.base.relationships_top
     return bool((slots >= top).any())
@@ -250,16 +250,16 @@ _CHECKS: dict[str, Callable[[ReadSet, Since], bool]] = {
     "the names in use": _names_differ,
     "the schema": _schema_differs,
 }
-"""Each kind of note, as an error names it; cheap ones first."""
+"""The read checks, cheapest first, keyed by their wording in the error message."""
 
 
 # --- uniqueness --------------------------------------------------------------
 
 
 def lost_a_race(store: GraphStore, changeset: Changeset, definitions: Sequence[IndexDefinition], since: Since) -> bool:
-    """Whether a value that may not be there twice came with a commit since the transaction began.
+    """Return whether a concurrent commit inserted a unique value that ``changeset`` also claims.
 
-    Then the loser did nothing wrong: what it will see when it runs again lets MERGE match, and CREATE fail for good.
+    Such a violation is retryable: on the next attempt MERGE matches the element, and CREATE fails permanently.
     """
     for definition in definitions:
         wanted = {index_key(values) for values in claimed_values(store, changeset, definition)} - {None}
@@ -268,11 +268,11 @@ def lost_a_race(store: GraphStore, changeset: Changeset, definitions: Sequence[I
     return False
 
 
-# --- pieces ------------------------------------------------------------------
+# --- helpers
 
 
 def _values(view: Snapshot, place: Place, slots: IntArray) -> list[list[Value] | None]:
-    """What an index holds of each element in one view; None where it holds nothing."""
+    """Return each element's indexed values in ``view``, or None for elements that are not indexed."""
     element, names, keys = place
     there = _covered(view, element, names, slots)
     known = slots.compress(there)
@@ -305,11 +305,11 @@ _NONE = BitMap()
 
 
 def check_commit(store: GraphStore, transaction: Transaction, changeset: Changeset) -> None:
-    """Refuse what others made impossible since the transaction began; nothing was, where it is the newest.
+    """Check a transaction against concurrent commits, if there were any, and against the constraints.
 
     Raises:
-        WriteConflict: what it wrote or read was written by another, who committed first.
-        UniqueViolation: it breaks a constraint that nobody else had a part in.
+        WriteConflict: a concurrent commit changed data that the transaction wrote or read.
+        UniqueViolation: the transaction violates a constraint regardless of concurrent commits.
     """
     base = transaction.overlay.base
     if base.position == store.position:

@@ -1,6 +1,6 @@
-"""The writer's lock: one writer at a time, and the log knows how many there will be.
+"""The lock that serializes writers.
 
-Whoever holds it or waits for it is about to append to the log: see ``log.group_commit``.
+Its holder and waiters are about to append to the log, so ``log.group_commit`` uses their count to size a group.
 """
 
 from __future__ import annotations
@@ -9,21 +9,21 @@ import threading
 
 
 class WriterLock:
-    """As ``threading.RLock``, and counts those who wait."""
+    """A reentrant lock that counts its waiters."""
 
     def __init__(self) -> None:
         self._lock = threading.RLock()
         self._counting = threading.Lock()
         self._waiting = 0
         self._depth = 0
-        """How often the thread that holds it has acquired it; changed by that thread alone."""
+        """The recursion depth. Only the holder modifies it."""
 
     def present(self) -> int:
-        """How many threads hold it or wait for it now."""
+        """Return the number of threads that hold or are waiting for the lock."""
         return self._waiting + (self._depth > 0)
 
     def acquire(self) -> None:
-        """Wait until nobody else holds it; by one who holds it already, once more."""
+        """Acquire the lock; reentrant."""
         if not self._lock.acquire(blocking=False):
             with self._counting:
                 self._waiting += 1
@@ -35,7 +35,7 @@ class WriterLock:
         self._depth += 1
 
     def release(self) -> None:
-        """Let go of it, as often as it was acquired; by who holds it."""
+        """Release the lock. The holder must call this once per ``acquire``."""
         self._depth -= 1
         self._lock.release()
 
