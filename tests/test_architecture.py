@@ -1,4 +1,4 @@
-"""What ARCHITECTURE.md and CONTRIBUTING.md name exists, and ARCHITECTURE.md leaves no package out."""
+"""Check the paths, layers and packages in ARCHITECTURE.md and CONTRIBUTING.md against the code."""
 
 import re
 import tomllib
@@ -11,11 +11,11 @@ PAGES = ("ARCHITECTURE.md", "CONTRIBUTING.md")
 CONFIG = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["tool"]
 
 _PLACE = re.compile(r"`([\w.<>-]+/[\w./<>-]*|[\w.-]+\.(?:py|md|toml|txt))`")
-"""Something between backticks that has a slash, or is a file's name."""
+"""Matches a path or file name in backticks."""
 
 
 def places(page: str) -> list[str]:
-    """The files and folders that a page names. With ``<...>`` in it a name is a pattern, not a place."""
+    """Return the paths that a page names, except templates that contain ``<...>``."""
     found = _PLACE.findall((ROOT / page).read_text("utf-8"))
     return sorted({p for p in found if "<" not in p})
 

@@ -30,13 +30,13 @@ TITLES = {3: "three imports away", 2: "two", 1: "one", 0: ""}
 
 
 def draw(edges: list[tuple[str, str, int]]) -> str:
-    """The picture of (module, imported module, distance of the first) as SVG."""
+    """Render (module, imported module, distance of the importer) triples as SVG."""
     layers: dict[int, list[str]] = {0: [TARGET]}
     for module, _, distance in edges:
         names = layers.setdefault(distance, [])
         if module not in names:
             names.append(module)
-    # Modules of the package itself stand together, below those that come from elsewhere.
+    # Group the package's own modules below the external ones.
     layers[1].sort(key=lambda name: (name.startswith(f"{TARGET}."), name))
     tallest = max(map(len, layers.values()))
     height = TOP + tallest * ROW + 24
@@ -82,7 +82,7 @@ def draw(edges: list[tuple[str, str, int]]) -> str:
 
 
 def main() -> None:
-    """Ask, and draw."""
+    """Query the sample graph and write the SVG file."""
     if len(sys.argv) > 1:
         database = memoradb.open(sys.argv[1], create=False)
     else:

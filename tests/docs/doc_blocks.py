@@ -1,4 +1,4 @@
-"""Markdown as its fenced blocks and the comments that steer them; just enough of Markdown for our own pages."""
+"""A minimal Markdown parser that extracts fenced examples and their directive comments."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 RUNNABLE = frozenset(("memql", "python", "bash"))
-"""Languages whose blocks are examples; every other block is either a result or a picture of something."""
+"""Languages whose blocks are run as examples."""
 
 RESULTS = frozenset(("text", "json"))
 
@@ -39,16 +39,12 @@ class Page:
 
 
 def read_page(path: Path) -> Page:
-    """The page at ``path``.
-
-    Raises:
-        ValueError: a fence that is never closed.
-    """
+    """Read and parse the page at ``path``; raise ``ValueError`` for an unclosed fence."""
     return parse_page(path.read_text("utf-8"), path)
 
 
 def parse_page(text: str, path: Path) -> Page:
-    """The examples in ``text``, each with the block that shows its result, if one follows at once."""
+    """Extract the examples, pairing each with the result block that directly follows it, if any."""
     lines = text.split("\n")
     page = Page(path, lines)
     blocks: list[Block] = []

@@ -1,6 +1,6 @@
-"""The page of the memory layer's operations, made from their declarations.
+"""Generate the memory operations page from the operations' declarations.
 
-The examples are run one after the other on one store; what each of them runs in MemQL is written down as it does.
+The examples run in order on one store, and the MemQL statements they execute are recorded.
 """
 
 from __future__ import annotations
@@ -64,12 +64,12 @@ RETURN source.text, relation, target.text""",
 CALL memory.statistics()
 YIELD memories, types, statuses""",
 }
-"""In the order of the operations."""
+"""One example per operation, in declaration order."""
 
 
 @contextmanager
 def written_down() -> Iterator[dict[str, None]]:
-    """The statements that operations run meanwhile."""
+    """Record the statements that memory operations run inside the block."""
     texts: dict[str, None] = {}
     rows = Call.rows
 
@@ -82,7 +82,7 @@ def written_down() -> Iterator[dict[str, None]]:
 
 
 def _type(hint: Any) -> str:
-    """A type as JSON names it."""
+    """Describe a type hint in JSON Schema terms."""
     kind, _ = plain(hint)
     schema = json_schema(kind, of_input=True)
     if "enum" in schema:
@@ -107,38 +107,38 @@ def _row(name: str, hint: Any, note: str = "") -> str:
 
 def _section(operation: Operation[..., Any], shown: str, texts: dict[str, None]) -> Iterator[str]:
     yield from (f"## {operation.name}", "", operation.description, "")
-    yield from ("| Input | Type | |", "|---|---|---|")
+    yield from ("| Input | Type | Description |", "|---|---|---|")
     selects = SELECTION.keys() <= {parameter.name for parameter in operation.parameters}
     for parameter in operation.parameters:
         if selects and parameter.name in SELECTION:
             continue
-        default = "" if parameter.default is None else f" By default `{str(parameter.default).lower()}`."
-        yield _row(parameter.name, parameter.type, " *Needed.*" if parameter.is_required else default)
+        default = "" if parameter.default is None else f" Default: `{str(parameter.default).lower()}`."
+        yield _row(parameter.name, parameter.type, " *Required.*" if parameter.is_required else default)
     if selects:
-        yield "| ... | | [which memories](#which-memories) |"
-    yield from ("", "| Answer | Type | |", "|---|---|---|")
+        yield "| ... | | [filters](#filters) |"
+    yield from ("", "| Output | Type | Description |", "|---|---|---|")
     fields = _fields(operation.result)
     own = [name for name in fields if name not in Written.__struct_fields__]
     yield from (_row(name, fields[name]) for name in (*own, *(fields.keys() - own)))
     yield from ("", "```memql", EXAMPLES[operation.name], "```", "", "```text", *shown.split("\n"), "```", "")
     if texts:
-        yield from ("It runs:", "", "```text", *"\n\n".join(texts).split("\n"), "```", "")
+        yield from ("The example runs these statements:", "", "```text", *"\n\n".join(texts).split("\n"), "```", "")
 
 
 def memory_page(note: str) -> str:
-    """The page of all operations."""
+    """Generate the page."""
     lines = [
         "# Operations of the memory layer",
         "",
         note,
         "",
-        "Each one is a method, `db.memory.store(...)`; a procedure, `CALL memory.store(...)`; an address,",
+        "Each operation is a method, `db.memory.store(...)`; a procedure, `CALL memory.store(...)`; an HTTP route,",
         "`POST /api/v1/memory/store`; a command, `memoradb memory store`; and most are",
-        "[tools for assistants](../operations/mcp.md). The inputs are the same everywhere. Over HTTP all of them are",
-        "members of one JSON object; a procedure takes those that a method takes by position, and then a map of the",
-        "others.",
+        "[tools for assistants](../operations/mcp.md). The inputs are the same everywhere. Over HTTP they are",
+        "fields of one JSON object. A procedure takes the method's positional arguments, followed by a map of the",
+        "keyword arguments.",
         "",
-        "One text may stand for a list of one, a level is a number from 1 to 5 or a name, and a time may be a text",
+        "List inputs also accept a single string. A level is a name or a number from 1 to 5. A time can be a string",
         "such as `2026-03-01 10:30`. An operation that fails changes nothing.",
         "",
     ]
@@ -147,12 +147,17 @@ def memory_page(note: str) -> str:
             texts.clear()
             lines += _section(operation, result_text(database.execute(EXAMPLES[name])), texts)
     lines += [
-        "## Which memories",
+        "## Filters",
         "",
-        "Operations that find memories take these, too; all that are given must hold.",
+        "Search operations also accept these filters. A memory must match all the filters given.",
         "",
     ]
-    lines += ["| Input | Type | |", "|---|---|---|", *(_row(name, hint) for name, hint in SELECTION.items()), ""]
+    lines += [
+        "| Input | Type | Description |",
+        "|---|---|---|",
+        *(_row(name, hint) for name, hint in SELECTION.items()),
+        "",
+    ]
     return "\n".join(lines)
 
 

@@ -1,7 +1,6 @@
-"""The page about the optimizer, made from the rules' docstrings and the golden files of plans.
+"""Generate the optimizer page from the rules' docstrings and the golden plans.
 
-Each rewrite rule and physical alternative with its law, a query, and its plan without and with it. ``pytest
---rewrite-golden tests/docs`` writes it with the other pages that are made from declarations.
+Each rule and physical alternative gets a description, a query, and the plans without and with it.
 """
 
 from __future__ import annotations
@@ -25,10 +24,10 @@ from memoradb.memql.rewrite.switches import ALTERNATIVES
 from tests.golden import DIRECTORY, Case, GoldenFile
 
 NO_CACHE = ("",)
-"""Names to disable, of which there is none: plans from the cache show no literals."""
+"""A dummy rule name to disable. This bypasses the plan cache, which would replace literals with parameters."""
 
 VERBOSE_CASE = "EXPLAIN VERBOSE MATCH (p:Person {id: 7})"
-"""How the golden query of ``golden/explain`` begins that the page explains line by line."""
+"""Prefix of the query in ``golden/explain`` that illustrates EXPLAIN VERBOSE."""
 
 
 @dataclass(frozen=True)
@@ -43,23 +42,23 @@ class Example:
 
     @property
     def lines(self) -> int:
-        """How much there is to read."""
+        """Total number of lines in both plans."""
         return len(self.without.splitlines()) + len(self.with_it.splitlines())
 
 
 @dataclass(frozen=True)
 class _Planned:
-    """A golden case, over the graph of its file."""
+    """A golden case with the database it runs on."""
 
     database: memoradb.Database
     case: Case
 
     def rules(self) -> tuple[str, ...]:
-        """The rules and alternatives of its plan."""
+        """Return the rules and alternatives that the plan uses."""
         return self._plan(NO_CACHE).rules
 
     def example(self, name: str, logical: bool) -> Example:
-        """Its plan without and with ``name``: the ``logical`` or the physical one."""
+        """Render the logical or physical plan without and with ``name``."""
         comment = " ".join(line.removeprefix("#").strip() for line in self.case.comment.splitlines())
         return Example(comment, self.case.text, logical, self._shown((name,), logical), self._shown(NO_CACHE, logical))
 
@@ -74,7 +73,7 @@ class _Planned:
 
 @cache
 def _cases(path: Path) -> tuple[_Planned, ...]:
-    """The cases of a golden file."""
+    """Load a golden file's cases and build their graphs."""
     found: list[_Planned] = []
     database = memoradb.open(None)
     for case in GoldenFile.read(path).cases:
@@ -89,14 +88,14 @@ def _cases(path: Path) -> tuple[_Planned, ...]:
 
 
 def rule_example(name: str) -> Example:
-    """The first case of a rule's own golden file that it must fire on, or the next that shows it better."""
+    """Return the rule's first golden case, preferring one whose displayed plan changes."""
     cases = [c for c in _cases(DIRECTORY / "plans" / f"{name}.txt") if c.case.options.get("expect") == name]
     found = [case.example(name, case.case.kind == "logical") for case in cases]
     return next((e for e in found if e.without != e.with_it), found[0])
 
 
 def alternative_example(name: str) -> Example:
-    """The golden case that shows a physical alternative best: one that is about it, in few lines."""
+    """Pick a golden case for a physical alternative, preferring short cases that test it."""
     rules = {rule.__name__ for rule in RULES}
     found: list[tuple[tuple[bool, bool, bool, bool, int, str], Example]] = []
     for path in sorted((DIRECTORY / "plans").glob("*.txt")):
@@ -115,16 +114,16 @@ def alternative_example(name: str) -> Example:
                 found.append((rank, example))
     if not found:
         raise LookupError(f"no case in tests/golden/plans takes {name}")
-    return replace(min(found, key=lambda item: item[0])[1], comment="")  # it speaks of the cases around it
+    return replace(min(found, key=lambda item: item[0])[1], comment="")  # the comment refers to other cases
 
 
 # --- the page ----------------------------------------------------------------
 
 
 def optimizer_page(note: str) -> str:
-    """The whole page; ``note`` says that it is made."""
+    """Generate the page, with ``note`` as its do-not-edit marker."""
     lines = ["# The optimizer", "", note, "", cleandoc(_INTRODUCTION), ""]
-    lines += ["| What | Cost in ns | |", "|---|---|---|"]
+    lines += ["| Constant | Cost in ns | Operation |", "|---|---|---|"]
     lines += [f"| `{name}` | {value:,.0f} | {text} |" for name, value, text in _constants()]
     lines += ["", cleandoc(_replanning()), "", "## How to read EXPLAIN VERBOSE", "", cleandoc(_READING), ""]
     lines += ["```text", *_verbose().split("\n"), "```", "", cleandoc(_AFTER_READING), ""]
@@ -147,7 +146,7 @@ def _constants() -> Iterator[tuple[str, float, str]]:
 
 
 def _law(rule: Rule) -> str:
-    """What the rule's module says: Markdown already, but for its quotes."""
+    """Return the rule's module docstring as Markdown."""
     return cleandoc(sys.modules[rule.__module__].__doc__ or "").replace("``", "`")
 
 
@@ -157,7 +156,7 @@ def _shown(name: str, example: Example) -> Iterator[str]:
     yield from ("```cypher", example.query, "```", "")
     what = "Logical plan" if example.logical else "Plan"
     if example.without == example.with_it:
-        yield from (f"{what}; `{name}` changes how it is run, not what it shows:", "", "```text")
+        yield from (f"{what}; `{name}` changes its execution but not its display:", "", "```text")
         yield from (*example.with_it.split("\n"), "```", "")
         return
     yield from (f"{what} without `{name}`:", "", "```text", *example.without.split("\n"), "```", "")
@@ -181,87 +180,81 @@ def _replanning() -> str:
 
 
 _INTRODUCTION = """
-A query says what is wanted, not how it is found. The optimizer decides that: it rewrites the query into an equivalent
-one that is less work, then chooses, by what the graph is known to hold, the cheapest way to run it. No answer depends
-on its choices; the tests run every rule and every alternative alone off and alone on against an interpreter that has
-none.
+The optimizer rewrites a query into a cheaper equivalent, then uses graph statistics to choose a physical plan. Its
+choices never change the result: tests disable and enable each rule and alternative in isolation, and compare with a
+reference interpreter.
 
-This page explains how that happens and how to see it, and then shows each rule with a plan before and after. To see
-your own query's plan, write [EXPLAIN or PROFILE](memql/explain-profile.md) before it.
+This page describes the process and shows a plan before and after each rule. Use [EXPLAIN or
+PROFILE](memql/explain-profile.md) to see your own plans. [Planner design](architecture/planning.md) gives the reasons
+behind the design.
 
 ## How a query becomes a plan
 
-1. The text is looked up in the plan cache, as it is and then with its literals lifted out: `{age: 30}` and `{age:
-   31}` share a plan. What is in neither is parsed and bound: names become variables, types are checked.
-2. The *logical plan* is built: a tree that says what each clause does to rows. A MATCH is one node of it, a whole
-   pattern graph with its predicates, without an order.
-3. [Rewrite rules](#rewrite-rules) change that tree, from its leaves up, until none applies any more. Each always
-   helps, or makes room for another; none looks at costs.
-4. Each pattern graph gets an order. All connected parts of it are planned, smaller ones first (dynamic programming
-   over connected subgraphs), each by every access path, in every direction, by expanding, intersecting or joining;
-   for each part the cheapest plan is kept. Patterns with too many parts are planned greedily: next comes what
-   multiplies rows least.
-5. Around that, [physical alternatives](#physical-alternatives) are considered where they apply: counting instead of
-   making matches, adding up by messages instead of grouping rows, and so on. The cheapest is taken.
-6. Some checks are left out because the graph makes them needless: where every `:LIVES_IN` leads to a `:City`, nobody
-   looks at that label. Such a plan rests on a *fact*. It is asked for each run; where it is not true any more, a plan
-   that rests on none takes over.
+1. The plan cache is searched by exact text, then with literals replaced by parameters, so that `{age: 30}` and `{age:
+   31}` share a plan. On a miss, the query is parsed, its names are resolved and its types checked.
+2. The binder builds the *logical plan*, a tree of operations on rows. Each MATCH is one node that holds an unordered
+   pattern graph and its predicates.
+3. [Rewrite rules](#rewrite-rules) transform the tree bottom-up until none applies. Rules ignore costs: each one
+   always helps or enables another.
+4. Each pattern is ordered by dynamic programming over its connected subgraphs, considering every access path,
+   direction, expansion, intersection and join. Large patterns are planned greedily, lowest fan-out first.
+5. The planner considers [physical alternatives](#physical-alternatives), such as counting matches without producing
+   them, and takes the cheapest.
+6. Redundant checks are removed. If every `:LIVES_IN` ends at a `:City`, the plan skips that label check and records
+   this *fact*. Facts are rechecked before each run; if one is false, a plan without facts is used.
 
 ## Statistics
 
-Estimates are made from counts that every commit keeps exact: nodes by label and pair of labels, relationships by type
-and by the labels of their ends. Others are measured when they are first asked for, on a sample where there is much:
-degrees of the nodes of a label, and for a property its number of different values, a histogram, and the values that
-stand out. They are part of the state that a plan reads, also of one in the past. `CALL db.stats()` shows them.
+Estimates use exact counts of nodes per label and label pair, and of relationships per type and endpoint labels.
+Degree distributions and property statistics (distinct values, histogram, most common values) are measured on first
+use, from a sample in large graphs. Statistics describe the state being queried, including a past one. `CALL
+db.stats()` shows them.
 
-A degree is not just a mean. Who follows a relationship meets nodes with many relationships more often; so the planner
-asks how many relationships a node has *that was met by one*, which is larger the more unequal the degrees are.
+Following a relationship reaches high-degree nodes more often than others. The planner therefore uses the expected
+degree of a node *reached by a relationship*, which exceeds the mean on skewed graphs.
 
 ## Costs
 
-The cost of a plan is a time in nanoseconds: rows, times what an operator takes for one. `memoradb calibrate` measures
-these figures on the machine at hand and writes a table into the database's directory, which is used from the next
-`open` on. Without it the built-in ones are used; what counts is their ratio. Tests always plan with the built-in
-ones.
+A plan's cost is its estimated time in nanoseconds: each operator's rows times its cost per row. Only the ratios
+matter. `memoradb calibrate` measures the costs on your machine and stores them in the database directory for the next
+`open`. Uncalibrated databases and the tests use these defaults:
 """
 
 _REPLANNING = """
 ## When estimates prove wrong
 
-The first run of a plan counts the rows of its operators. Where one gave more or fewer than expected by more than a
-factor of {factor}, for what it was given, that is remembered, by the part of the pattern or the predicate, for all
-statements that ask the same; and the plan is made again when its statement comes next, {most} times at most. Runs
-that handled fewer than {rows} rows teach nothing. A run that takes more than {slow} and {slower} times as long as
-usual makes the next one counted again. Statements that write keep their plans. EXPLAIN says which estimates were
-corrected, and by what.
+The first run of a plan counts each operator's rows. If an estimate is off by more than a factor of {factor} for the
+operator's actual input, the planner stores a correction for that subpattern or predicate. Corrections apply to all
+statements. The statement is replanned before its next run, at most {most} times.
+
+Runs with fewer than {rows} rows are ignored. If a run takes more than {slow} and {slower} times as long as usual, the
+next run is counted again. Write statements keep their plans. EXPLAIN lists the corrections.
 """
 
 _READING = """
-EXPLAIN VERBOSE shows what was considered, not only what was taken. It runs nothing. Here is one, whole:
+EXPLAIN VERBOSE shows the rejected alternatives as well as the chosen plan, without running the query:
 """
 
 _AFTER_READING = """
-- **Logical plan**: what is left to do after the rewrite rules. Read it from the bottom: rows begin at `Argument` (one
-  empty row) and flow upwards. Made-up names begin with `_`.
-- **Physical plan**: an operator a line, numbered. `estimated` is the rows it is expected to give, `cost` the time
-  until then with all that is below it. In braces: the form in which it reads relationships, and the alternatives that
-  put it there. `CSR` is compressed sparse rows, all neighbours of a node side by side in one array; `CSR degrees`
-  reads only how many there are; `bit frontier` is a breadth-first search that marks nodes in an array.
-- **Choices**: for each operator that was one of several ways to the same rows, the others, with rows and costs. `a
-  scan ... (c)<-[r:T]-(b)` is a plan that begins with a scan of `a` and ends with that step. Rows differ where another
-  way tests a predicate sooner. The last line says why.
-- **Rules**: in the order in which they fired, with the lines of the logical plan that went (`-`) and came (`+`).
-- **Facts** and **statistics**: what the plan rests on, and what the planner was told when it asked. If a plan looks
-  wrong, look here first: an estimate that is off shows as a statistic that is not what you would have said.
+- **Logical plan**: the query after rewriting. Rows start at `Argument` (one empty row) and flow upwards. Generated
+  names begin with `_`.
+- **Physical plan**: one numbered operator per line, with `estimated` rows and cumulative `cost`. Braces show how it
+  reads relationships and which alternatives it uses. `CSR` reads neighbours from compressed sparse rows, `CSR
+  degrees` reads only their number, and `bit frontier` is a breadth-first search.
+- **Choices**: the rejected alternatives for each operator, with rows and costs, followed by the reason. `a scan ...
+  (c)<-[r:T]-(b)` is a plan that starts by scanning `a` and ends with that step. Row counts differ if an alternative
+  applies a predicate earlier.
+- **Rules**: in firing order, with the plan lines removed (`-`) and added (`+`).
+- **Facts** and **statistics**: the planner's assumptions and inputs. Check these first if a plan looks wrong.
 
-`PROFILE VERBOSE` runs the statement too. An estimate that was off by more than 10 (its *q-error*: the larger over the
-smaller of what was expected and what came) is marked with `!` and listed at the end. Begin with the lowest one in the
-tree: those above it inherit its error.
+`PROFILE VERBOSE` also runs the statement. The *q-error* is the ratio of estimated to actual rows, or its inverse if
+that is larger. Operators with a q-error above 10 are marked `!` and listed at the end. Start with the lowest in the
+tree, because those above inherit its error.
 
 ## How to switch a rule off
 
-For tests and experiments, `Options.disabled_rules` takes the names of rules and alternatives, and of the kernels that
-run expressions on whole columns (`kernel CONTAINS`). Plans made so are not cached.
+For tests and experiments, `Options.disabled_rules` accepts the names of rules, alternatives and vectorised kernels
+(`kernel CONTAINS`). Such plans are not cached.
 
 ```python
 import memoradb
@@ -282,16 +275,14 @@ with memoradb.open() as db:
 True
 ```
 
-`memoradb.memql.rewrite.switches` lists all names. Whoever adds a rule adds a file, its golden plans, and queries that
-make it fire: see [Contributing](../CONTRIBUTING.md).
+`memoradb.memql.rewrite.switches` lists all names. To add a rule, see [Contributing](../CONTRIBUTING.md).
 """
 
 _RULES = """
-There are {count}, and this is the order in which they are tried at each node. Each says what it does, when it holds,
-and why it helps.
+The {count} rules are tried at each node in this order.
 """
 
 _ALTERNATIVES = """
-Other ways to run a part of a plan. Unlike a rule, an alternative may be slower; it is taken where it is expected to
-cost less.
+A physical alternative is another way to execute part of a plan. Unlike a rule, it can be slower, so the planner uses
+it only if its estimated cost is lower.
 """

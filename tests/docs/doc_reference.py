@@ -1,8 +1,6 @@
-"""The pages of the language reference that are made from declarations.
+"""Generate the reference pages from the code: functions, procedures, errors, limits and keywords.
 
-Functions and procedures from their registries, errors from ``core/errors.py``, limits from ``core/limits.py``, keywords
-from ``grammar/keywords.txt`` and the tokenizer, the optimizer from its rules. ``pytest --rewrite-golden tests/docs``
-writes them.
+``pytest --rewrite-golden tests/docs`` writes them, along with the optimizer and memory pages.
 """
 
 from __future__ import annotations
@@ -29,15 +27,15 @@ NOTE = "<!-- Made from the code's declarations by `pytest --rewrite-golden tests
 FAMILIES = {
     "aggregate": (
         "Aggregating functions",
-        "They make one value of a group of rows: see [Aggregates](../aggregates.md).",
+        "These compute one value from a group of rows: see [Aggregates](../aggregates.md).",
     ),
     "numeric": ("Numbers", "Integers and floats; a result that does not fit 64 bits is an error."),
-    "text": ("Strings", "Positions count characters from 0."),
-    "lists": ("Lists", "Most of these take strings too."),
+    "text": ("Strings", "Positions are zero-based character offsets."),
+    "lists": ("Lists", "Most of these also accept strings."),
     "graph": ("Graph elements and maps", "Nodes, relationships, paths, and their properties."),
     "temporal": ("Temporal functions", "See [Temporal values](../temporal.md)."),
     "vector": ("Vectors and points", "See [Vectors](../vectors.md) and [Points](../spatial.md)."),
-    "conversion": ("Conversion", "What a string does not say is null; a type that cannot be converted is an error."),
+    "conversion": ("Conversion", "A string that cannot be parsed gives null; an unsupported type is an error."),
     "ai": ("Embedding", "Text to vectors: see [Vectors](../vectors.md)."),
 }
 
@@ -59,7 +57,7 @@ def _people() -> Database:
 
 
 def family_of(definition: FunctionDefinition) -> str:
-    """The page that a function stands on."""
+    """Return the name of the page that documents a function."""
     if definition.aggregate:
         return "aggregate"
     if definition.name.startswith("ai."):
@@ -68,7 +66,7 @@ def family_of(definition: FunctionDefinition) -> str:
 
 
 def functions(database: Database) -> Iterator[tuple[FunctionDefinition, list[str]]]:
-    """Each function with its other names. Operators, which have no description, are left out."""
+    """Yield each function with its aliases, skipping operators, which have no description."""
     found: dict[object, tuple[FunctionDefinition, list[str]]] = {}
     for definition in database.query_engine.functions:
         if not definition.description:
@@ -85,15 +83,13 @@ def functions(database: Database) -> Iterator[tuple[FunctionDefinition, list[str
 
 
 def function_page(family: str, database: Database) -> str:
-    """The page of one family of functions."""
+    """Generate the page for one function family."""
     title, text = FAMILIES[family]
     lines = [f"# {title}", "", NOTE, "", text, ""]
     if family == "aggregate":
-        lines += ["Rows where the argument is null are left out.", ""]
+        lines += ["Null arguments are ignored.", ""]
     else:
-        lines += [
-            "A `?` marks an argument that may be left out. Where an argument is null, so is the result, unless the"
-        ]
+        lines += ["A `?` marks an optional argument. A null argument gives a null result, unless the"]
         lines += ["function says otherwise.", ""]
     for definition, aliases in functions(database):
         if family_of(definition) != family:
@@ -102,7 +98,7 @@ def function_page(family: str, database: Database) -> str:
         if aliases:
             lines[-1] += f" Also called {', '.join(f'`{a}`' for a in sorted(aliases))}."
         if not definition.null_propagates and not definition.aggregate:
-            lines[-1] += " It takes null."
+            lines[-1] += " Accepts null arguments."
         example = EXAMPLES.get(definition.name)
         if example is None:
             raise LookupError(f"{definition.name} has no example in tests/docs/doc_function_examples.py")
@@ -130,10 +126,10 @@ def _people_directive(lines: list[str]) -> list[str]:
 
 
 def procedures_page(database: Database) -> str:
-    """The page of all built-in procedures."""
+    """Generate the page of built-in procedures."""
     lines = ["# Procedures", "", NOTE, ""]
-    lines += ["They are run by [CALL](call.md), as a part of the statement that calls them."]
-    lines += ["A `?` after a type lets null in. The [mode](call.md#transactions) says whether it writes.", ""]
+    lines += ["[CALL](call.md) runs a procedure as part of the calling statement."]
+    lines += ["A `?` marks a nullable type. The [mode](call.md#transactions) says whether a procedure writes.", ""]
     for procedure in database.query_engine.procedures:
         if procedure.name.startswith("memory."):  # they have a page of their own
             continue
@@ -144,7 +140,7 @@ def procedures_page(database: Database) -> str:
             lines += [f"| {what} | Type |", "|---|---|"]
             for i, field in enumerate(fields):
                 left_out = what == "Input" and i >= len(fields) - procedure.optional
-                lines.append(f"| `{field.name}` | `{field.type_text}`{', may be left out' if left_out else ''} |")
+                lines.append(f"| `{field.name}` | `{field.type_text}`{', optional' if left_out else ''} |")
             lines.append("")
     return "\n".join(lines)
 
@@ -163,14 +159,14 @@ def _error_classes(root: type[errors.MemoraDBError]) -> Iterator[tuple[int, type
 
 
 def errors_page() -> str:
-    """The page of all errors."""
+    """Generate the page of errors."""
     lines = [
         "# Errors and their codes",
         "",
         NOTE,
         "",
-        "Every error has a `code`, by which drivers know it, a `gqlstatus`, a message that says what happened, where",
-        "it can a position with line and column, and a `hint` that says what to do. What fails has no effect.",
+        "Every error has a `code` for drivers, a `gqlstatus` and a message. Where possible, it also has a position",
+        "(line and column) and a `hint` that suggests a fix. A failed statement has no effect.",
         "",
         "```memql error",
         "MATCH (friend:Person) WHERE freind.age > 30 RETURN friend",
@@ -180,8 +176,8 @@ def errors_page() -> str:
         *_message("MATCH (friend:Person) WHERE freind.age > 30 RETURN friend").split("\n"),
         "```",
         "",
-        "Errors form a tree; catching a class catches all below it. A *retryable* error had to do with other",
-        "transactions: run the transaction again.",
+        "Errors form a class hierarchy, shown by indentation. A *retryable* error is transient:",
+        "run the transaction again.",
         "",
         "| Class | Code | GQLSTATUS | Meaning |",
         "|---|---|---|---|",
@@ -195,9 +191,9 @@ def errors_page() -> str:
         lines.append(f"| {indent}`{kind.__name__}` | `Neo.{code}` | `{kind.gqlstatus}` | {meaning} |")
     lines += [
         "",
-        "## Faults of a statement",
+        "## Statement error details",
         "",
-        "An error of a statement also says `kind`, `phase` and `detail`, in openCypher's words; they decide its",
+        "A statement error also has openCypher's `kind`, `phase` and `detail`, which determine its",
         "GQLSTATUS.",
         "",
         "| Kind | Phase | Detail | GQLSTATUS |",
@@ -219,7 +215,7 @@ def _message(query: str) -> str:
 
 
 def documented_constants(module: object) -> Iterator[tuple[str, object, str]]:
-    """(name, value, docstring) of a module's constants, in order."""
+    """Yield (name, value, docstring) for a module's constants, in source order."""
     tree = ast.parse(inspect.getsource(module))  # pyright: ignore[reportArgumentType]
     for node, following in zip(tree.body, tree.body[1:], strict=False):
         if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name) and isinstance(following, ast.Expr):
@@ -229,9 +225,9 @@ def documented_constants(module: object) -> Iterator[tuple[str, object, str]]:
 
 
 def limits_page() -> str:
-    """The page of all limits."""
-    lines = ["# Limits", "", NOTE, "", "Reaching one is a clear error that names it, never a crash.", ""]
-    lines += ["| Limit | Value | What and why |", "|---|---|---|"]
+    """Generate the page of limits."""
+    lines = ["# Limits", "", NOTE, "", "Exceeding a limit raises an error that names it.", ""]
+    lines += ["| Limit | Value | Meaning |", "|---|---|---|"]
     for name, value, text in documented_constants(limits):
         shown = f"{value:,}" if isinstance(value, int) else str(value)
         lines.append(f"| `{name}` | {shown} | {_prose(text)} |")
@@ -242,7 +238,7 @@ def limits_page() -> str:
 
 
 def keywords_page() -> str:
-    """The page of all words of the language, from ``grammar/keywords.txt``."""
+    """Generate the page of keywords from ``grammar/keywords.txt``."""
     words: dict[str, list[tuple[str, str]]] = {"reserved": [], "contextual": []}
     for line in (ROOT / "grammar" / "keywords.txt").read_text("utf-8").split("\n"):
         if line and not line.startswith("#"):
@@ -255,12 +251,12 @@ def keywords_page() -> str:
         "",
         NOTE,
         "",
-        "Keywords are written in any case.",
+        "Keywords are case-insensitive.",
         "",
         "## Reserved words",
         "",
-        "By themselves they are no names. Between backticks, after a dot, as a label or type, after `AS` and as a key",
-        "of a map they are.",
+        "A reserved word can be used as a name only in backticks, after a dot, as a label or type, after `AS`,",
+        "or as a map key.",
         "",
         "```memql",
         "WITH {match: 1, `order by`: 2} AS x RETURN x.match AS return, x.`order by` AS `a name`",
@@ -273,9 +269,9 @@ def keywords_page() -> str:
         "```",
         "",
         *_word_table(words["reserved"]),
-        "## Words that are keywords in their places",
+        "## Contextual keywords",
         "",
-        "Everywhere else they are names like others.",
+        "Outside the listed contexts, these words are ordinary names.",
         "",
         *_word_table(words["contextual"]),
     ]
@@ -291,7 +287,7 @@ def _word_table(words: list[tuple[str, str]]) -> list[str]:
 
 
 def pages() -> dict[Path, Callable[[], str]]:
-    """What makes each page, by its place."""
+    """Map each generated page's path to its generator."""
     folder = ROOT / "docs" / "memql"
     found: dict[Path, Callable[[], str]] = {
         folder / "functions" / f"{family}.md": lambda family=family: function_page(family, _people())

@@ -1,4 +1,8 @@
-"""Results as text for the pages: the same on every machine and in every terminal."""
+"""Render results for the documentation.
+
+The command line's tables depend on the terminal and include timings. These tables are deterministic, and write values
+as MemQL literals so that ``'1'`` and ``1`` look different.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,7 @@ from memoradb.result import Result
 
 JSON_WIDTH = 100
 _MEASURED = re.compile(r"( +[\d.]+ [kMG]?B)? +\d+\.\d{3} +\d+\.\d{3}$|(?<=^Held in memory at most: ).*")
-"""Columns of PROFILE at the end: bytes, and milliseconds, which no two runs or versions of Python share."""
+"""Matches PROFILE's memory and time measurements, which vary between runs."""
 _ONE = {
     "nodes": "node",
     "relationships": "relationship",
@@ -29,7 +33,7 @@ def _without_measures(line: str) -> str:
 
 
 def value_text(value: Any) -> str:
-    """A value as MemQL would write it; elements as patterns."""
+    """Format a value as a MemQL literal, or a graph element as a pattern."""
     match value:
         case None:
             return "null"
@@ -62,14 +66,14 @@ def value_text(value: Any) -> str:
 
 
 def table_text(columns: tuple[str, ...], rows: list[tuple[str, ...]]) -> str:
-    """A plain table."""
+    """Format rows as an ASCII table."""
     widths = [max(len(r[i]) for r in [columns, *rows]) for i in range(len(columns))]
     head, *shown = (" | ".join(c.ljust(w) for c, w in zip(x, widths, strict=True)).rstrip() for x in [columns, *rows])
     return "\n".join([head, "-+-".join("-" * w for w in widths), *(shown if rows else ["(no rows)"])])
 
 
 def result_text(result: Result) -> str:
-    """What a statement answers: plan, rows, and what it changed."""
+    """Format a result's plan, rows and update counters."""
     parts: list[str] = []
     if result.summary.plan is not None:
         lines = [line.rstrip() for line in result.summary.plan.split("\n")]
@@ -92,7 +96,7 @@ def _counted(name: str, count: int) -> str:
 
 
 def json_text(value: Any, indent: int = 0) -> str:
-    """JSON with everything on one line that fits one line."""
+    """Format JSON, keeping each value on one line if it fits."""
     flat = json.dumps(value, ensure_ascii=False)
     if len(flat) + indent <= JSON_WIDTH or not isinstance(value, (dict, list)) or not value:
         return flat
@@ -104,9 +108,9 @@ def json_text(value: Any, indent: int = 0) -> str:
 
 
 def agrees(shown: str, actual: str, ordered: bool = True) -> bool:
-    """Whether what a page shows is what came out; ``...`` stands for anything within a line.
+    """Compare documented and actual output; ``...`` matches anything within a line.
 
-    Rows that no ORDER BY puts in order may stand in any.
+    Line order is ignored unless ``ordered`` is set.
     """
     wanted, found = shown.rstrip().split("\n"), actual.rstrip().split("\n")
     if not ordered:

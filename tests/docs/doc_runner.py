@@ -1,20 +1,20 @@
-"""Runs the examples of one page.
+"""Run the examples of one documentation page.
 
-The rules, for whoever writes a page (CONTRIBUTING.md says them too):
+Rules for page authors:
 
-- a page has one database, empty at first; what one example writes, the next one sees;
-- ``<!-- database: people -->`` before an example begins anew, with the graph of ``docs/memql/people.md``, and
-  ``<!-- database: empty -->`` with nothing; ``<!-- database: sample -->`` with the schema of the sample and no data:
-  its answers depend on the Python that reads itself, so they are not compared;
-- a ``memql`` block is what one would type into the shell: statements with semicolons between, ``:param`` lines first;
-  its result follows in a ``text`` block. ``memql error`` means that the last statement must fail, and shows the error;
-- ``python`` blocks of a page share their names; what they print follows in a ``text`` block;
-- ``bash`` blocks run in an empty directory. Where a page talks to a port of ours, a server with the page's database is
-  there; lines that are all ``curl`` are sent by Python's own client, and JSON is shown laid out;
-- in a result ``...`` stands for anything within a line;
-- ``<!-- not run: reason -->`` before a block leaves it out; all such are counted.
+- A page's examples share one database, which starts empty.
+- ``<!-- database: people -->`` resets it to the graph of ``docs/memql/people.md``, and ``empty`` to an empty graph.
+  ``sample`` loads only the sample's schema; those results depend on the Python version and are not compared.
+- A ``memql`` block is shell input: optional ``:param`` lines, then statements separated by semicolons. Its result
+  follows in a ``text`` block. A ``memql error`` block must fail, and its result is the error.
+- Rows are compared in any order unless the block has an ``ORDER BY``.
+- A page's ``python`` blocks share a namespace. Their output follows in a ``text`` block.
+- ``bash`` blocks run in a temporary directory. If a page uses a MemoraDB port, a server is started on its database.
+  Blocks of only ``curl`` commands are sent with Python's HTTP client, and JSON responses are pretty-printed.
+- In a result, ``...`` matches anything within a line.
+- ``<!-- not run: reason -->`` skips the next block. A test limits the number of skipped blocks.
 
-The clock stands at 2025-06-15T10:30:00Z, and chance is seeded: results are the same everywhere.
+The clock is fixed at 2025-06-15T10:30:00Z and the random source is seeded, so results are reproducible.
 """
 
 from __future__ import annotations
@@ -50,14 +50,14 @@ ROOT = Path(__file__).parents[2]
 PEOPLE = ROOT / "docs" / "memql" / "people.md"
 NOW_NS = 1_749_983_400 * 1_000_000_000
 PORTS = {"http": "8080", "wire": "7688", "mcp": "9090"}
-"""The ports as the pages write them; free ones stand in for them when an example runs."""
+"""The documented ports, which are replaced by free ones when an example runs."""
 
 _UNSTABLE = (
     (re.compile(r'("(?:(?:statement_)?time_ms|compile_ms|log_bytes|log_syncs|undo_bytes)": )[0-9.e-]+'), r"\1..."),
     (re.compile(r"\bin [0-9.]+ (ms|s)\b"), r"in ... \1"),
     (re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}"), "..."),
 )
-"""What no two runs share: times, sizes of the log, the identity of a graph."""
+"""Patterns that mask variable output: timings, log sizes and graph ids."""
 
 
 class ExampleError(AssertionError):
@@ -66,7 +66,7 @@ class ExampleError(AssertionError):
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What an example printed, whether a page must show it, and whether its rows come in a promised order."""
+    """An example's output, and how to compare it with the page."""
 
     text: str
     must_show: bool = False
@@ -75,12 +75,12 @@ class Outcome:
 
 
 def steady_database(path: str | None = None) -> Database:
-    """A database whose clock stands and whose chance is seeded."""
+    """Open a database with a fixed clock and a seeded random source."""
     return memoradb.open(path, clock=ManualClock(NOW_NS), random=SeededRandom(1), durability="relaxed")
 
 
 def free_port() -> int:
-    """A port that nothing listens on."""
+    """Return an unused loopback port."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         return probe.getsockname()[1]
@@ -129,7 +129,7 @@ class PageRun:
                 from memoradb.server.config import ServerConfig
 
                 if "mcp" in self._ports:
-                    # The server imports this in a thread: an example that imports the SDK meanwhile would meet a half.
+                    # Import before the server thread does, or an example could see a partly imported SDK.
                     import_module("memoradb.server.mcp.app")
                 http, wire, mcp = (self._ports.get(name, 0) for name in ("http", "wire", "mcp"))
                 config = ServerConfig(http_port=http, wire_port=wire, mcp_port=mcp)
@@ -137,10 +137,10 @@ class PageRun:
         return self._database
 
     def run(self, block: Block) -> Outcome:
-        """What ``block`` prints.
+        """Run ``block`` and return its output.
 
         Raises:
-            ExampleError: it failed, or did not fail though the page says that it does.
+            ExampleError: the example failed unexpectedly, or succeeded although it is marked as an error.
         """
         if block.database is not None:
             self._begin(block.database)
@@ -244,7 +244,7 @@ class PageRun:
         return ended.stdout
 
     def _commands(self) -> Path:
-        """A directory with `memoradb` and `python` of this checkout."""
+        """Create a directory with `memoradb` and `python` wrappers for this checkout."""
         place = self._directory / ".bin"
         if not place.is_dir():
             place.mkdir()
@@ -256,7 +256,7 @@ class PageRun:
 
 
 def _command_lines(text: str) -> Iterator[str]:
-    """Commands of a script: lines, joined where a quote is still open."""
+    """Split a script into commands, joining lines inside quotes."""
     pending = ""
     for line in text.split("\n"):
         pending = f"{pending}\n{line}" if pending else line
@@ -271,7 +271,7 @@ def _command_lines(text: str) -> Iterator[str]:
 
 
 def _curl(words: list[str], directory: Path) -> str:
-    """The answer to a ``curl`` command of the few options that our pages use."""
+    """Emulate a ``curl`` command, supporting only the options that the pages use."""
     method, body, url, headers, show_status = None, None, "", {}, False
     rest = iter(words[1:])
     for word in rest:

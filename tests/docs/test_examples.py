@@ -1,4 +1,4 @@
-"""Every example of README and docs runs, and prints what the page shows; ``--rewrite-golden`` shows it anew."""
+"""Run every documented example and check its output; ``--rewrite-golden`` updates the pages."""
 
 import os
 from collections import Counter
@@ -13,7 +13,7 @@ from tests.docs.doc_runner import ROOT, ExampleError, PageRun
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 NOT_RUN_MAX = 10
-"""Examples that may be left out; raise it only with a reason that a reader would accept."""
+"""Maximum number of skipped examples."""
 
 
 def page_names() -> list[str]:
@@ -56,7 +56,7 @@ def test_the_examples_of_a_page_print_what_it_shows(name: str, tmp_path: Path, m
 
 
 def rewrite(page: Page, edits: list[tuple[Block, str]]) -> None:
-    """Put what the examples printed into the page."""
+    """Write the examples' actual output into the page."""
     lines = list(page.lines)
     for block, text in reversed(edits):
         body = text.rstrip().split("\n")

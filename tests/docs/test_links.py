@@ -1,4 +1,4 @@
-"""Links between our pages lead somewhere."""
+"""Check the links between documentation pages."""
 
 import re
 from pathlib import Path
@@ -15,12 +15,12 @@ _CODE = re.compile(r"`[^`\n]*`")
 
 
 def prose(path: Path) -> str:
-    """The page without its code."""
+    """Return the page's text without code."""
     return _CODE.sub("", _FENCED.sub("", path.read_text("utf-8")))
 
 
 def anchors(path: Path) -> set[str]:
-    """The anchors of the page's headings, as forges make them."""
+    """Return the GitHub-style anchors of the page's headings."""
     text = _FENCED.sub("", path.read_text("utf-8"))
     titles = re.findall(r"^#+ (.+)$", text, re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", t.lower()).replace(" ", "-") for t in titles}

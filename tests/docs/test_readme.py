@@ -1,4 +1,4 @@
-"""The sample's questions are on their page, and README has no figure that nobody measured."""
+"""Check the sample page against the sample's queries, and the README's figures against the benchmark results."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""The pages made from declarations are up to date; ``--rewrite-golden`` makes them anew."""
+"""Check that the generated pages are current; ``--rewrite-golden`` regenerates them."""
 
 import os
 from pathlib import Path
