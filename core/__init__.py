@@ -1,4 +1,19 @@
-"""Values, semantics, ids, errors, clocks and codecs: what storage and language share."""
+"""Values, columns, errors and utilities that all other packages share.
+
+Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how they compare).
+
+- Scalar operations: ``semantics``, ``arithmetic`` and ``coercion`` are the reference that vectorised kernels must agree
+  with. ``property_type`` describes the types that a constraint can require.
+- Value types: ``temporal`` and ``temporal_*``, ``duration``, ``calendar``, ``zones``, ``spatial``, ``vectors``.
+- Columnar data: ``columns`` and ``batch`` flow between operators; ``arrays`` and ``growth`` are numpy helpers.
+- Encoding: ``serde`` serialises values and columns, using the varints of ``codec``.
+- Errors: ``errors`` is the exception hierarchy, ``error_table`` has the status codes, ``spans`` points into the query
+  text, and ``limits`` lists the documented limits.
+- Memory: ``cache``, ``footprint`` (size estimates), ``regions`` (arrays that files can be mapped over), ``heap`` and
+  ``garbage`` (allocator and collector tuning), ``byte_sizes``.
+- Environment: ``clock`` and ``rng`` are injectable for tests; ``lock_file`` and ``forks`` lock a data directory.
+- Transactions: ``retry`` reruns one after a conflict; ``origin`` is its audit metadata.
+"""
 
 if __name__ != "memoradb.core":
     raise ImportError("core/ is the package memoradb.core: write `import memoradb.core`")

@@ -1,6 +1,6 @@
 """Arithmetic on values: 64-bit integers that never wrap silently, IEEE floats, lists, strings, temporal values."""
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ def _wrong(operator: str, a: Value, b: Value) -> NoReturn:
 
 
 def checked(value: int) -> int:
-    """``value``, or ArithmeticOverflow beyond 64 bits."""
+    """Return ``value``; raise ArithmeticOverflow if it does not fit in 64 bits."""
     if INTEGER_MIN <= value <= INTEGER_MAX:
         return value
     raise ArithmeticOverflow(f"The result {value} does not fit 64 bits.")
 
 
 def add(a: Value, b: Value) -> Value:
-    """``a + b``: numbers, strings, lists (with lists or elements), temporal values with durations."""
+    """Return ``a + b`` for numbers, strings, lists, durations, or a temporal value and a duration."""
     if a is None or b is None:
         return None
     ta, tb = type(a), type(b)
@@ -62,7 +62,7 @@ def add(a: Value, b: Value) -> Value:
 
 
 def subtract(a: Value, b: Value) -> Value:
-    """``a - b``."""
+    """Return ``a - b`` for numbers, or subtract a duration from a duration or temporal value."""
     if a is None or b is None:
         return None
     ta, tb = type(a), type(b)
@@ -77,7 +77,7 @@ def subtract(a: Value, b: Value) -> Value:
 
 
 def multiply(a: Value, b: Value) -> Value:
-    """``a * b``: numbers, durations by numbers."""
+    """Return ``a * b`` for two numbers, or for a duration and a number."""
     if a is None or b is None:
         return None
     ta, tb = type(a), type(b)
@@ -93,7 +93,7 @@ def multiply(a: Value, b: Value) -> Value:
 
 
 def divide(a: Value, b: Value) -> Value:
-    """``a / b``: integers truncate towards zero; floats follow IEEE.
+    """Return ``a / b``. Integer division truncates towards zero; floats follow IEEE 754.
 
     >>> divide(-7, 2), divide(7.0, 2)
     (-3, 3.5)
@@ -120,7 +120,7 @@ def divide(a: Value, b: Value) -> Value:
 
 
 def modulo(a: Value, b: Value) -> Value:
-    """``a % b``, with the sign of ``a``.
+    """Return ``a % b``, which has the sign of ``a``.
 
     >>> modulo(-7, 3), modulo(7.5, 2)
     (-1, 1.5)
@@ -139,7 +139,7 @@ def modulo(a: Value, b: Value) -> Value:
 
 
 def power(a: Value, b: Value) -> Value:
-    """``a ^ b``, always a float."""
+    """Return ``a ^ b``, always as a float."""
     if a is None or b is None:
         return None
     if type(a) in (int, float) and type(b) in (int, float):
@@ -155,7 +155,7 @@ def power(a: Value, b: Value) -> Value:
 
 
 def negate(a: Value) -> Value:
-    """``-a``."""
+    """Return ``-a`` for a number or duration."""
     if a is None:
         return None
     if type(a) is int:
@@ -168,14 +168,14 @@ def negate(a: Value) -> Value:
 
 
 def plus_sign(a: Value) -> Value:
-    """``+a``."""
+    """Return ``+a``, which only checks that ``a`` is a number or null."""
     if a is None or type(a) in (int, float):
         return a
     raise TypeMismatch(f"Cannot apply + to {type_name(a)}.")
 
 
 def concatenate(a: Value, b: Value) -> Value:
-    """``a || b``: two strings or two lists."""
+    """Return ``a || b`` for two strings or two lists."""
     if a is None or b is None:
         return None
     if type(a) is type(b) and type(a) in (str, list):

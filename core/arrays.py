@@ -1,4 +1,4 @@
-"""What numpy does, where its own way is slow for what databases do with it."""
+"""Array helpers that are faster than their general numpy equivalents on database workloads."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ T = TypeVar("T", bound=np.generic)
 
 
 def true_positions(mask: NDArray[np.bool_]) -> NDArray[np.int64]:
-    """Where ``mask`` is true. Numbers are compared with 0 first: to look for them directly takes twice as long.
+    """Return the indices at which ``mask`` is true.
+
+    Compare a numeric array with 0 before calling: searching it for non-zeros directly takes twice as long.
 
     >>> true_positions(np.array([True, False, True]))
     array([0, 2])
@@ -21,9 +23,9 @@ def true_positions(mask: NDArray[np.bool_]) -> NDArray[np.int64]:
 
 
 def distinct(values: NDArray[T]) -> NDArray[T]:
-    """Each value once, ascending; of integers.
+    """Return the distinct values of an integer array in ascending order.
 
-    ``np.unique`` puts them into a hash table first: four to sixty times slower than to sort them.
+    ``np.unique`` builds a hash table first, which is 4 to 60 times slower than sorting.
 
     >>> distinct(np.array([3, 1, 3]))
     array([1, 3])
@@ -34,7 +36,7 @@ def distinct(values: NDArray[T]) -> NDArray[T]:
 
 
 def first_places(values: NDArray[T]) -> tuple[NDArray[T], NDArray[np.int64]]:
-    """Each value once, ascending, and where it comes first; of integers.
+    """Return the sorted distinct values of an integer array and the index of each one's first occurrence.
 
     >>> first_places(np.array([3, 1, 3]))
     (array([1, 3]), array([1, 0]))
@@ -46,7 +48,7 @@ def first_places(values: NDArray[T]) -> tuple[NDArray[T], NDArray[np.int64]]:
 
 
 def run_starts(ordered: NDArray[Any]) -> NDArray[np.int64]:
-    """Where each run of equal values begins.
+    """Return the index at which each run of equal values starts.
 
     >>> run_starts(np.array([0, 0, 4, 7, 7]))
     array([0, 2, 3])
@@ -55,7 +57,7 @@ def run_starts(ordered: NDArray[Any]) -> NDArray[np.int64]:
 
 
 def _changes(ordered: NDArray[Any]) -> NDArray[np.bool_]:
-    """Whether each value is another than the one before it."""
+    """Return a mask of the values that differ from their predecessor."""
     changes = np.empty(len(ordered), np.bool_)
     changes[:1] = True
     np.not_equal(ordered[1:], ordered[:-1], out=changes[1:])
@@ -63,7 +65,7 @@ def _changes(ordered: NDArray[Any]) -> NDArray[np.bool_]:
 
 
 def is_ascending(values: NDArray[Any]) -> bool:
-    """Whether each value is more than the one before it: then none comes twice.
+    """Return whether the values are strictly increasing, which implies that they are distinct.
 
     >>> is_ascending(np.array([1, 4])), is_ascending(np.array([1, 1]))
     (True, False)
@@ -72,7 +74,7 @@ def is_ascending(values: NDArray[Any]) -> bool:
 
 
 def run_of(members: BitMap) -> range | None:
-    """The numbers of a set as a range, where none is missing between the least and the greatest.
+    """Return a bitmap's members as a range, or None if the bitmap is empty or has gaps.
 
     >>> run_of(BitMap([4, 2, 3])), run_of(BitMap([1, 3]))
     (range(2, 5), None)
@@ -83,16 +85,16 @@ def run_of(members: BitMap) -> range | None:
 
 
 SHARED_MAX: Final = 1 << 20
-"""Numbers up to which ascending ones are parts of one array: 8 MB where there are so many elements."""
+"""Maximum length of the shared array that ``ascending`` slices (8 MB)."""
 
 _shared: NDArray[np.int64] = np.arange(0)
 
 
 def ascending(start: int, stop: int) -> NDArray[np.int64]:
-    """The numbers from ``start`` to below ``stop``; read only.
+    """Return ``arange(start, stop)``. The caller must not modify the result.
 
-    All are parts of one array, so that none is made of the nodes of a label or the rows of a batch, and ``is_run``
-    knows them without a look.
+    Up to ``SHARED_MAX`` the result is a view of one shared array. This saves an allocation per label scan or batch, and
+    lets ``is_run`` recognise the result without scanning it.
 
     >>> ascending(2, 5)
     array([2, 3, 4])
@@ -109,19 +111,19 @@ def ascending(start: int, stop: int) -> NDArray[np.int64]:
 
 
 def slots_of(members: BitMap) -> NDArray[np.int64]:
-    """The slots of a set, ascending; read only.
+    """Return a bitmap's members as an ascending array. The caller must not modify the result.
 
     >>> slots_of(BitMap([3, 1]))
     array([1, 3])
     """
     run = run_of(members)
-    if run is not None:  # often so where a label has no others
+    if run is not None:  # common when a label's nodes are not interleaved with others
         return ascending(run.start, run.stop)
     return np.asarray(members.to_array(), np.int64)
 
 
 def is_run(slots: NDArray[np.int64]) -> bool:
-    """Whether there are slots, and each is one more than the one before it.
+    """Return whether ``slots`` is a non-empty sequence of consecutive integers.
 
     >>> is_run(np.array([3, 4, 5])), is_run(np.array([3, 5, 4])), is_run(np.array([], np.int64))
     (True, False, False)

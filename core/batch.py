@@ -1,8 +1,10 @@
-"""A batch: columns of one length, each row with a place in its frame and a weight.
+"""Batches: the columns of equal length that operators pass to each other.
 
-``row`` says to which row of the frame's argument a row belongs (the top level is a frame of one row, so there it is
-``None``: all zero). ``weight`` is the row's multiplicity, ``None`` where all are 1; it is never 0. An expand to a
-variable that nothing reads multiplies the weight instead of making rows; aggregates use it.
+``row`` gives, for each row, the argument row (the outer row of a subplan) that it belongs to. The top-level plan has a
+single argument row, so there ``row`` is ``None``, which means all zeros.
+
+``weight`` is each row's multiplicity. It is never 0, and ``None`` means all ones. An expand to an unused variable
+multiplies the weight instead of producing rows, and aggregates take the weight into account.
 """
 
 from __future__ import annotations
@@ -16,7 +18,7 @@ from .columns import Column, IntArray, concat
 
 
 class Batch(Struct):
-    """Rows of a plan's intermediate result, by column."""
+    """A chunk of a plan's intermediate result, stored by column."""
 
     columns: dict[str, Column]
     length: int
@@ -24,7 +26,7 @@ class Batch(Struct):
     weight: IntArray | None = None
 
     def take(self, positions: IntArray) -> Batch:
-        """The rows at ``positions``, with their row and weight."""
+        """Return the rows at ``positions``, keeping their ``row`` and ``weight``."""
         return Batch(
             {name: column.take(positions) for name, column in self.columns.items()},
             len(positions),
@@ -33,7 +35,7 @@ class Batch(Struct):
         )
 
     def slice(self, start: int, stop: int) -> Batch:
-        """A view of a range of rows."""
+        """Return a view of the rows from ``start`` up to ``stop``."""
         stop = min(stop, self.length)
         if start == 0 and stop == self.length:
             return self
@@ -45,30 +47,30 @@ class Batch(Struct):
         )
 
     def with_columns(self, columns: dict[str, Column]) -> Batch:
-        """The same rows with further columns."""
+        """Return a batch with ``columns`` added or replaced."""
         return Batch({**self.columns, **columns}, self.length, self.row, self.weight)
 
     def only(self, names: Sequence[str]) -> Batch:
-        """The same rows with only these columns."""
+        """Return a batch with only the named columns."""
         return Batch({n: self.columns[n] for n in names}, self.length, self.row, self.weight)
 
     def narrowed(self, names: frozenset[str] | None) -> Batch:
-        """The same rows without the columns that are not among ``names``; None keeps all."""
+        """Return a batch without the columns that are not in ``names``; None keeps all columns."""
         if names is None or self.columns.keys() <= names:
             return self
         columns = {name: column for name, column in self.columns.items() if name in names}
         return Batch(columns, self.length, self.row, self.weight)
 
     def rows(self) -> IntArray:
-        """``row`` as an array."""
+        """Return ``row`` as an array, with zeros if it is None."""
         return np.zeros(self.length, np.int64) if self.row is None else self.row
 
     def weights(self) -> IntArray:
-        """``weight`` as an array."""
+        """Return ``weight`` as an array, with ones if it is None."""
         return np.ones(self.length, np.int64) if self.weight is None else self.weight
 
     def expanded(self) -> Batch:
-        """Weights made into rows; the same object where all weights are 1."""
+        """Return a batch in which each row is repeated by its weight, or ``self`` if there are no weights."""
         if self.weight is None:
             return self
         batch = self.take(np.repeat(np.arange(self.length), self.weight))
@@ -77,12 +79,12 @@ class Batch(Struct):
 
     @staticmethod
     def unit() -> Batch:
-        """One row without columns: the argument of the top level."""
+        """Return a batch with one row and no columns, the argument of a top-level plan."""
         return Batch({}, 1)
 
 
 def concat_batches(batches: Sequence[Batch], check: Callable[[], None] | None = None) -> Batch:
-    """One batch after the other; all have the same columns. ``check`` is called between columns: it may stop it."""
+    """Concatenate batches that have the same columns. ``check`` runs before each column and may raise to cancel."""
     if len(batches) == 1:
         return batches[0]
     columns: dict[str, Column] = {}

@@ -1,4 +1,4 @@
-"""Sizes as people write them: ``10GB``, ``512 MiB``."""
+"""Parsing of human-readable sizes such as ``10GB`` and ``512 MiB``."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ _WHOLE: Final = {"B": 1} | {f"{letter}B": 1_000**i for i, letter in enumerate("K
     f"{letter}IB": 1_024**i for i, letter in enumerate("KMGT", 1)
 }  # fmt: skip
 UNITS: Final = _WHOLE | {unit[:-1]: size for unit, size in _WHOLE.items() if size > 1}
-"""Bytes by unit, in capital letters; the B may be left out of all but bytes."""
+"""Bytes per unit, keyed by upper-case unit name. The trailing B of a prefixed unit is optional."""
 
 _SIZE: Final = re.compile(r"\s*(\d+(?:\.\d+)?)\s*([A-Za-z]+)\s*", re.ASCII)
 
 
 def parse_byte_size(text: str) -> int | None:
-    """A number with its unit, as bytes; None where it is no such thing.
+    """Parse a number with a unit into bytes; return None if the text is not a valid size.
 
     >>> parse_byte_size("10GB"), parse_byte_size("0.5 kib"), parse_byte_size("7 parsecs"), parse_byte_size("7")
     (10000000000, 512, None, None)

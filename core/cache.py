@@ -1,12 +1,13 @@
-"""Caches sized in bytes, with the policy that decides what stays as a part: least recently used, or W-TinyLFU.
+"""Caches with a capacity in bytes and a pluggable eviction policy.
 
-``LruPolicy`` keeps what was asked for last: right where things cost much to make and are asked for in bursts.
-``TinyLfuPolicy`` keeps what is asked for often, by an approximate count of everything that was ever asked for, which
-ages: one long scan does not wash out what is always needed (Einziger, Friedman, Manes 2017, *TinyLFU: A Highly
-Efficient Cache Admission Policy*; for entries of different sizes the admission by aggregated victims of Einziger,
-Eytan, Friedman, Manes 2021, *Lightweight Robust Size Aware Cache Management*).
+``LruPolicy`` keeps the most recently used entries. It suits expensive values that are requested in bursts.
 
-Which entries stay is never part of a result: a cache may forget anything at any time.
+``TinyLfuPolicy`` keeps the most frequently used entries, based on approximate access counts that decay, so one long
+scan does not evict the working set (Einziger, Friedman, Manes 2017, *TinyLFU: A Highly Efficient Cache Admission
+Policy*). Entries of different sizes are admitted by the aggregated-victims rule (Einziger, Eytan, Friedman, Manes 2021,
+*Lightweight Robust Size Aware Cache Management*).
+
+Results must never depend on what is cached: any entry may be evicted at any time.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ V = TypeVar("V")
 
 
 class CacheStatistics(Struct, frozen=True):
-    """What a cache did so far, and what it holds now."""
+    """A cache's cumulative counters and current size."""
 
     hits: int
     misses: int
@@ -34,29 +35,29 @@ class CacheStatistics(Struct, frozen=True):
 
     @property
     def hit_rate(self) -> float:
-        """Share of the questions that were answered; 0 where nothing was asked."""
+        """The fraction of lookups that were hits, or 0 if there were no lookups."""
         asked = self.hits + self.misses
         return self.hits / asked if asked else 0.0
 
 
 class Policy(Protocol[K]):
-    """Decides which entries stay. Knows keys and sizes, no values; its cache holds the lock."""
+    """An eviction policy. It sees only keys and sizes, and is called with the cache's lock held."""
 
     def asked(self, key: K, present: bool) -> None:
-        """Somebody asked for ``key``; ``present`` where it is there."""
+        """Record a lookup of ``key``; ``present`` is true for a hit."""
         ...
 
     def add(self, key: K, size: int) -> list[K]:
-        """A new entry; returns what has to go for it, which may be the entry itself."""
+        """Record a new entry and return the keys to evict, which may include the new key."""
         ...
 
     def remove(self, key: K) -> None:
-        """An entry that is there goes for another reason."""
+        """Stop tracking an entry that the cache removed or replaced."""
         ...
 
 
 class Cache(Generic[K, V]):
-    """Values by key, so many bytes of them. Any number of threads.
+    """A thread-safe key-value cache whose size in bytes is bounded by its policy.
 
     >>> cache: Cache[str, list[int]] = Cache(LruPolicy(100))
     >>> cache.get_or_load("a", lambda: ([1, 2], 60))
@@ -75,7 +76,7 @@ class Cache(Generic[K, V]):
         self._hits = self._misses = self._evictions = 0
 
     def get(self, key: K) -> V | None:
-        """The value of ``key``, None where it is not there."""
+        """Return the value of ``key``, or None on a miss."""
         with self._lock:
             found = self._entries.get(key)
             self._policy.asked(key, found is not None)
@@ -86,13 +87,13 @@ class Cache(Generic[K, V]):
             return found[0]
 
     def peek(self, key: K) -> V | None:
-        """Likewise, without being counted as a question."""
+        """Return the value of ``key`` or None, without updating the statistics or the policy."""
         with self._lock:
             found = self._entries.get(key)
             return None if found is None else found[0]
 
     def put(self, key: K, value: V, size: int) -> None:
-        """Keep ``value``, which takes ``size`` bytes, if the policy lets it in; replaces what was there."""
+        """Cache a ``value`` of ``size`` bytes if the policy admits it. Any previous value is dropped."""
         with self._lock:
             self._forget(key)
             self._entries[key] = (value, size)
@@ -102,9 +103,9 @@ class Cache(Generic[K, V]):
                 self._evictions += gone != key
 
     def get_or_load(self, key: K, load: Callable[[], tuple[V, int]]) -> V:
-        """The value of ``key``; where it is not there ``load`` makes it, and says its size.
+        """Return the value of ``key``; on a miss, call ``load`` for the value and its size.
 
-        Of several threads that want the same, one loads and the others wait; where it fails, the next one tries.
+        If several threads miss on the same key, one loads while the others wait. If it fails, the next one tries.
         """
         while True:
             found = self.get(key)
@@ -129,12 +130,12 @@ class Cache(Generic[K, V]):
             done.set()
 
     def remove(self, key: K) -> None:
-        """Forget ``key``; no error where it is not there."""
+        """Remove ``key`` if it is cached."""
         with self._lock:
             self._forget(key)
 
     def clear(self) -> None:
-        """Forget everything; the counts go on."""
+        """Remove all entries without resetting the counters."""
         with self._lock:
             for key in list(self._entries):
                 self._forget(key)
@@ -146,13 +147,13 @@ class Cache(Generic[K, V]):
             self._policy.remove(key)
 
     def keys(self) -> list[K]:
-        """What is there now."""
+        """Return the keys that are currently cached."""
         with self._lock:
             return list(self._entries)
 
     @property
     def statistics(self) -> CacheStatistics:
-        """Counts so far."""
+        """The current counters and size."""
         with self._lock:
             return CacheStatistics(self._hits, self._misses, self._evictions, len(self._entries), self._bytes)
 
@@ -182,7 +183,7 @@ class _Queue(Generic[K]):
         return key, size
 
     def take(self, key: K) -> int | None:
-        """Take a key out, wherever it is; its size."""
+        """Remove ``key`` and return its size, or None if it is not in the queue."""
         size = self.sizes.pop(key, None)
         if size is not None:
             self.bytes -= size
@@ -190,7 +191,7 @@ class _Queue(Generic[K]):
 
 
 class LruPolicy(Generic[K]):
-    """Keeps what was asked for last."""
+    """An eviction policy that drops the least recently used entries first."""
 
     def __init__(self, bytes_max: int) -> None:
         self._bytes_max = bytes_max
@@ -202,7 +203,7 @@ class LruPolicy(Generic[K]):
 
     def add(self, key: K, size: int) -> list[K]:
         if size > self._bytes_max:
-            return [key]  # it alone would not fit: the others stay
+            return [key]  # larger than the whole cache: reject it and keep the others
         queue = self._queue
         queue.push(key, size)
         gone: list[K] = []
@@ -215,11 +216,10 @@ class LruPolicy(Generic[K]):
 
 
 class FrequencySketch:
-    """About how often each key was asked for: a count-min sketch of small counters that are halved now and then.
+    """A count-min sketch that estimates how often each key was accessed.
 
-    Four counters a key, the least of them counts: never too low (but for what ageing took), seldom too high. After
-    ten times as many questions as there are counters in a row all are halved, so that what was popular fades. ``grow``
-    doubles the rows and keeps every estimate.
+    Each key maps to four small counters, and their minimum is the estimate. Apart from ageing it is never too low, and
+    it is seldom too high. After ``SAMPLES * width`` accesses all counters are halved, so past popularity fades.
     """
 
     ROWS: Final = 4
@@ -230,7 +230,7 @@ class FrequencySketch:
     _HALVED: Final = bytes(i >> 1 for i in range(256))
 
     def __init__(self, width: int = 256) -> None:
-        """``width``: counters in a row, a power of two."""
+        """Create a sketch with ``width`` counters per row, which must be a power of two."""
         self.width = width
         self._rows = [bytearray(width) for _ in range(self.ROWS)]
         self._seen = 0
@@ -240,11 +240,11 @@ class FrequencySketch:
         return [((hashed + 1) * seed & self._MASK) >> 32 & (self.width - 1) for seed in self._SEEDS]
 
     def count(self, key: Hashable) -> int:
-        """How often, at most ``COUNT_MAX``."""
+        """Return the estimated access count of ``key``, capped at ``COUNT_MAX``."""
         return min(row[place] for row, place in zip(self._rows, self._places(key), strict=True))
 
     def add(self, key: Hashable) -> None:
-        """Once more. Only the smallest of the counters grow: the others are too high already."""
+        """Count one access. Only the smallest counters are incremented, since the others already overestimate."""
         places = self._places(key)
         least = min(row[place] for row, place in zip(self._rows, places, strict=True))
         if least < self.COUNT_MAX:
@@ -257,22 +257,22 @@ class FrequencySketch:
             self._seen //= 2
 
     def grow(self) -> None:
-        """Twice as wide; a key's new place is its old one or that far to the right of it."""
+        """Double the width by duplicating each row, which preserves every estimate."""
         self._rows = [row + row for row in self._rows]
         self.width *= 2
 
 
 class TinyLfuPolicy(Generic[K]):
-    """Keeps what is asked for often: a small window of newcomers, and a main part that they have to earn a place in.
+    """The W-TinyLFU policy: a small LRU window for new entries in front of a main area with admission control.
 
-    The main part is a segmented LRU: *probation*, and *protected* for what was asked for again. What the window has no
-    room for is let in where it was asked for more often than all that would have to go for it together.
+    The main area is a segmented LRU: entries start in *probation* and move to *protected* on a hit. An entry that
+    leaves the window is admitted only if its access count exceeds the total of the entries that it would evict.
     """
 
     WINDOW: Final = 0.01
-    """Share of the bytes for newcomers."""
+    """Fraction of the capacity used for the window."""
     PROTECTED: Final = 0.8
-    """Share of the main part for what was asked for again."""
+    """Fraction of the main area used for the protected segment."""
 
     def __init__(self, bytes_max: int) -> None:
         self._bytes_max = bytes_max
@@ -310,7 +310,7 @@ class TinyLfuPolicy(Generic[K]):
         return gone
 
     def _admit(self, key: K, size: int) -> list[K]:
-        """Let ``key`` into the main part, or not; returns what goes."""
+        """Try to admit ``key`` to the main area. Return the evicted keys, or ``[key]`` if it is rejected."""
         room = self._main_max - self._probation.bytes - self._protected.bytes
         victims: list[tuple[_Queue[K], K]] = []
         wanted, against = self._sketch.count(key), 0

@@ -20,11 +20,11 @@ SECOND_NS: Final = 1_000_000_000
 DAY_SECONDS: Final = 86_400
 YEAR_MAX: Final = 999_999_999
 OFFSET_MAX: Final = 18 * 3600
-"""Seconds east or west of UTC, as in Java's time."""
+"""Largest UTC offset in seconds, in either direction; the same as in ``java.time``."""
 
 
 def days_from_civil(year: int, month: int, day: int) -> int:
-    """Days since 1970-01-01.
+    """Convert a calendar date to days since 1970-01-01.
 
     >>> days_from_civil(2000, 3, 1)
     11017
@@ -37,7 +37,7 @@ def days_from_civil(year: int, month: int, day: int) -> int:
 
 
 def civil_from_days(days: int) -> tuple[int, int, int]:
-    """Year, month, day.
+    """Convert days since 1970-01-01 to (year, month, day).
 
     >>> civil_from_days(11017)
     (2000, 3, 1)
@@ -57,41 +57,41 @@ DAY_MAX: Final = days_from_civil(YEAR_MAX, 12, 31)
 
 
 def is_leap(year: int) -> bool:
-    """Whether ``year`` has 366 days."""
+    """Return whether ``year`` is a leap year."""
     return year % 4 == 0 and (year % 100 != 0 or year % 400 == 0)
 
 
 def month_days(year: int, month: int) -> int:
-    """Days in a month."""
+    """Return the number of days in a month."""
     return 29 if month == 2 and is_leap(year) else (31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31)[month - 1]
 
 
 def weekday(days: int) -> int:
-    """1 (Monday) to 7."""
+    """Return the ISO weekday, from 1 (Monday) to 7."""
     return (days + 3) % 7 + 1
 
 
 def week_start(year: int) -> int:
-    """The Monday of week 1 of an ISO week year."""
+    """Return the Monday of week 1 of an ISO week year, in days since 1970."""
     fourth = days_from_civil(year, 1, 4)
     return fourth - weekday(fourth) + 1
 
 
 def iso_week(days: int) -> tuple[int, int]:
-    """Week year and week."""
+    """Return the ISO week year and week number of a day."""
     year = civil_from_days(days - weekday(days) + 4)[0]
     return year, (days - week_start(year)) // 7 + 1
 
 
 def check_range(name: str, value: int, low: int, high: int) -> int:
-    """``value``, or ArgumentError outside ``low`` to ``high``."""
+    """Return ``value``; raise ArgumentError unless ``low <= value <= high``."""
     if not low <= value <= high:
         raise ArgumentError(f"{name} must be between {low} and {high}, not {value}.")
     return value
 
 
 def date_days(year: int, month: int, day: int) -> int:
-    """Like ``days_from_civil``, but ArgumentError where there is no such day."""
+    """Convert a calendar date to days since 1970; raise ArgumentError if the date does not exist."""
     check_range("year", year, -YEAR_MAX, YEAR_MAX)
     check_range("month", month, 1, 12)
     check_range("day", day, 1, month_days(year, month))
@@ -99,7 +99,7 @@ def date_days(year: int, month: int, day: int) -> int:
 
 
 def add_months(days: int, months: int) -> int:
-    """The same day so many months later, or that month's last."""
+    """Add ``months`` to a date, clamping the day to the end of the resulting month."""
     year, month, day = civil_from_days(days)
     total = year * 12 + month - 1 + months
     year, month = total // 12, total % 12 + 1
@@ -112,11 +112,11 @@ def add_months(days: int, months: int) -> int:
 
 @lru_cache(maxsize=512)
 def zone(name: str) -> ZoneInfo:
-    """An IANA zone by name, in any case; ArgumentError where there is none."""
+    """Look up an IANA time zone, ignoring case; raise ArgumentError if it is unknown."""
     from importlib.resources import files
     from zoneinfo import ZoneInfo
 
-    # From the tzdata package, not the machine's own files: the same zones, and the same history, everywhere.
+    # Use the tzdata package rather than the system's files, so that every machine has the same zone rules.
     by_folded = _zone_names()
     known = by_folded.get(name.lower())
     if known is None:
@@ -139,9 +139,9 @@ _LAST_DAY: Final = 2_932_896 - 366
 
 
 def _representable(days: int) -> int:
-    """The same day 400 years (or a multiple) nearer, where Python's years 1 to 9999 do not reach.
+    """Shift a date by a multiple of 400 years into Python's range of years (1 to 9999).
 
-    Early days stay before every zone's first change of clocks, late ones after its last.
+    Early dates stay before every zone's first transition, and late dates after its last.
     """
     if days < _FIRST_DAY:
         return _FIRST_DAY + (days - _FIRST_DAY) % _CYCLE_DAYS
@@ -157,10 +157,10 @@ def _python(days: int, ns: int) -> python_datetime.datetime:
 
 
 def offsets_at_local(name: str, days: int, ns: int) -> tuple[int, int]:
-    """Seconds east of UTC at a local time, before and after a change of clocks there; else twice the same.
+    """Return the UTC offsets in seconds before and after a zone transition at a local time.
 
-    The first is the larger where clocks went back (the local time comes twice), the smaller where they went forward
-    (it never comes).
+    They are equal if there is no transition. The first is larger in an overlap (the local time occurs twice) and
+    smaller in a gap (it never occurs).
     """
     local = _python(days, ns).replace(tzinfo=zone(name))
     before, after = local.utcoffset(), local.replace(fold=1).utcoffset()
@@ -169,7 +169,7 @@ def offsets_at_local(name: str, days: int, ns: int) -> tuple[int, int]:
 
 
 def offset_at_instant(name: str, days: int, ns: int) -> int:
-    """Seconds east of UTC at a moment given in UTC."""
+    """Return a zone's UTC offset in seconds at an instant given in UTC."""
     moment = _python(days, ns).replace(tzinfo=python_datetime.UTC).astimezone(zone(name))
     offset = moment.utcoffset()
     assert offset is not None

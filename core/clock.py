@@ -1,4 +1,4 @@
-"""Time as an argument: wall time for people, monotonic time for deadlines."""
+"""Injectable clocks: wall time for timestamps and monotonic time for deadlines."""
 
 from __future__ import annotations
 
@@ -7,23 +7,23 @@ from typing import Protocol
 
 
 class Clock(Protocol):
-    """Two clocks in one."""
+    """A source of wall time and monotonic time."""
 
     def now_ns(self) -> int:
-        """Nanoseconds since 1970 in UTC."""
+        """Return the nanoseconds since 1970 in UTC."""
         ...
 
     def monotonic_ns(self) -> int:
-        """Nanoseconds since some moment; never goes back."""
+        """Return the nanoseconds since an arbitrary start. The value never decreases."""
         ...
 
     def sleep(self, ns: int) -> None:
-        """Let the calling thread wait for ``ns`` nanoseconds."""
+        """Block the calling thread for ``ns`` nanoseconds."""
         ...
 
 
 class SystemClock:
-    """The machine's clocks."""
+    """A clock backed by the operating system."""
 
     now_ns = staticmethod(time.time_ns)
     monotonic_ns = staticmethod(time.monotonic_ns)
@@ -33,7 +33,7 @@ class SystemClock:
 
 
 class ManualClock:
-    """A clock that moves when told.
+    """A clock for tests that moves only when ``advance`` or ``sleep`` is called.
 
     >>> clock = ManualClock(5)
     >>> clock.advance(10)
@@ -55,6 +55,6 @@ class ManualClock:
         self.advance(ns)
 
     def advance(self, ns: int) -> None:
-        """Let ``ns`` nanoseconds pass."""
+        """Advance wall time and monotonic time by ``ns`` nanoseconds."""
         self._now += ns
         self._monotonic += ns

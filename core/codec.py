@@ -1,6 +1,6 @@
-"""Small binary pieces: varints, CRC32C, a 128-bit hash."""
+"""Binary encoding primitives: varints, CRC32C and a 128-bit hash."""
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ import google_crc32c
 from .errors import CorruptionError
 
 _PIECE_BYTES = 1 << 18
-"""The library takes bytes alone: what is mapped is copied piece by piece, which the processor's cache holds."""
+"""Bytes checksummed per call. The library accepts only ``bytes``, so buffers are copied in CPU-cache-sized chunks."""
 
 
 def crc32c(data: bytes | bytearray | memoryview, seed: int = 0) -> int:
-    """CRC32C (Castagnoli) of ``data``, going on from ``seed``.
+    """Return the CRC32C (Castagnoli) of ``data``, continuing from ``seed``.
 
     >>> hex(crc32c(b"123456789"))
     '0xe3069283'
@@ -29,7 +29,7 @@ def crc32c(data: bytes | bytearray | memoryview, seed: int = 0) -> int:
 
 
 def digest(*parts: bytes | bytearray | memoryview) -> bytes:
-    """BLAKE2b of the parts one after the other, 16 bytes."""
+    """Return the 16-byte BLAKE2b hash of the concatenated parts."""
     state = hashlib.blake2b(digest_size=16)
     for part in parts:
         state.update(part)
@@ -37,7 +37,7 @@ def digest(*parts: bytes | bytearray | memoryview) -> bytes:
 
 
 def write_varint(out: bytearray, value: int) -> None:
-    """Append an unsigned LEB128."""
+    """Append ``value`` as an unsigned LEB128 varint."""
     while value > 0x7F:
         out.append(value & 0x7F | 0x80)
         value >>= 7
@@ -45,7 +45,7 @@ def write_varint(out: bytearray, value: int) -> None:
 
 
 def read_varint(data: bytes | memoryview, position: int) -> tuple[int, int]:
-    r"""The unsigned LEB128 at ``position``, and where it ends; CorruptionError where there is none.
+    r"""Return the unsigned LEB128 varint at ``position`` and its end; raise CorruptionError if it is malformed.
 
     >>> read_varint(b"\xac\x02", 0)
     (300, 2)
@@ -63,10 +63,10 @@ def read_varint(data: bytes | memoryview, position: int) -> tuple[int, int]:
 
 
 def zigzag(value: int) -> int:
-    """A signed integer as an unsigned one, small magnitudes first."""
+    """Map a signed integer to an unsigned one so that small magnitudes give small numbers."""
     return value << 1 if value >= 0 else (-value << 1) - 1
 
 
 def unzigzag(value: int) -> int:
-    """The inverse of ``zigzag``."""
+    """Decode a ``zigzag`` value back to a signed integer."""
     return value >> 1 if not value & 1 else -(value >> 1) - 1

@@ -1,6 +1,6 @@
 """Conversions between types: toInteger, toFloat, toString, toBoolean."""
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ def _refuse(function: str, value: Value) -> TypeMismatch:
 
 
 def to_integer(value: Value) -> Value:
-    """``toInteger(value)``: null where a string is no number.
+    """Evaluate ``toInteger(value)``. A string that is not a number gives null.
 
     >>> to_integer("12"), to_integer("1.9"), to_integer(-1.9), to_integer("x")
     (12, 1, -1, None)
@@ -40,7 +40,7 @@ def to_integer(value: Value) -> Value:
     if type(value) is str:
         text = value.strip()
         if _INTEGER.fullmatch(text):
-            # More than 19 digits never fit; Python would take a second over a million of them.
+            # More than 19 digits never fit in 64 bits, and Python needs a second to parse a million digits.
             if len(text.lstrip("+-").lstrip("0")) > 19:
                 return None
             number = int(text)
@@ -53,7 +53,7 @@ def to_integer(value: Value) -> Value:
 
 
 def to_float(value: Value) -> Value:
-    """``toFloat(value)``: null where a string is no number."""
+    """Evaluate ``toFloat(value)``. A string that is not a number gives null."""
     if value is None or type(value) is float:
         return value
     if type(value) is int:
@@ -67,7 +67,7 @@ def to_float(value: Value) -> Value:
 
 
 def format_float(value: float) -> str:
-    """A float as openCypher writes it: always with a point or an exponent.
+    """Format a float as openCypher does, always with a decimal point or an exponent.
 
     >>> format_float(1.0), format_float(1e21), format_float(float("nan"))
     ('1.0', '1.0E21', 'NaN')
@@ -86,7 +86,7 @@ def format_float(value: float) -> str:
 
 
 def to_string(value: Value) -> Value:
-    """``toString(value)``."""
+    """Evaluate ``toString(value)``."""
     kind = type(value)
     if value is None or kind is str:
         return value
@@ -102,7 +102,7 @@ def to_string(value: Value) -> Value:
 
 
 def to_boolean(value: Value) -> Value:
-    """``toBoolean(value)``: strings ``true`` and ``false`` in any case, integers by being 0 or not."""
+    """Evaluate ``toBoolean(value)``. Strings are matched ignoring case, and non-zero integers are true."""
     if value is None or type(value) is bool:
         return value
     if type(value) is str:

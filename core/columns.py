@@ -1,16 +1,16 @@
-"""Columns: the values of one variable over the rows of a batch, in one of a few physical forms.
+"""Columns: the values of one variable across the rows of a batch, in one of several representations.
 
-A *list column* holds any Python values and is what the scalar semantics in ``core.semantics`` runs on: the law. The
-other forms are accelerations that kernels may recognise; whatever they do not recognise they ask for ``values()``.
-The one for dates and times is in ``core.temporal_columns``; durations stay lists, for no integers order them.
-Which form a column has is a fact about this batch, never a promise of the query. Columns are immutable by
-convention: nobody writes into another's arrays.
+A ``ListColumn`` holds arbitrary Python values, on which the reference functions of ``core.semantics`` operate. The
+other representations are optimisations: a kernel either recognises one or falls back to ``values()``. Dates and times
+have theirs in ``core.temporal_columns``; durations stay in lists because no integer encoding orders them.
 
-Null is ``None`` in Python values; typed forms have a mask that is True where the value is null, or None where no
-value is.
+A variable's representation may differ from one batch to the next. Columns are immutable by convention: never write into
+the arrays of a column that other code created.
+
+Null is ``None`` among Python values. Typed columns have a mask that is True for nulls, or None if there are none.
 """
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
@@ -42,33 +42,33 @@ class Kind(IntEnum):
 
 
 class Column(Protocol):
-    """What every form of column can do. Positions are int64."""
+    """The interface of all column representations. Positions are int64."""
 
     def __len__(self) -> int: ...
 
     def item(self, position: int) -> Value:
-        """The value at one position."""
+        """Return the value at ``position``."""
         ...
 
     def values(self) -> list[Value]:
-        """All values as Python objects, ``None`` for null. The caller may not change the list."""
+        """Return all values as Python objects, with ``None`` for null. The caller must not modify the list."""
         ...
 
     def take(self, positions: IntArray) -> Column:
-        """The values at ``positions``, in that order."""
+        """Return a column of the values at ``positions``, in that order."""
         ...
 
     def slice(self, start: int, stop: int) -> Column:
-        """A view of a range."""
+        """Return the rows from ``start`` up to ``stop``, as a view if possible."""
         ...
 
     def nulls(self) -> BoolArray | None:
-        """True where null; None where nothing is."""
+        """Return a mask that is True for nulls, or None if there are no nulls."""
         ...
 
 
 class ListColumn:
-    """Any values."""
+    """A column of arbitrary values, stored as a Python list."""
 
     __slots__ = ("items",)
 
@@ -100,7 +100,7 @@ class ListColumn:
 
 
 class ConstantColumn:
-    """One value, the same on every row: literals and parameters."""
+    """A column with the same value in every row, used for literals and parameters."""
 
     __slots__ = ("length", "value")
 
@@ -131,7 +131,7 @@ class ConstantColumn:
 
 
 class TypedColumn:
-    """Numbers, booleans, node and relationship slots in one array; ``mask`` is True where null."""
+    """A column of numbers, booleans or element slots in one numpy array; ``mask`` is True for nulls."""
 
     __slots__ = ("data", "kind", "mask")
 
@@ -180,29 +180,29 @@ class TypedColumn:
 
 
 class Dictionary(Protocol):
-    """The distinct strings of a dictionary-coded column. Codes are dense and never change; order is not by value."""
+    """The distinct strings of a dictionary-encoded column. Codes are dense, stable and not in sort order."""
 
     def __len__(self) -> int: ...
 
     def string(self, code: int) -> str:
-        """The string of one code."""
+        """Return the string for ``code``."""
         ...
 
     def strings(self) -> Sequence[str]:
-        """All strings, by code."""
+        """Return all strings, indexed by code."""
         ...
 
     def code(self, string: str) -> int:
-        """The code of ``string``, -1 where it has none."""
+        """Return the code of ``string``, or -1 if it is not in the dictionary."""
         ...
 
     def ranks(self) -> IntArray:
-        """By code: the place of its string in sorted order (by code point)."""
+        """Return each string's rank in code point order, indexed by code."""
         ...
 
 
 class StringColumn:
-    """Strings as int32 codes into a dictionary; -1 is null."""
+    """A column of strings stored as int32 dictionary codes; -1 is null."""
 
     __slots__ = ("codes", "dictionary")
 
@@ -224,7 +224,7 @@ class StringColumn:
         strings, codes = self.dictionary.strings(), self.codes.tolist()
         if isinstance(strings, list):
             return [None if c < 0 else strings[c] for c in codes]
-        # Each is decoded when it is asked for: once, and those next to one another in a row.
+        # This dictionary decodes lazily. Fetch each string once, in code order for locality.
         decoded: dict[int, Value] = {c: strings[c] for c in sorted(set(codes)) if c >= 0}
         return list(map(decoded.get, codes))
 
@@ -240,7 +240,7 @@ class StringColumn:
 
 
 class RaggedColumn:
-    """Lists: row i is ``child[offsets[i]:offsets[i+1]]``; ``mask`` is True where the list itself is null."""
+    """A column of lists. Row i is ``child[offsets[i]:offsets[i+1]]``; ``mask`` is True for null lists."""
 
     __slots__ = ("child", "mask", "offsets")
 
@@ -286,9 +286,10 @@ class RaggedColumn:
 
 
 class PathColumn:
-    """Paths: row i has relationships ``relationships[offsets[i]:offsets[i+1]]`` and one node more than that.
+    """A column of paths, stored as int64 slots.
 
-    ``nodes`` of row i start at ``offsets[i] + i``. Both arrays hold slots, int64.
+    Row i has the relationships ``relationships[offsets[i]:offsets[i+1]]``. It has one more node than relationships, so
+    its nodes start at ``nodes[offsets[i] + i]``.
     """
 
     __slots__ = ("mask", "nodes", "offsets", "relationships")
@@ -345,7 +346,7 @@ class PathColumn:
 
 
 def ragged_positions(offsets: IntArray, positions: IntArray) -> tuple[IntArray, IntArray]:
-    """New offsets, and the child positions, of the ragged rows at ``positions``.
+    """Return the new offsets and the child positions needed to gather the ragged rows at ``positions``.
 
     >>> ragged_positions(np.array([0, 2, 2, 5]), np.array([2, 0]))
     (array([0, 3, 5]), array([2, 3, 4, 0, 1]))
@@ -359,12 +360,12 @@ def ragged_positions(offsets: IntArray, positions: IntArray) -> tuple[IntArray, 
 
 
 def node_column(slots: IntArray, mask: BoolArray | None = None) -> TypedColumn:
-    """A column of nodes."""
+    """Wrap node slots in a column."""
     return TypedColumn(Kind.NODE, slots, mask)
 
 
 def relationship_column(slots: IntArray, mask: BoolArray | None = None) -> TypedColumn:
-    """A column of relationships."""
+    """Wrap relationship slots in a column."""
     return TypedColumn(Kind.RELATIONSHIP, slots, mask)
 
 
@@ -376,7 +377,7 @@ _LIFT: Final = {
 
 
 def lift(items: list[Value]) -> Column:
-    """The most specific column for ``items``: typed where all are of one type (or null), else the list itself.
+    """Return a typed column if all non-null ``items`` have one supported type, otherwise a list column.
 
     >>> lift([1, None, 3])
     TypedColumn(INTEGER, [1, None, 3])
@@ -417,7 +418,7 @@ def _joined_offsets(parts: Sequence[IntArray]) -> IntArray:
 
 
 def concat(columns: Sequence[Column]) -> Column:
-    """One column after the other; typed where all parts are of one form."""
+    """Concatenate columns, keeping a typed representation if all of them share it."""
     if len(columns) == 1:
         return columns[0]
     first = columns[0]
@@ -451,7 +452,7 @@ def concat(columns: Sequence[Column]) -> Column:
 
 
 def _spread(column: Column, places: IntArray, length: int) -> Column:
-    """The lists or paths of a column at ``places`` of a longer one; the rest is null, and takes nothing."""
+    """Scatter a list or path column to ``places`` in a column of ``length`` rows; other rows are null."""
     assert isinstance(column, (RaggedColumn, PathColumn))
     lengths = np.zeros(length, np.int64)
     lengths[places] = np.diff(column.offsets)
@@ -463,7 +464,7 @@ def _spread(column: Column, places: IntArray, length: int) -> Column:
         return RaggedColumn(offsets, column.child, mask)
     nodes = np.zeros(int(offsets[-1]) + length, np.int64)
     own = np.ones(len(nodes), np.bool_)
-    own[offsets[:-1].compress(mask) + np.flatnonzero(mask)] = False  # a null has a node, too, of no meaning
+    own[offsets[:-1].compress(mask) + np.flatnonzero(mask)] = False  # a null path has one placeholder node
     held = np.ones(len(column.nodes), np.bool_)
     if column.mask is not None:
         held[column.offsets[:-1].compress(column.mask) + np.flatnonzero(column.mask)] = False
@@ -472,7 +473,7 @@ def _spread(column: Column, places: IntArray, length: int) -> Column:
 
 
 def take_or_null(column: Column, positions: IntArray) -> Column:
-    """Like ``take``, but a position of -1 gives null: the misses of an optional match.
+    """Gather like ``Column.take``, but give null for position -1, as an optional match does for misses.
 
     >>> take_or_null(lift([7, 8]), np.array([1, -1]))
     TypedColumn(INTEGER, [8, None])

@@ -1,7 +1,7 @@
-"""Durations: months, days, seconds and nanoseconds, which are four different things.
+"""Durations, stored as separate months, days, seconds and nanoseconds.
 
-A month is not a number of days, nor a day a number of seconds (daylight saving). Only fractions cascade: part of a
-month becomes days by the mean Gregorian month (30.436875 days), part of a day seconds.
+A month has no fixed number of days, nor a day of seconds (daylight saving time). Only fractions are converted: a
+fraction of a month becomes days using the mean Gregorian month (30.436875 days), and a fraction of a day seconds.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ def _rest(value: int, by: int) -> int:
 
 
 class Duration(Struct, frozen=True, gc=False):
-    """``nanoseconds`` is 0 to 999,999,999; a negative time has negative ``seconds`` below it."""
+    """A span of time. ``nanoseconds`` is always 0 to 999,999,999, so ``seconds`` is rounded down."""
 
     months: int = 0
     days: int = 0
@@ -42,17 +42,17 @@ class Duration(Struct, frozen=True, gc=False):
 
     @property
     def time_ns(self) -> int:
-        """Seconds and nanoseconds in one number."""
+        """The time part (seconds and nanoseconds) in nanoseconds."""
         return self.seconds * SECOND_NS + self.nanoseconds
 
     @staticmethod
     def of(months: int, days: int, time_ns: int) -> Duration:
-        """From three numbers."""
+        """Build a duration from months, days and a time part in nanoseconds."""
         return Duration(months, days, time_ns // SECOND_NS, time_ns % SECOND_NS)
 
     @staticmethod
     def cascading(months: Fraction, days: Fraction, seconds: Fraction) -> Duration:
-        """From numbers with fractions, which go down to the next smaller part."""
+        """Build a duration from fractional parts, carrying each fraction into the next smaller unit."""
         whole_months = int(months)
         days += (months - whole_months) * MONTH_DAYS
         whole_days = int(days)
@@ -60,32 +60,32 @@ class Duration(Struct, frozen=True, gc=False):
         return Duration.of(whole_months, whole_days, int(seconds * SECOND_NS))
 
     def plus(self, other: Duration) -> Duration:
-        """Part by part."""
+        """Add two durations component by component."""
         return Duration.of(self.months + other.months, self.days + other.days, self.time_ns + other.time_ns)
 
     def negated(self) -> Duration:
-        """All parts with the other sign."""
+        """Return the duration with every component negated."""
         return Duration.of(-self.months, -self.days, -self.time_ns)
 
     def times(self, factor: float) -> Duration:
-        """Every part times ``factor``; fractions cascade."""
+        """Multiply by ``factor``, carrying fractions into smaller units."""
         by = fraction(factor)
         return Duration.cascading(self.months * by, self.days * by, Fraction(self.time_ns, SECOND_NS) * by)
 
     def divided(self, by: float) -> Duration:
-        """Every part divided; fractions cascade."""
+        """Divide by a number, carrying fractions into smaller units."""
         inverse = 1 / fraction(by)
         return Duration.cascading(
             self.months * inverse, self.days * inverse, Fraction(self.time_ns, SECOND_NS) * inverse
         )
 
     def sort_key(self) -> tuple[int, int, int, int]:
-        """By mean length; then by parts, so that only equal durations tie."""
+        """Return a key that orders by mean length and then by components, so only equal durations tie."""
         total = int((self.months * MONTH_DAYS + self.days) * 86_400 * SECOND_NS) + self.time_ns
         return (total, self.months, self.days, self.time_ns)
 
     def component(self, key: str) -> Value:
-        """``d.hours`` and kin: whole units of the part that they belong to; None for an unknown name."""
+        """Return a component such as ``hours``, or None if unknown. Months, days and time are never mixed."""
         seconds, ns = self.seconds, self.nanoseconds
         match key:
             case "years":
@@ -132,7 +132,7 @@ class Duration(Struct, frozen=True, gc=False):
                 return None
 
     def __str__(self) -> str:
-        """ISO 8601, seconds normalised to minutes and hours but hours never to days.
+        """Format as ISO 8601. Seconds are normalised to minutes and hours, but hours never to days.
 
         >>> str(Duration(14, -3, 3661, 500_000_000)), str(Duration())
         ('P1Y2M-3DT1H1M1.5S', 'PT0S')
@@ -158,7 +158,7 @@ class Duration(Struct, frozen=True, gc=False):
 
 
 def fraction(value: Value) -> Fraction:
-    """A number exactly as it is written: 0.1 is a tenth."""
+    """Convert a number to a fraction by its decimal form, so that 0.1 is exactly one tenth."""
     if isinstance(value, bool) or not isinstance(value, (int, float)):
         raise TypeMismatch("A part of a duration must be a number.")
     try:
@@ -180,7 +180,7 @@ _UNIT_SECONDS: Final = {
 
 
 def duration_from_map(parts: dict[str, Value]) -> Duration | None:
-    """``duration({...})``; None where a part is null."""
+    """Evaluate ``duration({...})``; return None if a component is null."""
     months = days = seconds = Fraction(0)
     for key, value in parts.items():
         if value is None:
@@ -205,7 +205,7 @@ _DATE_LIKE: Final = re.compile(r"P(\d{4})-?(\d\d)-?(\d\d)(?:T(\d\d):?(\d\d)(?::?
 
 
 def parse_duration(text: str) -> Duration:
-    """``P1Y2M3DT4H5M6.7S``, ``P2W``, or the date-like ``P0001-02-03T04:05:06``."""
+    """Parse a duration such as ``P1Y2M3DT4H5M6.7S``, ``P2W`` or ``P0001-02-03T04:05:06``."""
     found = _DATE_LIKE.fullmatch(text)
     if found:
         years, months, days, hours, minutes, seconds = (Fraction((g or "0").replace(",", ".")) for g in found.groups())

@@ -1,8 +1,8 @@
-"""The one table of what can be wrong with a statement: openCypher's kind, phase and detail, and the GQLSTATUS.
+"""The mapping from openCypher's error kind, phase and detail to GQLSTATUS codes.
 
-Kind, phase and detail are what the openCypher kit tests; the status is what GQL and Neo4j's drivers report for the same
-fault. ``errors`` looks a new error up here, so that a detail has one status wherever it is raised. Statuses that GQL
-does not know follow Neo4j's published list; where that has none either, the general one of the class stands.
+The openCypher TCK tests kind, phase and detail; GQL and Neo4j's drivers report the status. ``errors`` looks up each new
+error here, so a detail has the same status wherever it is raised. Errors that GQL does not define follow Neo4j's
+published list, and otherwise use the general status of their class.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 
 class Fault(NamedTuple):
-    """A row: what the kit calls the fault, and its status."""
+    """One error condition: its openCypher classification and its GQLSTATUS."""
 
     kind: str
     phase: str
@@ -24,7 +24,7 @@ _COMPILE: Final = "compile time"
 _RUN: Final = "runtime"
 
 FAULTS: Final = (
-    # The text.
+    # Lexical and syntax errors.
     Fault("SyntaxError", _COMPILE, "UnexpectedSyntax", "42I06"),
     Fault("SyntaxError", _COMPILE, "InvalidRelationshipPattern", "42I06"),
     Fault("SyntaxError", _COMPILE, "InvalidUnicodeCharacter", "42I06"),
@@ -47,7 +47,7 @@ FAULTS: Final = (
     Fault("ProcedureError", _COMPILE, "ProcedureNotFound", "42N08"),
     Fault("SchemaError", _COMPILE, "IndexNotFound", "22N69"),
     Fault("SchemaError", _COMPILE, "ConstraintNotFound", "22N66"),
-    # Clauses and what stands in them.
+    # Clause structure.
     Fault("SyntaxError", _COMPILE, "InvalidClauseComposition", "42N71"),
     Fault("SyntaxError", _COMPILE, "InvalidDelete", "42I26"),
     Fault("SyntaxError", _COMPILE, "InvalidParameterUse", "42N32"),
@@ -92,7 +92,7 @@ FAULTS: Final = (
     Fault("ConstraintVerificationFailed", _RUN, "UniqueConstraintViolated", "22N79"),
     Fault("ProcedureError", _RUN, "ProcedureCallFailed", "52N37"),
 )
-"""Every fault that the kit or we name."""
+"""All error conditions defined by the openCypher TCK or by MemoraDB."""
 
 GQLSTATUS: Final[Mapping[tuple[str, str, str], str]] = {(f.kind, f.phase, f.detail): f.gqlstatus for f in FAULTS}
-"""The status of a (kind, phase, detail)."""
+"""GQLSTATUS codes keyed by (kind, phase, detail)."""

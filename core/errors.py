@@ -1,9 +1,9 @@
-"""Every error of the system, in one tree.
+"""The exception hierarchy.
 
-Each carries ``code`` (Neo4j's status code, which drivers know), ``gqlstatus``, and the openCypher kit's triple:
-``kind`` (``SyntaxError``, ``TypeError``, ...), ``phase`` (``compile time`` or ``runtime``) and ``detail``
-(``UndefinedVariable``, ...). An error that points into a query has ``span``; ``located`` adds the query's text, from
-which ``position`` and the caret in the message come. ``hint`` says what to do.
+Every error carries ``code`` (a Neo4j status code, which drivers recognise), ``gqlstatus``, and the openCypher TCK's
+classification: ``kind`` (such as ``TypeError``), ``phase`` (``compile time`` or ``runtime``) and ``detail`` (such as
+``UndefinedVariable``). An error that points into a query has a ``span``; ``located`` attaches the query text, from
+which ``position`` and the caret in the message are derived. ``hint`` suggests a remedy.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ RUNTIME = "runtime"
 
 
 class MemoraDBError(Exception):
-    """The root. ``message`` is one sentence; ``str()`` adds caret, hint and codes."""
+    """Base class of all errors. ``message`` is one sentence; ``str()`` adds the caret, hint and codes."""
 
     code: str = "Neo.DatabaseError.General.UnknownError"
     gqlstatus: str = "50N42"
@@ -59,14 +59,14 @@ class MemoraDBError(Exception):
             self.gqlstatus = GQLSTATUS.get((self.kind or "", self.phase or "", self.detail), self.gqlstatus)
 
     def located(self, text: str) -> Self:
-        """The same error, knowing the query text that its span points into."""
+        """Attach the query text that the span refers to, and return ``self``."""
         if self.span is not None and self._text is None:
             self._text = text
             self.position = position_of(text, self.span.start)
         return self
 
     def relocated(self, before: str, text: str) -> Self:
-        """The same error shown in ``text`` where it was located in ``before``, which has the same places."""
+        """Replace the attached query text ``before`` by ``text``, which has the same offsets; return ``self``."""
         if self.span is not None and self._text in (None, before):
             self._text = text
             self.position = position_of(text, self.span.start)
@@ -82,7 +82,7 @@ class MemoraDBError(Exception):
         return "\n".join(lines)
 
     def to_dict(self) -> dict[str, object]:
-        """What protocols send: message, codes, position and length of the place in the text, hint."""
+        """Return the fields that protocols send to clients: message, codes, hint and source location."""
         position = self.position
         return {
             "type": type(self).__name__,
@@ -105,14 +105,14 @@ class MemoraDBError(Exception):
 
 
 class MemQLError(MemoraDBError):
-    """The statement or its parameters are at fault."""
+    """The statement or its parameters are invalid."""
 
     code = "Neo.ClientError.Statement.ExecutionFailed"
     gqlstatus = "42000"
 
 
 class MemQLSyntaxError(MemQLError):
-    """The text is not MemQL, or means nothing: found before anything runs."""
+    """The statement is not valid MemQL. Raised before execution starts."""
 
     code = "Neo.ClientError.Statement.SyntaxError"
     gqlstatus = "42001"
@@ -122,20 +122,20 @@ class MemQLSyntaxError(MemQLError):
 
 
 class SemanticError(MemQLSyntaxError):
-    """Well formed, but without meaning: found by the binder. ``detail`` says which rule."""
+    """The statement parses but violates a semantic rule, which ``detail`` names."""
 
     gqlstatus = "42N00"
 
 
 class UndefinedVariable(SemanticError):
-    """A name that nothing in scope has."""
+    """A variable is not defined in the current scope."""
 
     gqlstatus = "42N62"
     detail = "UndefinedVariable"
 
 
 class VariableAlreadyBound(SemanticError):
-    """A name declared twice."""
+    """A variable is declared twice."""
 
     gqlstatus = "42N59"
     detail = "VariableAlreadyBound"
@@ -149,14 +149,14 @@ class AmbiguousAggregation(SemanticError):
 
 
 class UnsupportedFeature(MemQLSyntaxError):
-    """Valid MemQL that this version parses but does not run yet."""
+    """The statement uses a feature that this version parses but cannot execute."""
 
     gqlstatus = "42N14"
     detail = "UnsupportedFeature"
 
 
 class ParameterMissing(MemQLError):
-    """The statement names a parameter that the call does not give."""
+    """The statement uses a parameter that was not supplied."""
 
     code = "Neo.ClientError.Statement.ParameterMissing"
     gqlstatus = "42N51"
@@ -166,7 +166,7 @@ class ParameterMissing(MemQLError):
 
 
 class TypeMismatch(MemQLError):
-    """A value of a type that the operation does not take."""
+    """An operation received a value of the wrong type."""
 
     code = "Neo.ClientError.Statement.TypeError"
     gqlstatus = "22G03"
@@ -175,7 +175,7 @@ class TypeMismatch(MemQLError):
 
 
 class ArgumentError(MemQLError):
-    """A value of the right type that makes no sense."""
+    """An argument has the right type but an invalid value."""
 
     code = "Neo.ClientError.Statement.ArgumentError"
     gqlstatus = "22N03"
@@ -184,11 +184,11 @@ class ArgumentError(MemQLError):
 
 
 class TooManyBadRows(ArgumentError):
-    """An import met more bad rows than it was told to leave out; the message shows the first one too many."""
+    """An import found more bad rows than it may skip. The message shows the row that exceeded the limit."""
 
 
 class ArithmeticFault(MemQLError):
-    """Arithmetic without a result: division by zero, overflow."""
+    """An arithmetic operation failed, for example by overflow or division by zero."""
 
     code = "Neo.ClientError.Statement.ArithmeticError"
     gqlstatus = "22000"
@@ -196,7 +196,7 @@ class ArithmeticFault(MemQLError):
 
 
 class ArithmeticOverflow(ArithmeticFault):
-    """An integer left 64 bits."""
+    """An integer result does not fit in 64 bits."""
 
     gqlstatus = "22003"
     detail = "IntegerOverflow"
@@ -210,7 +210,7 @@ class DivisionByZero(ArithmeticFault):
 
 
 class EntityNotFound(MemQLError):
-    """Access to a node or relationship that this statement deleted, or that does not exist."""
+    """The statement accessed a node or relationship that it deleted or that does not exist."""
 
     code = "Neo.ClientError.Statement.EntityNotFound"
     gqlstatus = "22N31"
@@ -219,7 +219,7 @@ class EntityNotFound(MemQLError):
 
 
 class ProcedureError(MemQLError):
-    """An unknown procedure, or one that failed."""
+    """A procedure is unknown, or its call failed."""
 
     code = "Neo.ClientError.Procedure.ProcedureNotFound"
     gqlstatus = "42N08"
@@ -229,7 +229,7 @@ class ProcedureError(MemQLError):
 
 
 class SchemaError(MemQLError):
-    """An index or constraint that exists already, or does not exist."""
+    """An index or constraint already exists, or does not exist."""
 
     code = "Neo.ClientError.Schema.IndexNotFound"
     gqlstatus = "42N00"
@@ -248,7 +248,7 @@ class TransactionError(MemoraDBError):
 
 
 class WriteConflict(TransactionError):
-    """Another transaction committed first what this one read or wrote: run it again."""
+    """A concurrent transaction committed a change to data that this one read or wrote."""
 
     code = "Neo.TransientError.Transaction.Outdated"
     gqlstatus = "40001"
@@ -269,7 +269,7 @@ class Cancelled(TransactionError):
 
 
 class SnapshotTooOld(TransactionError):
-    """The reader's snapshot is beyond the undo that is kept: run it again."""
+    """The undo records that the reader's snapshot needs have been discarded."""
 
     code = "Neo.TransientError.Transaction.Outdated"
     gqlstatus = "40001"
@@ -277,13 +277,13 @@ class SnapshotTooOld(TransactionError):
 
 
 class TransactionClosed(TransactionError):
-    """The transaction was committed or rolled back before."""
+    """The transaction has already been committed or rolled back."""
 
     gqlstatus = "25N02"
 
 
 class TransactionLost(TransactionError):
-    """The process that had the transaction open is gone, and so is what the transaction did: run it again."""
+    """The process that held the transaction exited, and the transaction's changes were discarded."""
 
     code = "Neo.TransientError.Transaction.Outdated"
     gqlstatus = "40000"
@@ -306,21 +306,21 @@ class UniqueViolation(ConstraintError):
 
 
 class ExistenceViolation(ConstraintError):
-    """An element would lack a property that it must have."""
+    """An element would lack a required property."""
 
     gqlstatus = "22N77"
     detail = "PropertyExistenceConstraintViolated"
 
 
 class TypeViolation(ConstraintError):
-    """A property would have a value of a type that it must not have."""
+    """A property value would violate a type constraint."""
 
     gqlstatus = "22N78"
     detail = "PropertyTypeConstraintViolated"
 
 
 class DeleteConnectedNode(ConstraintError):
-    """DELETE of a node that still has relationships."""
+    """DELETE was applied to a node that still has relationships."""
 
     gqlstatus = "G1003"
     detail = "DeleteConnectedNode"
@@ -330,14 +330,14 @@ class DeleteConnectedNode(ConstraintError):
 
 
 class StorageError(MemoraDBError):
-    """The disk, or what is on it."""
+    """A disk operation failed, or the stored data cannot be used."""
 
     code = "Neo.DatabaseError.General.StorageDamage"
     gqlstatus = "50N10"
 
 
 class CorruptionError(StorageError):
-    """Bytes that fail their checksum where they must be whole; ``file`` and ``offset_bytes`` say where."""
+    """Stored data is corrupt; ``file`` and ``offset_bytes`` locate the damage."""
 
     def __init__(self, message: str, *, file: str = "", offset_bytes: int = 0) -> None:
         hint = None
@@ -352,14 +352,14 @@ class CorruptionError(StorageError):
 
 
 class DiskFull(StorageError):
-    """No room for the write; nothing of it was applied."""
+    """There is not enough disk space for the write. None of it was applied."""
 
     code = "Neo.TransientError.General.OutOfDisk"
     gqlstatus = "50N11"
 
 
 class ReadOnlyDatabase(StorageError):
-    """The writer stopped, or the database was opened for reading."""
+    """The database was opened read-only, or its writer has stopped."""
 
     code = "Neo.ClientError.General.ForbiddenOnReadOnlyDatabase"
     gqlstatus = "25N06"
@@ -373,7 +373,7 @@ class DatabaseLocked(StorageError):
 
     @staticmethod
     def by(holder: str, directory: str) -> DatabaseLocked:
-        """The error for a directory whose lock has this ``holder``, as ``core.lock_file`` reads it."""
+        """Build the error for a locked directory; ``holder`` is the text of its lock file."""
         number = holder.partition("\n")[0]
         who = f" (process {number})" if number.isdigit() else ""
         return DatabaseLocked(
@@ -383,14 +383,14 @@ class DatabaseLocked(StorageError):
 
 
 class ForeignDirectory(StorageError):
-    """The directory holds files that MemoraDB did not write, or of another format version."""
+    """The directory holds files that MemoraDB did not write or that have another format version."""
 
     code = "Neo.ClientError.General.InvalidDirectory"
     gqlstatus = "50N13"
 
 
 class HistoryUnavailable(StorageError):
-    """A state of the past that is no longer kept, or is not there yet; ``horizon`` is the oldest position kept."""
+    """The requested state has expired or does not exist yet; ``horizon`` is the oldest retained position."""
 
     code = "Neo.ClientError.General.HistoryUnavailable"
     gqlstatus = "50N15"
@@ -404,7 +404,7 @@ class HistoryUnavailable(StorageError):
 
 
 class DatabaseClosed(StorageError):
-    """The database object was closed before."""
+    """The database has already been closed."""
 
     code = "Neo.ClientError.General.DatabaseClosed"
     gqlstatus = "50N14"
@@ -414,14 +414,14 @@ class DatabaseClosed(StorageError):
 
 
 class ConsensusError(MemoraDBError):
-    """The members of a group have not agreed on it."""
+    """The replication group did not reach agreement on an operation."""
 
     code = "Neo.TransientError.General.DatabaseUnavailable"
     gqlstatus = "51N00"
 
 
 class NotLeader(ConsensusError):
-    """Another member leads the group: ``leader`` is its number, 0 where nobody is known to."""
+    """This member is not the leader; ``leader`` is the leader's id, or 0 if it is unknown."""
 
     code = "Neo.ClientError.Cluster.NotALeader"
     gqlstatus = "51N01"
@@ -436,16 +436,16 @@ class NotLeader(ConsensusError):
 
 
 class ProposalDropped(ConsensusError):
-    """The leader takes nothing new right now; what was proposed will never happen."""
+    """The leader is not accepting proposals at the moment. The proposal will never be applied."""
 
     gqlstatus = "51N02"
     retryable = True
 
 
 class OutcomeUnknown(ConsensusError):
-    """The leader was lost before it said what became of a write: it may have happened, or may yet.
+    """The leader was lost before it reported a write's outcome. The write may have committed, or still may.
 
-    Not retryable, nor of a code that drivers try again by themselves: it could happen twice.
+    The error is not retryable, and drivers do not retry its code, because the write could be applied twice.
     """
 
     code = "Neo.DatabaseError.Transaction.TransactionCommitFailed"
@@ -453,7 +453,7 @@ class OutcomeUnknown(ConsensusError):
 
 
 class MembershipRefused(ConsensusError):
-    """The members of a group cannot be changed so, or not now; ``reason`` is the name of the rule."""
+    """A membership change is invalid or not possible at the moment; ``reason`` names the rule."""
 
     code = "Neo.ClientError.Cluster.MembershipRefused"
     gqlstatus = "51N04"
@@ -490,7 +490,7 @@ class LimitError(MemoraDBError):
 
 
 class QueryTooComplex(LimitError):
-    """Nested too deep or too long to compile."""
+    """The statement is too long or too deeply nested to compile."""
 
     code = "Neo.ClientError.Statement.SyntaxError"
     gqlstatus = "54001"
@@ -500,28 +500,28 @@ class QueryTooComplex(LimitError):
 
 
 class QueryMemoryExceeded(LimitError):
-    """The statement asked for more memory than it may have."""
+    """The statement exceeded its memory limit."""
 
     code = "Neo.TransientError.General.MemoryPoolOutOfMemoryError"
     gqlstatus = "54002"
 
 
 class MemoryLimitExceeded(LimitError):
-    """The write would take more memory than graph and transactions may have; nothing of it was applied."""
+    """The write would exceed the memory limit for the graph and its transactions. None of it was applied."""
 
     code = "Neo.TransientError.General.MemoryPoolOutOfMemoryError"
     gqlstatus = "54003"
 
 
 class ProtocolError(MemoraDBError):
-    """A conversation broke its protocol."""
+    """Communication between client and server failed."""
 
     code = "Neo.ClientError.Request.Invalid"
     gqlstatus = "08N00"
 
 
 class ConnectionLost(ProtocolError):
-    """The connection ended before the answer came: what was asked for may have happened."""
+    """The connection closed before the reply arrived. The request may have been executed."""
 
 
 class LocalProtocolError(ProtocolError):
@@ -529,18 +529,18 @@ class LocalProtocolError(ProtocolError):
 
 
 class RemoteProtocolError(ProtocolError):
-    """The peer broke it."""
+    """The peer violated the protocol."""
 
 
 class ConfigurationError(MemoraDBError):
-    """A setting that cannot be honoured."""
+    """A setting is invalid or unsupported."""
 
     code = "Neo.ClientError.General.InvalidConfiguration"
     gqlstatus = "22N00"
 
 
 class AuthenticationError(MemoraDBError):
-    """No credentials, or wrong ones."""
+    """Credentials are missing or wrong."""
 
     code = "Neo.ClientError.Security.Unauthorized"
     gqlstatus = "42NFF"

@@ -1,4 +1,4 @@
-"""Files that a forked child must not keep: a lock or connection would outlive the process that it belongs to."""
+"""Keep descriptors out of forked children, where a lock or connection would outlive its owning process."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from weakref import WeakSet
 
 
 class Open(Protocol):
-    """Whatever has a descriptor."""
+    """An object that has a file descriptor."""
 
     def fileno(self) -> int:
-        """The descriptor; negative once it is closed."""
+        """Return the descriptor, or a negative number once it is closed."""
         ...
 
 
@@ -19,12 +19,12 @@ _kept: WeakSet[Open] = WeakSet()
 
 
 def keep_from_children(file: Open) -> None:
-    """Give forked children an empty file in the place of this one, while it is open."""
+    """Register ``file`` so that forked children get the null device in place of its descriptor."""
     _kept.add(file)
 
 
 def _replace() -> None:
-    # Not closed: objects of the child still have the number, and would later close whatever has it then.
+    # Redirect instead of closing: objects in the child still hold the number and would later close an unrelated file.
     empty = os.open(os.devnull, os.O_RDWR)
     for file in _kept:
         if (descriptor := file.fileno()) >= 0:

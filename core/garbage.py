@@ -1,4 +1,4 @@
-"""Python's garbage collector, and work that makes very many objects and no cycles."""
+"""Suspension of Python's garbage collector during work that allocates many acyclic objects."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from contextlib import contextmanager
 from typing import Final
 
 DEFERRED_MIN: Final = 10_000
-"""Objects from which on it is worth while."""
+"""Minimum number of objects for which suspending the collector pays off."""
 
 
 @contextmanager
 def collection_deferred(objects: int) -> Generator[None]:
-    """While as many objects are made, which all stay alive, let the collector not look at them again and again.
+    """Disable the cyclic garbage collector while the caller allocates about ``objects`` long-lived objects.
 
-    It would do so after every few hundred of them, and at all objects of the process each time their number has grown
-    by a fourth: most of the time that 100,000 rows take. Threads that do this at the same time do not disturb one
-    another, but that it may last until the first of them has done.
+    Otherwise it runs every few hundred allocations and scans the whole heap whenever that has grown by a quarter, which
+    dominates the time to build 100,000 rows. Concurrent use is safe, but collection resumes as soon as the thread that
+    disabled it finishes.
     """
     if objects < DEFERRED_MIN or not gc.isenabled():
         yield

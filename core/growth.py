@@ -1,4 +1,4 @@
-"""Arrays that grow by doubling. The old array stays as it is: a reader that holds it goes on."""
+"""Array growth by doubling. The old array is left intact, so concurrent readers can keep using it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ CAPACITY_MIN = 16
 
 
 def grown(array: NDArray[Any], length: int, used: int, fill: Any = 0) -> NDArray[Any]:
-    """``array`` if ``length`` rows fit and it may be written, else a larger copy of its first ``used`` rows.
+    """Return ``array`` if it is writable and has ``length`` rows, else a big enough copy of its ``used`` rows.
 
     >>> grown(np.array([1, 2]), 3, 2, -1).tolist()[:4]
     [1, 2, -1, -1]
@@ -24,6 +24,6 @@ def grown(array: NDArray[Any], length: int, used: int, fill: Any = 0) -> NDArray
     if array.ndim > 1 or fill != 0:
         larger = np.full((size, *array.shape[1:]), fill, array.dtype)
     else:
-        larger = allocate(size, array.dtype)  # what is not used yet takes no memory
+        larger = allocate(size, array.dtype)  # untouched pages use no memory
     larger[:used] = array[:used]
     return larger

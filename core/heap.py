@@ -1,7 +1,7 @@
-"""The C heap under numpy: arrays of a megabyte that come and go with every statement.
+"""Tuning of glibc's allocator for the megabyte-sized arrays that every statement allocates and frees.
 
-glibc gives what is freed at the end of its heap back to the system, 128 KB of it or twice the largest array; the next
-statement gets the pages one fault after the other, which costs more than what is computed on them (decision 0022).
+By default glibc returns free memory at the top of the heap to the system once it exceeds 128 KB or twice the largest
+array. The next statement then faults those pages back in, which costs more than the computation on them.
 """
 
 from __future__ import annotations
@@ -12,25 +12,25 @@ from functools import cache
 from typing import Final
 
 KEPT_BYTES: Final = 64 << 20
-"""Freed memory that the process keeps, at most."""
+"""Maximum bytes of free memory that the process keeps at the top of the heap."""
 
 MAPPED_BYTES: Final = 32 << 20
-"""Arrays from this size on are mapped by themselves, and given back when they are freed."""
+"""Allocations of at least this many bytes get their own mapping, which is released when they are freed."""
 
 _TRIM_THRESHOLD, _MMAP_THRESHOLD = -1, -3
 _OWN_SETTINGS: Final = ("MALLOC_TRIM_THRESHOLD_", "MALLOC_MMAP_THRESHOLD_", "GLIBC_TUNABLES")
 
 
 def keep_freed_memory(environment: Mapping[str, str]) -> bool:
-    """Let the heap keep what statements free; whether it does.
+    """Configure the allocator to keep freed memory for reuse; return whether that succeeded.
 
-    Only glibc is asked, and not where ``environment`` has settings for it: who made them knows better.
+    Does nothing without glibc, or if ``environment`` already has allocator settings, which take precedence.
     """
     return not any(name in environment for name in _OWN_SETTINGS) and _ask()
 
 
 def give_back_freed_memory() -> None:
-    """Let the system have all that is free now: after work that needed much and will not come again soon."""
+    """Return free heap memory to the system. Call this after a large one-off operation."""
     library = _glibc()
     if library is not None:
         library.malloc_trim(0)

@@ -1,165 +1,170 @@
-"""Every limit of the system: its name, unit and reason. Reaching one is a clear error, never a crash."""
+"""The documented limits and size settings, each with its unit and reason.
+
+Exceeding a limit raises a clear error. Constants that concern a single module are defined in that module.
+"""
 
 from typing import Final
 
 # --- text --------------------------------------------------------------------
 
 QUERY_TEXT_MAX: Final = 1 << 20
-"""Characters of one statement: the largest hand-written ones have a few thousand; data belongs in parameters."""
+"""Maximum characters in a statement. Hand-written ones have a few thousand; data belongs in parameters."""
 
 NESTING_DEPTH_MAX: Final = 100
-"""Brackets and prefix operators open at once: keeps recursive passes far from Python's own limit."""
+"""Maximum nesting of brackets and prefix operators. Keeps recursive passes well below Python's recursion limit."""
 
 PATTERN_ELEMENTS_MAX: Final = 2_000
-"""Nodes and relationships of one pattern that CREATE or MERGE makes."""
+"""Maximum nodes and relationships in one CREATE or MERGE pattern."""
 
 MATCH_RELATIONSHIPS_MAX: Final = 200
-"""Relationships in one MATCH: planning their order takes about a second for so many, and grows with the cube."""
+"""Maximum relationships in one MATCH. Join ordering takes cubic time, about a second at this size."""
 
 STATEMENT_RELATIONSHIPS_MAX: Final = 400
-"""Relationships in all MATCH clauses of one statement: its plan is about as deep, and Python's calls are bounded."""
+"""Maximum relationships in all MATCH clauses of a statement. Bounds the plan's depth, and with it recursion."""
 
 TOKENS_MAX: Final = 200_000
-"""Tokens of one statement: bounds parse time to some hundreds of milliseconds."""
+"""Maximum tokens in a statement. Bounds parse time to a few hundred milliseconds."""
 
 PARAMETERS_MAX: Final = 100_000
-"""Parameters of one statement."""
+"""Maximum parameters of a statement."""
 
 # --- values ------------------------------------------------------------------
 
 VALUE_DEPTH_MAX: Final = 100
-"""Lists and maps inside each other, in parameters, stored values and on the wire."""
+"""Maximum nesting of lists and maps in parameters, stored values and wire messages."""
 
 LIST_LENGTH_MAX: Final = 50_000_000
-"""Elements that ``range()`` and list arithmetic may make."""
+"""Maximum elements in a list produced by ``range()`` or list arithmetic."""
 
 STRING_LENGTH_MAX: Final = 256 << 20
-"""Characters that string functions may make."""
+"""Maximum characters in the result of a string function."""
 
 PROPERTY_KEY_MAX: Final = 65_535
-"""Bytes of a label, type or property key."""
+"""Maximum bytes in a label, relationship type or property key."""
 
 VECTOR_DIMENSIONS_MAX: Final = 4_096
-"""As in Neo4j."""
+"""Maximum dimensions of a vector; the same as in Neo4j."""
 
 KNN_K_MAX: Final = 10_000
-"""Neighbours one vector search may be asked for."""
+"""Maximum neighbours that one vector search may request."""
 
 # --- execution ---------------------------------------------------------------
 
 BATCH_ROWS: Final = 16_384
-"""Rows in a batch: its columns stay in the second-level cache."""
+"""Rows per batch, chosen so that a batch's columns fit in the L2 cache."""
 
 EXPAND_ROWS_MAX: Final = 32_768
-"""Rows that one expand step may make before it hands them on."""
+"""Maximum rows that an expand step produces before passing them on."""
 
 KERNEL_ROWS_MIN: Final = 8
-"""Below this many rows functions are computed value by value faster than over arrays (measured crossover)."""
+"""Minimum rows for vectorised evaluation. Below this measured crossover, row-by-row evaluation is faster."""
 
 GROUPING_ROWS_MIN: Final = 64
-"""The same where rows are grouped, sorted or looked up in a set: arrays must be prepared for that."""
+"""Minimum rows for vectorised grouping, sorting and set lookup, which have a higher setup cost."""
 
 QUERY_MEMORY_BYTES: Final = 4 << 30
-"""What one statement may hold in sorts, groups, joins and barriers, in bytes of arrays and Python objects."""
+"""Maximum bytes of arrays and Python objects that a statement may hold in sorts, groups, joins and barriers."""
 
 SPILL_SHARE: Final = 4
-"""A sort, aggregation, DISTINCT or join that holds more than this part (a fourth) of the memory that the rest of its
-statement leaves goes on in a temporary file: sorting what it holds takes that much twice more."""
+"""A sort, aggregation, DISTINCT or join spills to a temporary file once it holds more than 1/4 of the memory that the
+rest of its statement leaves free. Sorting its data needs twice that amount in addition.
+"""
 
 QUERY_DISK_BYTES: Final = 64 << 30
-"""What one statement may have in temporary files."""
+"""Maximum bytes that a statement may hold in temporary files."""
 
 SORT_RUN_ROWS: Final = 65_536
-"""Rows that one step of a sort or grouping handles: some 10 ms, so that a cancelled statement stops soon."""
+"""Rows per step of a sort or grouping. A step takes about 10 ms, so a cancelled statement stops promptly."""
 
 VAR_LENGTH_HOPS_MAX: Final = 10_000
-"""Upper bound of a variable length that may be written."""
+"""Largest upper bound, in hops, that a variable-length pattern may specify."""
 
 CHEAPEST_PATHS_MAX: Final = 1_000
-"""Paths that ``db.path.kCheapest`` may be asked for: each takes a search for every relationship of the one before."""
+"""Maximum paths for ``db.path.kCheapest``. Each path costs one search per relationship of the previous path."""
 
 PLAN_CACHE_ENTRIES: Final = 1_000
-"""Plans kept at each level."""
+"""Maximum entries at each level of the plan cache."""
 
 PLAN_CACHE_TEXT_BYTES: Final = 100_000
-"""Longer texts are planned anew each time."""
+"""Maximum length of a cached statement. Longer statements are planned on every execution."""
 
 # --- storage -----------------------------------------------------------------
 
 SEGMENT_BYTES: Final = 16 << 20
-"""A log segment is full before it would grow beyond this; a record that is larger gets a segment of its own."""
+"""Maximum bytes in a log segment. A larger record gets a segment of its own."""
 
 SEGMENT_BYTES_FIRST: Final = 256 << 10
-"""The first log segment's size; each is twice as large as the one before, up to the size above."""
+"""Bytes in the first log segment. Each following segment doubles in size, up to ``SEGMENT_BYTES``."""
 
 RECORD_BYTES_MAX: Final = 1 << 30
-"""Payload of one log record."""
+"""Maximum payload bytes in a log record."""
 
 ORIGIN_TEXT_MAX: Final = 10_000
-"""Characters of each text that says who asked for a transaction and why: it stands in the log beside every change."""
+"""Maximum characters in a transaction's principal, tool, reason or request id, which are logged with its changes."""
 
 ANSWER_BYTES_MAX: Final = 256 << 10
-"""Answer of a write that is kept with its transaction, for a client that asks again."""
+"""Maximum bytes of a write's result that are stored with the transaction, to answer a client that retries."""
 
 DISK_RESERVE_BYTES: Final = 64 << 20
-"""Free bytes of the disk, or an eighth of a small one, that only deletes may use: below them all other writes fail."""
+"""Free disk bytes (an eighth of a small disk) reserved for deletes. With less free space, other writes fail."""
 
 CHECKPOINT_LOG_BYTES: Final = 256 << 20
-"""Log written since the last checkpoint that makes the next one due."""
+"""Bytes of log since the last checkpoint that trigger the next one."""
 
 CHECKPOINT_LOG_RECORDS: Final = 131_072
-"""Positions of the log since the last checkpoint that make the next one due. Replaying small transactions takes 5 to 6
-us each, so that any state of the past, and opening after a crash, is at most about 0.8 s of replay away."""
+"""Log positions since the last checkpoint that trigger the next one. A small transaction replays in 5 to 6 us, so
+crash recovery or reading a past state needs at most about 0.8 s of replay.
+"""
 
 HISTORY_VIEW_BYTES: Final = 256 << 20
-"""States of the past that are kept for the next who asks: the bytes of their own, beyond what is mapped from files."""
+"""Maximum bytes of cached past states, not counting memory mapped from files."""
 
 DECODED_CACHE_BYTES: Final = 128 << 20
-"""Values of an opened database that have no array of their own (long strings, lists, maps), decoded from its files."""
+"""Maximum bytes of long strings, lists and maps that are cached after being decoded from checkpoint files."""
 
 COLD_CACHE_BYTES: Final = 64 << 20
-"""Parts of compressed checkpoint files that stay decompressed for the next who reads them."""
+"""Maximum bytes of decompressed data cached from compressed checkpoint files."""
 
 HISTORY_MEMORY_BYTES: Final = 64 << 20
-"""Changesets that a database without a path keeps, so that its past can be read."""
+"""Maximum bytes of changesets that an in-memory database keeps for reading its history."""
 
 HISTORY_MARK_RECORDS: Final = 1_024
-"""Records of the log from one remembered place to the next: what a look-up by transaction or time reads at most."""
+"""Log records between entries of the sparse history index. Bounds the scan of a lookup by transaction or time."""
 
 DELTA_EDGES_MAX: Final = 262_144
-"""Relationships in the chained delta before it is folded into the base."""
+"""Maximum relationships in the adjacency delta before it is merged into the base."""
 
 UNDO_BYTES_MAX: Final = 512 << 20
-"""Undo kept for old snapshots; a reader older than that fails with SnapshotTooOld."""
+"""Maximum bytes of undo kept for old snapshots. A reader that needs more fails with SnapshotTooOld."""
 
 UNDO_AGE_MS_MAX: Final = 60 * 60 * 1000
-"""Likewise by age: who reads at one snapshot for longer than an hour has most likely forgotten about it."""
+"""Maximum age of undo in milliseconds. A snapshot held for over an hour has most likely been abandoned."""
 
 MISFIT_FRACTION: Final = 0.01
-"""Share of a typed column that may be of another type before the column becomes a list column."""
+"""Fraction of a typed column's values that may have another type before it becomes a list column."""
 
 HNSW_ROWS_MIN: Final = 8_192
-"""Vectors a segment needs before a graph pays; fewer are scanned exactly."""
+"""Minimum vectors for building an HNSW graph. Fewer vectors are searched by an exact scan."""
 
 IMPORT_RECORD_BYTES_MAX: Final = 64 << 20
-"""One line, record or element of an imported file: what is longer is rather a quote that nobody closed."""
+"""Maximum bytes in a line, record or element of an imported file. Longer ones usually mean an unclosed quote."""
 
 # --- server ------------------------------------------------------------------
 
 HTTP_BODY_BYTES_MAX: Final = 64 << 20
-"""Body of one HTTP request."""
+"""Maximum bytes in an HTTP request body."""
 
 FRAME_BYTES_MAX: Final = 64 << 20
-"""Payload of one frame of the wire protocol."""
+"""Maximum payload bytes in a frame of the wire protocol."""
 
 CONNECTIONS_MAX: Final = 4_096
-"""Open connections of one server."""
+"""Maximum open connections per server."""
 
 QUERY_TIMEOUT_MS: Final = 120_000
-"""Default time limit of a served statement."""
+"""Default timeout, in milliseconds, of a statement run through a server."""
 
 MCP_ROWS_MAX: Final = 1_000
-"""Rows that the MCP query tool returns at most."""
+"""Maximum rows that the MCP query tool returns."""
 
 MCP_REPLY_BYTES: Final = 30_000
-"""A reply over MCP, text and structured content together: less than 8,000 tokens, which every client lets through."""
+"""Maximum bytes of text and structured content in an MCP reply: under 8,000 tokens, which every client accepts."""

@@ -1,13 +1,13 @@
-"""The file by which one process at a time has a directory open, and what it tells the others.
+"""The lock file that gives one process at a time access to a data directory.
 
-The lock is the operating system's, so it ends with the process, however that ends. What the file says is true exactly
-while the lock is held: ``read_holder`` looks at both. Only the file's owner can read it, since the holder may write
-a secret there by which others reach it (``memoradb.sharing``).
+The operating system holds the lock and releases it however the process ends. The file's contents are valid only while
+it is locked, so ``read_holder`` checks both. Only the file's owner can read it, because the holder may store a secret
+there that other processes use to connect (``memoradb.sharing``).
 
     4711                 the holder's process id
-    name value           more lines, which the holder chooses
+    name value           further lines chosen by the holder
 
-Imports nothing that takes time: a command that only asks who has a directory must start quickly.
+This module avoids slow imports, so that commands which only look up the holder start quickly.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from typing import Final
 from .forks import keep_from_children
 
 LOCKED_OFFSET: Final = 1 << 30
-"""Where Windows locks a byte: it refuses to read what is locked, so that must lie far behind the text."""
+"""Offset of the byte locked on Windows. Locked bytes cannot be read there, so it lies far beyond the text."""
 
 NOTE_BYTES_MAX: Final = 4_096
 
 _FLAGS: Final = os.O_RDWR | os.O_CREAT | getattr(os, "O_BINARY", 0)
 
 _HELD: Final = frozenset((errno.EWOULDBLOCK, errno.EAGAIN, errno.EACCES))
-"""How systems say that another process has the lock. Any other failure means that there are no locks."""
+"""The errno values that mean another process holds the lock. Any other error means locking is unsupported."""
 
 if sys.platform == "win32":
     import msvcrt
@@ -42,7 +42,7 @@ if sys.platform == "win32":
         msvcrt.locking(descriptor, msvcrt.LK_UNLCK, 1)
 
     def _make_private(descriptor: int, path: str) -> bool:
-        """Let only the owner, the system and administrators at the file, as ``os.mkdir`` does for mode 0o700."""
+        """Restrict access to the owner, the system and administrators, as ``os.mkdir`` does for mode 0o700."""
         import ctypes
 
         security, files = ctypes.WinDLL("advapi32"), ctypes.WinDLL("kernel32")
@@ -65,7 +65,7 @@ else:
         fcntl.flock(descriptor, fcntl.LOCK_UN)
 
     def _make_private(descriptor: int, path: str) -> bool:
-        """Mode 0600; whether the file is this user's and has it. Some disks keep no modes."""
+        """Set mode 0600 and return whether the file is private to this user. Some file systems ignore modes."""
         with suppress(OSError):
             os.fchmod(descriptor, 0o600)
         found = os.fstat(descriptor)
@@ -73,7 +73,7 @@ else:
 
 
 class LockHeld(Exception):
-    """Another process has the lock; ``holder`` is what it wrote."""
+    """Another process holds the lock; ``holder`` is the text of the lock file."""
 
     def __init__(self, holder: str) -> None:
         super().__init__(holder)
@@ -81,15 +81,15 @@ class LockHeld(Exception):
 
 
 class LockFile:
-    """The lock, held from the start until ``release``.
+    """An exclusive lock, held from construction until ``release``.
 
     Raises:
-        LockHeld: another process has it.
-        OSError: the file cannot be made, or its file system has no locks.
+        LockHeld: another process holds the lock.
+        OSError: the file cannot be created, or its file system does not support locks.
     """
 
     def __init__(self, path: str, note: str = "") -> None:
-        """``note``: lines for the others; left out where somebody else could read them."""
+        """Acquire the lock and write ``note`` to the file, unless other users could read it."""
         self._pid = os.getpid()
         self._descriptor = os.open(path, _FLAGS, 0o600)
         try:
@@ -107,38 +107,38 @@ class LockFile:
 
     @property
     def is_inherited(self) -> bool:
-        """Whether this process is a forked child of the one that has the lock."""
+        """Whether this process is a forked child of the lock's holder."""
         return os.getpid() != self._pid
 
     def fileno(self) -> int:
-        """The descriptor; negative once it is released."""
+        """Return the descriptor, or a negative number after ``release``."""
         return self._descriptor
 
     def write(self, note: str) -> None:
-        """Change what the others read."""
+        """Replace the note that other processes read from the lock file."""
         text = f"{os.getpid()}\n{note}\n".encode()
-        with suppress(OSError):  # on a full disk: it must open all the same, so that something can be deleted
+        with suppress(OSError):  # a database on a full disk must still open, so that data can be deleted
             os.lseek(self._descriptor, 0, os.SEEK_SET)
-            # Cut off only afterwards: a reader finds the old lines or the new ones, and never none.
+            # Truncate after writing, so that a reader sees the old or the new text but never an empty file.
             os.write(self._descriptor, text.ljust(os.fstat(self._descriptor).st_size, b"\n"))
             os.ftruncate(self._descriptor, len(text))
 
     def release(self) -> None:
-        """Let others in; a second time is no error."""
+        """Release the lock; idempotent."""
         if self._descriptor >= 0:
             descriptor, self._descriptor = self._descriptor, -1
             with suppress(OSError):
                 os.ftruncate(descriptor, 0)
             with suppress(OSError):
-                _unlock(descriptor)  # closing alone would not do it where a forked child still has the file open
+                _unlock(descriptor)  # closing is not enough if a forked child still has the file open
             os.close(descriptor)
 
 
 def read_holder(path: str) -> str | None:
-    """What the process that holds the lock wrote; None where nobody holds it.
+    """Return the text written by the lock's holder, or None if the lock is free.
 
     Raises:
-        OSError: the file cannot be read, or its file system has no locks.
+        OSError: the file cannot be read, or its file system does not support locks.
     """
     try:
         descriptor = os.open(path, os.O_RDONLY | getattr(os, "O_BINARY", 0))
@@ -158,7 +158,7 @@ def read_holder(path: str) -> str | None:
 
 
 def _read(descriptor: int) -> str:
-    """The text; empty where even that is refused."""
+    """Return the file's text, or an empty string if it cannot be read."""
     try:
         os.lseek(descriptor, 0, os.SEEK_SET)
         return os.read(descriptor, NOTE_BYTES_MAX).decode("utf-8", "replace").strip()

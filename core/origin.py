@@ -1,4 +1,4 @@
-"""Who asked for a transaction, and why: what the log keeps beside the changes."""
+"""Audit metadata that the log stores with a transaction's changes."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from .limits import ORIGIN_TEXT_MAX
 
 
 class Origin(Struct, frozen=True):
-    """Where a transaction comes from; all of it may be unknown.
+    """The client, tool and reason behind a transaction. Every field is optional.
 
     >>> Origin("claude", tool="store").updated(Origin(tool="update", reason="a correction"))
     Origin(principal='claude', tool='update', reason='a correction', request=None, answer=None)
@@ -18,13 +18,13 @@ class Origin(Struct, frozen=True):
     principal: str | None = None
     """The client's name."""
     tool: str | None = None
-    """The operation or procedure that asked."""
+    """The operation or procedure that requested the transaction."""
     reason: str | None = None
-    """A sentence."""
+    """A one-sentence explanation of the change."""
     request: str | None = None
-    """The id of a write that is sent again where its answer got lost."""
+    """The idempotency key that identifies a write when the client resends it after a lost reply."""
     answer: bytes | None = None
-    """What that write answered. Kept up to ``limits.ANSWER_BYTES_MAX`` bytes."""
+    """The write's encoded result, stored if it is at most ``limits.ANSWER_BYTES_MAX`` bytes."""
 
     def __post_init__(self) -> None:
         for name in ("principal", "tool", "reason", "request"):
@@ -35,7 +35,7 @@ class Origin(Struct, frozen=True):
             raise TypeMismatch(f"The answer of a transaction is bytes, not a Python {type(self.answer).__name__}.")
 
     def updated(self, other: Origin) -> Origin:
-        """This one, with what ``other`` knows."""
+        """Return a copy in which the fields that are set in ``other`` take precedence."""
         known = {name: value for name, value in structs.asdict(other).items() if value is not None}
         return structs.replace(self, **known)
 

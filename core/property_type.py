@@ -1,9 +1,9 @@
-"""The types that a property can be required to have: closed names, lists of one, and alternatives.
+"""The types that a constraint can require of a property: scalars, lists of one scalar type, and unions.
 
-INTEGER            STRING | BOOLEAN            LIST<FLOAT NOT NULL>
+Examples: ``INTEGER``, ``STRING | BOOLEAN``, ``LIST<FLOAT NOT NULL>``.
 """
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownArgumentType=false
 
 from __future__ import annotations
@@ -45,23 +45,23 @@ NAMES: Final = {
     "POINT": "POINT",
     "VECTOR": "VECTOR",
 }
-"""Type names as they may be written, and as they are shown."""
+"""The canonical name for each accepted spelling of a type."""
 
 _KIND_NAMES: Final = {Kind.BOOLEAN: "BOOLEAN", Kind.INTEGER: "INTEGER", Kind.FLOAT: "FLOAT"}
 
 
 class PropertyType(Struct, frozen=True):
-    """Alternatives: names of scalars, and of what lists hold."""
+    """A union type, given by the names of its scalar types and of its lists' element types."""
 
     scalars: frozenset[str]
     lists: frozenset[str]
 
     @staticmethod
     def parse(text: str) -> PropertyType:
-        """A type as written, in any case.
+        """Parse a type expression, ignoring case.
 
         Raises:
-            ValueError: it is no type that a property can have; the message says why.
+            ValueError: the text is not a valid property type.
 
         >>> str(PropertyType.parse("list<int not null> | string"))
         'STRING | LIST<INTEGER NOT NULL>'
@@ -84,7 +84,7 @@ class PropertyType(Struct, frozen=True):
         return " | ".join((*sorted(self.scalars), *lists))
 
     def admits(self, value: Value) -> bool:
-        """Whether a property may have this value; null it may always."""
+        """Return whether ``value`` has this type. Null is always allowed."""
         if value is None:
             return True
         if type(value) is not list:
@@ -93,7 +93,7 @@ class PropertyType(Struct, frozen=True):
         return bool(self.lists) if not kinds else len(kinds) == 1 and kinds <= self.lists
 
     def admits_column(self, column: Column) -> bool | None:
-        """Whether every value of a typed column is admitted; None where only looking at each can tell."""
+        """Return whether a typed column has this type, or None if its values must be checked one by one."""
         if isinstance(column, TypedColumn):
             return _KIND_NAMES.get(column.kind) in self.scalars
         if isinstance(column, StringColumn):

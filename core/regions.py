@@ -1,9 +1,11 @@
-"""Large arrays in memory of their own, whose pages files may take the place of.
+"""Regions: large arrays in their own memory mapping, whose pages can be replaced by file pages.
 
-A region is reserved with room to grow, and what was never touched takes no memory. Once a checkpoint has written a
-part of it, ``Vfs.map_over`` lets the file's pages stand in for it: the addresses stay, so readers notice nothing, and
-a later write copies one page alone. Small arrays are plain ones, and on Windows all are: it can neither reserve memory
-nor put a file's pages in the place of some, so that files are read into arrays there, and those stay in memory.
+A region reserves room to grow, and untouched pages use no memory. After a checkpoint has written part of a region,
+``Vfs.map_over`` maps the file over that part. Addresses do not change, so readers are unaffected, and a later write
+copies only one page.
+
+Small arrays are ordinary numpy arrays. So are all arrays on Windows, where memory cannot be reserved and remapped in
+this way; files are read into arrays there and stay in memory.
 """
 
 from __future__ import annotations
@@ -16,17 +18,17 @@ import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
 CHUNK_ROWS = 1 << 17
-"""Rows of a column that one data file holds: changing one value writes so many anew. A multiple of every page size."""
+"""Rows of a column per data file; changing one value rewrites them all. A multiple of every page size."""
 
 REGION_BYTES = 1 << 18
-"""Arrays from this size on are regions."""
+"""Minimum size in bytes of an array that is allocated as a region."""
 
 PAGE_BYTES = 1 << 14
-"""What is mapped begins and ends at multiples of it: the largest page size in use."""
+"""Alignment of mapped ranges in bytes: the largest page size in use."""
 
 
 def allocate(rows: int, dtype: DTypeLike) -> NDArray[Any]:
-    """Zeros; a region if they are many.
+    """Allocate a zero-filled array, as a region if it is large enough.
 
     >>> allocate(3, np.int8).tolist()
     [0, 0, 0]
@@ -39,7 +41,7 @@ def allocate(rows: int, dtype: DTypeLike) -> NDArray[Any]:
 
 
 def is_region(array: NDArray[Any]) -> bool:
-    """Whether ``array`` begins at a page of a region, so that a file's pages can take its place.
+    """Return whether ``array`` starts on a page boundary of a region, so that a file can be mapped over it.
 
     >>> is_region(allocate(1 << 20, np.int8)), is_region(np.zeros(1 << 20, np.int8))
     (True, False)

@@ -1,7 +1,7 @@
-"""Optimistic work: run it again where another transaction was first.
+"""Retry of optimistic transactions after a conflict.
 
-Losers that begin again at once meet again: each waits a random while first, up to a bound that doubles with every loss
-("full jitter"), so that even many contenders for one element soon come one after another.
+Transactions that retry immediately would conflict again. Each one therefore waits a random time, up to a bound that
+doubles with every failure (exponential backoff with full jitter).
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ X = TypeVar("X")
 T = TypeVar("T")
 
 ATTEMPTS: Final = 10
-"""How often work is tried unless told otherwise: with the pauses below, for about a quarter of a second."""
+"""Default number of attempts. The pauses between them add up to about a quarter of a second."""
 
 PAUSE_FIRST_NS: Final = 1_000_000
-"""Bound of the pause after the first loss: a transaction takes about as long."""
+"""Maximum pause after the first failure, in nanoseconds: about the duration of a transaction."""
 
 PAUSE_MAX_NS: Final = 100_000_000
-"""Bound of any pause."""
+"""Upper bound of any pause, in nanoseconds."""
 
 
 def run_retried(
@@ -34,11 +34,11 @@ def run_retried(
     clock: Clock,
     random: Random,
 ) -> T:
-    """``work`` in a transaction of ``begin``'s, again where that lost to another one, ``attempts`` times at most.
+    """Run ``work`` in a transaction from ``begin``, making up to ``attempts`` attempts on retryable errors.
 
     Raises:
-        MemoraDBError: it lost every time, or cannot be tried again.
-        ConfigurationError: less than one attempt was asked for.
+        MemoraDBError: the last attempt failed, or the error is not retryable.
+        ConfigurationError: ``attempts`` is less than 1.
     """
     for attempt in range(1, attempts + 1):
         try:

@@ -1,4 +1,4 @@
-"""Randomness as an argument."""
+"""Injectable sources of randomness, so that tests can be deterministic."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ class Random(Protocol):
     """A source of random values."""
 
     def random(self) -> float:
-        """Uniform in [0, 1)."""
+        """Return a uniformly distributed float in [0, 1)."""
         ...
 
     def bytes(self, count: int) -> bytes:
-        """``count`` random bytes."""
+        """Return ``count`` random bytes."""
         ...
 
 
 class SystemRandom:
-    """The operating system's randomness."""
+    """A random source backed by the operating system."""
 
     def __init__(self) -> None:
         self._source = random.SystemRandom()
@@ -32,7 +32,7 @@ class SystemRandom:
 
 
 class SeededRandom:
-    """The same values for the same seed, in every process.
+    """A deterministic random source: a seed gives the same values in every process.
 
     >>> SeededRandom(7).random() == SeededRandom(7).random()
     True
@@ -49,7 +49,7 @@ class SeededRandom:
 
 
 def uuid4(source: Random) -> str:
-    """A random UUID (RFC 9562, version 4) as text.
+    """Return a random UUID (RFC 9562, version 4) as text.
 
     >>> uuid4(SeededRandom(1))[14]
     '4'

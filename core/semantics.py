@@ -1,17 +1,17 @@
-"""The law: what equality, order, logic and arithmetic mean for single values.
+"""The reference semantics of equality, ordering and logic for single values.
 
-openCypher has four relations over values (CIP2016-06-14), and mixing them up is the classic mistake:
+openCypher defines four relations over values (CIP2016-06-14), which are easy to confuse:
 
 * *equality* (``=``) is three-valued: null if either side is null, false across types, ``1 = 1.0``, NaN equals nothing;
 * *comparability* (``<``) is null across types and false for NaN;
-* *orderability* (ORDER BY, min, max) is a total order over everything;
-* *equivalence* (DISTINCT, grouping) is equality with null the same as null and NaN the same as NaN.
+* *orderability* (ORDER BY, min, max) is a total order over all values;
+* *equivalence* (DISTINCT, grouping) is like equality, except that null matches null and NaN matches NaN.
 
-Kernels over arrays are proven equal to these functions by property tests. Arithmetic is in ``core.arithmetic``,
-conversion in ``core.coercion``; both are re-exported here.
+Property tests check the vectorised kernels against these functions. Arithmetic is in ``core.arithmetic`` and type
+conversion in ``core.coercion``.
 """
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ TYPE_NAMES: Final[dict[type, str]] = {
 
 
 def type_name(value: Value) -> str:
-    """The MemQL type of a value, in capitals."""
+    """Return the upper-case name of a value's MemQL type."""
     return TYPE_NAMES.get(type(value), type(value).__name__.upper())
 
 
@@ -66,20 +66,20 @@ def type_name(value: Value) -> str:
 
 
 def truth(value: Value, what: str = "a predicate") -> Truth:
-    """``value`` as a truth value; TypeMismatch where it is none."""
+    """Return ``value`` if it is true, false or null; otherwise raise TypeMismatch."""
     if value is None or value is True or value is False:
         return value
     raise TypeMismatch(f"{what.capitalize()} must be true, false or null, not {type_name(value)}.")
 
 
 def not_(a: Value) -> Truth:
-    """Three-valued NOT."""
+    """Evaluate NOT in three-valued logic."""
     value = truth(a, "NOT's operand")
     return None if value is None else not value
 
 
 def and_(a: Value, b: Value) -> Truth:
-    """Three-valued AND of two evaluated operands."""
+    """Evaluate AND in three-valued logic, without short-circuiting."""
     x, y = truth(a, "AND's operand"), truth(b, "AND's operand")
     if x is False or y is False:
         return False
@@ -87,7 +87,7 @@ def and_(a: Value, b: Value) -> Truth:
 
 
 def or_(a: Value, b: Value) -> Truth:
-    """Three-valued OR of two evaluated operands."""
+    """Evaluate OR in three-valued logic, without short-circuiting."""
     x, y = truth(a, "OR's operand"), truth(b, "OR's operand")
     if x is True or y is True:
         return True
@@ -95,7 +95,7 @@ def or_(a: Value, b: Value) -> Truth:
 
 
 def xor_(a: Value, b: Value) -> Truth:
-    """Three-valued exclusive or."""
+    """Evaluate XOR in three-valued logic."""
     x, y = truth(a, "XOR's operand"), truth(b, "XOR's operand")
     return None if x is None or y is None else x is not y
 
@@ -104,7 +104,7 @@ def xor_(a: Value, b: Value) -> Truth:
 
 
 def equals(a: Value, b: Value) -> Truth:
-    """``a = b``.
+    """Evaluate ``a = b`` in three-valued logic.
 
     >>> equals(1, 1.0), equals([1, None], [1, 2]), equals([1], [1, None]), equals("1", 1)
     (True, None, False, False)
@@ -124,7 +124,7 @@ def equals(a: Value, b: Value) -> Truth:
 
 
 def is_equal_to_itself(value: Value) -> bool:
-    """Whether anything is equal to a value: nothing is to null, to NaN, and to a list with one of them.
+    """Return whether ``value = value`` is true. It is not for null, NaN and lists that contain either.
 
     >>> is_equal_to_itself([1, "a"]), is_equal_to_itself([float("nan")])
     (True, False)
@@ -135,7 +135,7 @@ def is_equal_to_itself(value: Value) -> bool:
 
 
 def is_property_key(key: str) -> bool:
-    """Whether a property can be called so."""
+    """Return whether ``key`` is a valid property key: not empty and at most ``PROPERTY_KEY_MAX`` bytes."""
     if 0 < len(key) <= PROPERTY_KEY_MAX // 4:  # no character has more than four bytes
         return True
     return 0 < len(key.encode("utf-8", "surrogatepass")) <= PROPERTY_KEY_MAX
@@ -166,13 +166,13 @@ def _maps_equal(a: dict[str, Value], b: dict[str, Value]) -> Truth:
 
 
 def not_equals(a: Value, b: Value) -> Truth:
-    """``a <> b``."""
+    """Evaluate ``a <> b`` in three-valued logic."""
     same = equals(a, b)
     return None if same is None else not same
 
 
 def in_list(a: Value, items: Value) -> Truth:
-    """``a IN items``.
+    """Evaluate ``a IN items`` in three-valued logic.
 
     >>> in_list(3, [1, None]), in_list(None, []), in_list(1, [None, 1])
     (None, False, True)
@@ -194,7 +194,7 @@ def in_list(a: Value, items: Value) -> Truth:
 
 
 def compare(a: Value, b: Value) -> int | None:
-    """-1, 0 or 1 where the two are comparable, None where not (null, NaN, different types)."""
+    """Return -1, 0 or 1, or None if the values are not comparable (null, NaN, different types)."""
     if a is None or b is None:
         return None
     ta, tb = type(a), type(b)
@@ -270,7 +270,7 @@ _NULL_RANK: Final = 18
 
 
 def order_key(value: Value) -> tuple[Any, ...]:
-    """A key that sorts any values together: ascending orderability.
+    """Return a sort key that implements the ascending ORDER BY order across all types.
 
     map < node < relationship < list < path < temporal < duration < point < string < boolean < number < NaN < null.
 
@@ -286,7 +286,7 @@ def order_key(value: Value) -> tuple[Any, ...]:
         return (_NAN_RANK,) if value != value else (16, value)
     rank = _RANKS[kind]
     if kind is list:
-        # A shorter list is before a longer one that it begins: an end marker below every key's rank.
+        # The end marker sorts below every rank, so a prefix sorts before the longer list.
         return (rank, *[order_key(v) for v in value], (-1,))
     if kind is dict:
         return (rank, *[(k, order_key(value[k])) for k in sorted(value)])
@@ -313,7 +313,7 @@ def compare_order(a: Value, b: Value) -> int:
 
 
 def equivalence_key(value: Value) -> Any:
-    """A hashable key: equal for two values exactly when they are equivalent.
+    """Return a hashable key that is equal for two values exactly when they are equivalent.
 
     >>> equivalence_key(1) == equivalence_key(1.0), equivalence_key(True) == equivalence_key(1)
     (True, False)
@@ -336,7 +336,7 @@ def equivalence_key(value: Value) -> Any:
 
 
 def property_of(subject: Value, key: str) -> Value:
-    """``subject.key`` of a map, temporal value, duration or point."""
+    """Evaluate ``subject.key`` for a map, temporal value, duration or point."""
     if subject is None:
         return None
     if type(subject) is dict:
@@ -347,7 +347,7 @@ def property_of(subject: Value, key: str) -> Value:
 
 
 def index(subject: Value, position: Value) -> Value:
-    """``subject[position]`` of a list or map.
+    """Evaluate ``subject[position]`` for a list or map.
 
     >>> index([1, 2, 3], -1), index([1], 5), index({"a": 1}, "a")
     (3, None, 1)
@@ -368,7 +368,7 @@ def index(subject: Value, position: Value) -> Value:
 
 
 def slice_list(subject: Value, low: Value, high: Value, has_low: bool = True, has_high: bool = True) -> Value:
-    """``subject[low..high]``; a missing bound is open, a null one gives null."""
+    """Evaluate ``subject[low..high]``. An omitted bound is open, and a null bound gives null."""
     if subject is None or (has_low and low is None) or (has_high and high is None):
         return None
     if type(subject) is not list:
@@ -383,23 +383,23 @@ def slice_list(subject: Value, low: Value, high: Value, has_low: bool = True, ha
 
 
 def starts_with(a: Value, b: Value) -> Truth:
-    """``a STARTS WITH b``; null unless both are strings."""
+    """Evaluate ``a STARTS WITH b``; the result is null unless both are strings."""
     return a.startswith(b) if type(a) is str and type(b) is str else None
 
 
 def ends_with(a: Value, b: Value) -> Truth:
-    """``a ENDS WITH b``."""
+    """Evaluate ``a ENDS WITH b``; the result is null unless both are strings."""
     return a.endswith(b) if type(a) is str and type(b) is str else None
 
 
 def contains(a: Value, b: Value) -> Truth:
-    """``a CONTAINS b``."""
+    """Evaluate ``a CONTAINS b``; the result is null unless both are strings."""
     return b in a if type(a) is str and type(b) is str else None
 
 
 @lru_cache(maxsize=256)
 def compile_regex(pattern: str) -> re.Pattern[str]:
-    """A regular expression, compiled once; ArgumentError where it is none."""
+    """Compile and cache a regular expression; raise ArgumentError if it is invalid."""
     try:
         return re.compile(pattern)
     except (re.error, RecursionError, OverflowError) as error:
@@ -407,7 +407,7 @@ def compile_regex(pattern: str) -> re.Pattern[str]:
 
 
 def matches(a: Value, pattern: Value) -> Truth:
-    """``a =~ pattern``: the whole string matches."""
+    """Evaluate ``a =~ pattern``. The pattern must match the whole string."""
     if a is None or pattern is None:
         return None
     if type(pattern) is not str:
@@ -423,7 +423,7 @@ _SCALARS: Final = frozenset(
 
 
 def check_storable(value: Value) -> None:
-    """TypeMismatch unless ``value`` may be a property: a scalar, or a list of scalars of one type."""
+    """Raise TypeMismatch unless ``value`` can be stored as a property: a scalar or a homogeneous list of them."""
     kind = type(value)
     if kind in _SCALARS or value is None:
         return

@@ -1,11 +1,11 @@
-"""Values as bytes and back: compact, deterministic, checked.
+"""Compact, deterministic binary serialisation of values and columns.
 
-Equal values give equal bytes on every machine: map keys are sorted, NaN has one form. A tag byte comes first; the
-format's version stands in the files that hold values. Decoding believes nothing: every length is checked against what
-is there, depth is bounded, and whatever is wrong is a ``CorruptionError``.
+A value encodes to the same bytes on every machine: map keys are sorted and NaN is canonical. Each value starts with a
+tag byte; the format version is stored in the enclosing file. The decoder does not trust its input: it checks every
+length, bounds the nesting depth, and raises ``CorruptionError`` for malformed data.
 """
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def _integer(out: bytearray, value: int) -> None:
 
 
 def encode_into(out: bytearray, value: Value, depth: int = 0) -> None:
-    """Append ``value``; TypeMismatch for what is no value, LimitError where it nests too deep."""
+    """Append the encoding of ``value``; raise TypeMismatch if unsupported, LimitError if nested too deeply."""
     kind = type(value)
     if value is None:
         out.append(_NULL)
@@ -124,14 +124,14 @@ def _encode_other(out: bytearray, value: Value) -> None:
 
 
 def encode(value: Value) -> bytes:
-    """``value`` as bytes."""
+    """Encode ``value`` as bytes."""
     out = bytearray()
     encode_into(out, value)
     return bytes(out)
 
 
 class _Reader:
-    """Decodes with every length checked."""
+    """A decoding cursor that bounds-checks every read."""
 
     def __init__(self, data: bytes | memoryview, position: int) -> None:
         self._data = data
@@ -162,7 +162,7 @@ class _Reader:
             raise CorruptionError("Encoded text is not UTF-8.") from None
 
     def count(self, least: int) -> int:
-        """A number of items that take at least ``least`` bytes each."""
+        """Read an item count and check that the remaining input has at least ``least`` bytes per item."""
         count = self.varint()
         if count * least > len(self._data) - self.position:
             raise CorruptionError("Encoded data names more items than it holds.")
@@ -242,14 +242,14 @@ class _Reader:
 
 
 def decode_from(data: bytes | memoryview, position: int) -> tuple[Value, int]:
-    """The value at ``position``, and where it ends."""
+    """Decode the value at ``position`` and return it with its end offset."""
     reader = _Reader(data, position)
     value = reader.value()
     return value, reader.position
 
 
 def decode(data: bytes | memoryview) -> Value:
-    """The one value that ``data`` is.
+    """Decode ``data``, which must contain exactly one value.
 
     >>> decode(encode({"a": [1, 2.5, None], "b": "x"}))
     {'a': [1, 2.5, None], 'b': 'x'}
@@ -284,7 +284,7 @@ _KIND_TAGS: Final = {
 
 
 def _encode_temporals(out: bytearray, column: TemporalColumn) -> None:
-    """Array by array, each in the narrowest integers that hold what is not null; zones by offset, then by name."""
+    """Write the zones by offset and name, then each array's non-null values in the narrowest integer type."""
     out += bytes((_COLUMN_TEMPORAL, _KIND_TAGS[column.kind]))
     write_varint(out, len(column))
     mask = column.mask
@@ -346,7 +346,7 @@ def _decode_temporals(reader: _Reader) -> Column:
 
 
 def _as_temporal(column: Column) -> TemporalColumn | None:
-    """``column`` in the typed form of dates and times, where it has one and any value."""
+    """Return ``column`` as a temporal column, or None if it has other types or no non-null value."""
     if isinstance(column, ListColumn):
         first = next((v for v in column.items if v is not None), None)
         column = lift(column.items) if type(first) in KINDS else column
@@ -359,9 +359,10 @@ _STRINGS: Final = frozenset((str, type(None)))
 
 
 def encode_column(column: Column) -> bytes:
-    """A column of plain values: numbers and temporal values as raw little-endian arrays, strings as lengths and UTF-8.
+    """Encode a column of storable values.
 
-    What is of one type takes its compact form; anything else is written value by value.
+    Columns of one type are compact: numbers and temporal values become little-endian arrays, and strings become lengths
+    followed by UTF-8. Other columns are written value by value.
     """
     out = bytearray()
     count = len(column)
@@ -404,7 +405,7 @@ def encode_column(column: Column) -> bytes:
             out.append(_COLUMN_VECTOR)
             write_varint(out, count)
             write_varint(out, size)
-            with np.errstate(over="ignore"):  # what 32 bits cannot hold becomes infinite, so is not exact
+            with np.errstate(over="ignore"):  # overflow gives infinity, which fails the exactness check below
                 single = matrix.astype("<f4")
             exact = bool((single.astype("<f8") == matrix).all())
             out.append(1 if exact else 0)
@@ -418,7 +419,7 @@ def encode_column(column: Column) -> bytes:
 
 
 def decode_column(data: bytes | memoryview) -> Column:
-    """The inverse of ``encode_column``; CorruptionError for anything else."""
+    """Decode the output of ``encode_column``; raise CorruptionError if it is malformed."""
     reader = _Reader(data, 0)
     column = _column(reader)
     if reader.position != len(data):

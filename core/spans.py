@@ -1,4 +1,4 @@
-"""Where in a query's text something stands, and the caret that shows it."""
+"""Source locations in query text, and the carets that point to them in error messages."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from msgspec.structs import astuple
 
 
 class Span(Struct, frozen=True):
-    """Offsets of the first character and of the one after the last."""
+    """A half-open range of character offsets in the query text."""
 
     start: int
     end: int
@@ -20,9 +20,9 @@ NOWHERE: Final = Span(0, 0)
 
 
 class Located(Struct, frozen=True):
-    """A node of a tree whose last field, ``span``, tells where it stands in the text.
+    """Base class of tree nodes whose last field, ``span``, is their source location.
 
-    Nodes that say the same are equal, and look the same, wherever they stand.
+    Equality, hashing and ``repr`` ignore the span.
     """
 
     def __eq__(self, other: object) -> bool:
@@ -41,7 +41,7 @@ def _said(node: Struct) -> tuple[object, ...]:
 
 
 class Position(Struct, frozen=True):
-    """A place for people: offset from 0, line and column from 1."""
+    """A source position for display: a zero-based offset with a one-based line and column."""
 
     offset: int
     line: int
@@ -49,7 +49,7 @@ class Position(Struct, frozen=True):
 
 
 def position_of(text: str, offset: int) -> Position:
-    r"""Line and column of ``offset`` in ``text``.
+    r"""Return the line and column of ``offset`` in ``text``.
 
     >>> position_of("MATCH (n)\nRETURN m", 17)
     Position(offset=17, line=2, column=8)
@@ -59,9 +59,9 @@ def position_of(text: str, offset: int) -> Position:
 
 
 def render_caret(text: str, span: Span, width: int = 100) -> str:
-    """The line of ``text`` that ``span`` starts in, and carets under the span; long lines are cut around it.
+    """Render the line in which ``span`` starts, with carets under the span.
 
-    What a terminal could not show, or would take for a command, is shown as a replacement character.
+    Long lines are trimmed around the span. Unprintable and control characters become replacement characters.
 
     >>> print(render_caret("RETURN frend.age", Span(7, 12)))
       RETURN frend.age
@@ -90,14 +90,14 @@ def _visible(character: str) -> str:
 
 
 def _columns(text: str) -> int:
-    """How many columns of a terminal ``text`` takes: wide characters two, combining ones none."""
+    """Return the terminal width of ``text``: wide characters count as two columns, combining ones as zero."""
     if text.isascii():
         return len(text)
     return sum(0 if unicodedata.combining(c) else 2 if unicodedata.east_asian_width(c) in "WF" else 1 for c in text)
 
 
 def shortened(text: str, length: int = 40) -> str:
-    """``text`` for a message: on one line, cut where it is longer, with nothing that cannot be printed.
+    """Return ``text`` as a single printable line of at most ``length`` characters, for use in messages.
 
     >>> shortened("x" * 100, 10)
     'xxxxxxx...'

@@ -22,11 +22,11 @@ CRS_NAMES: Final = {
     CARTESIAN_3D: "cartesian-3d",
 }
 EARTH_RADIUS_M: Final = 6_378_140.0
-"""As Neo4j's haversine takes it."""
+"""The Earth's radius in metres, as used by Neo4j's haversine distance."""
 
 
 class Point(Struct, frozen=True, gc=False):
-    """A place: ``coordinates`` are (x, y[, z]), for WGS 84 (longitude, latitude[, height])."""
+    """A spatial point. ``coordinates`` are (x, y[, z]), or (longitude, latitude[, height]) for WGS 84."""
 
     srid: int
     coordinates: tuple[float, ...]
@@ -37,7 +37,7 @@ class Point(Struct, frozen=True, gc=False):
         return f"point({{{parts}, crs: '{CRS_NAMES[self.srid]}'}})"
 
     def component(self, key: str) -> Value:
-        """x, y, z, longitude, latitude, height, crs or srid; None for anything else."""
+        """Return the component x, y, z, longitude, latitude, height, crs or srid; None if the point lacks it."""
         geographic = self.srid in (WGS_84, WGS_84_3D)
         match key:
             case "crs":
@@ -54,7 +54,7 @@ class Point(Struct, frozen=True, gc=False):
 
 
 def point_from_map(parts: dict[str, Value]) -> Point | None:
-    """``point({...})``; None where a coordinate is null."""
+    """Evaluate ``point({...})``; return None if a coordinate is null."""
     if any(parts.get(k, 0) is None for k in ("x", "y", "z", "longitude", "latitude", "height")):
         return None
     geographic = "longitude" in parts or "latitude" in parts
@@ -86,7 +86,7 @@ def point_from_map(parts: dict[str, Value]) -> Point | None:
 
 
 def distance(a: Point, b: Point) -> float | None:
-    """Metres on the sphere (haversine) for WGS 84, Euclidean otherwise; None across systems."""
+    """Return the haversine distance in metres for WGS 84, else the Euclidean one; None if the SRIDs differ."""
     if a.srid != b.srid:
         return None
     if a.srid in (CARTESIAN, CARTESIAN_3D):
@@ -105,7 +105,7 @@ def distance(a: Point, b: Point) -> float | None:
 
 
 def within_box(point: Point, low: Point, high: Point) -> bool | None:
-    """Whether ``point`` lies in the box between two corners; None across systems."""
+    """Return whether ``point`` lies in the box between two corners, or None if the SRIDs differ."""
     if not point.srid == low.srid == high.srid:
         return None
     return all(a <= p <= b for p, a, b in zip(point.coordinates, low.coordinates, high.coordinates, strict=True))

@@ -1,8 +1,8 @@
-"""Dates and times on integers: years to 999,999,999, nanoseconds, offsets to the second, IANA zones.
+"""Date and time types with years up to 999,999,999, nanosecond precision, UTC offsets and IANA zones.
 
-Python's ``datetime`` holds neither the years nor the nanoseconds, so these are our own: frozen, slotted, compared by
-``sort_key``. ``str()`` is openCypher's toString. Making them from maps, text and each other is in
-``core.temporal_build``; the names are re-exported here.
+Python's ``datetime`` supports neither this range nor this precision, so these types are frozen structs of integers.
+They are ordered by ``sort_key``, and ``str()`` is openCypher's toString. ``core.temporal_build`` constructs them from
+maps, text and other temporal values.
 """
 
 from __future__ import annotations
@@ -75,7 +75,7 @@ def _time_component(ns: int, key: str) -> Value:
 
 
 def format_offset(seconds: int) -> str:
-    """``Z``, ``+01:00`` or ``+00:53:28``."""
+    """Format a UTC offset as ``Z``, ``+01:00`` or ``+00:53:28``."""
     if seconds == 0:
         return "Z"
     sign, rest = ("-", -seconds) if seconds < 0 else ("+", seconds)
@@ -117,13 +117,13 @@ def _format_time(ns: int) -> str:
 
 
 def _truncated_days(duration: Duration) -> int:
-    """Whole days of a duration's time part, towards zero: what a date feels of hours."""
+    """Return the whole days in a duration's time part, truncated towards zero."""
     total = duration.time_ns
     return total // DAY_NS if total >= 0 else -(-total // DAY_NS)
 
 
 class Date(Struct, frozen=True, gc=False):
-    """A day: ``days`` since 1970-01-01."""
+    """A calendar date, stored as ``days`` since 1970-01-01."""
 
     days: int
 
@@ -131,25 +131,25 @@ class Date(Struct, frozen=True, gc=False):
         return _format_date(self.days)
 
     def sort_key(self) -> tuple[int, ...]:
-        """Chronological."""
+        """Return a key that sorts chronologically."""
         return (self.days,)
 
     def component(self, key: str) -> Value:
-        """``d.year`` and kin; None for what a date has not."""
+        """Return a component such as ``year``, or None if dates have no such component."""
         return _date_component(self.days, key)
 
     def plus(self, duration: Duration) -> Date:
-        """Months, then days; of the time part only whole days."""
+        """Add a duration's months, then its days, then the whole days of its time part."""
         days = add_months(self.days, duration.months) if duration.months else self.days
         return Date(_checked_days(days + duration.days + _truncated_days(duration)))
 
     def to_python(self) -> python_datetime.date:
-        """``datetime.date``; OverflowError outside the years 1 to 9999."""
+        """Convert to ``datetime.date``; raise OverflowError outside the years 1 to 9999."""
         return python_datetime.date(1970, 1, 1) + python_datetime.timedelta(days=self.days)
 
 
 class LocalTime(Struct, frozen=True, gc=False):
-    """A time of day without zone: ``ns`` since midnight."""
+    """A time of day without a zone, stored as nanoseconds since midnight."""
 
     ns: int
 
@@ -157,25 +157,25 @@ class LocalTime(Struct, frozen=True, gc=False):
         return _format_time(self.ns)
 
     def sort_key(self) -> tuple[int, ...]:
-        """Within the day."""
+        """Return a key that sorts by time of day."""
         return (self.ns,)
 
     def component(self, key: str) -> Value:
-        """``t.hour`` and kin."""
+        """Return a component such as ``hour``, or None if ``key`` is unknown."""
         return _time_component(self.ns, key)
 
     def plus(self, duration: Duration) -> LocalTime:
-        """Round the clock; months and days leave a time as it is."""
+        """Add a duration's time part, wrapping at midnight. Months and days are ignored."""
         return LocalTime((self.ns + duration.time_ns) % DAY_NS)
 
     def to_python(self) -> python_datetime.time:
-        """``datetime.time``, cut to microseconds."""
+        """Convert to ``datetime.time``, truncating to microseconds."""
         seconds, rest = divmod(self.ns, SECOND_NS)
         return python_datetime.time(seconds // 3600, seconds // 60 % 60, seconds % 60, rest // 1000)
 
 
 class Time(Struct, frozen=True, gc=False):
-    """A time of day at an offset: local ``ns``, ``offset`` in seconds east of UTC."""
+    """A time of day with a UTC offset: ``ns`` since local midnight, and ``offset`` in seconds east of UTC."""
 
     ns: int
     offset: int
@@ -184,26 +184,26 @@ class Time(Struct, frozen=True, gc=False):
         return _format_time(self.ns) + format_offset(self.offset)
 
     def sort_key(self) -> tuple[int, ...]:
-        """By the moment in UTC, then by local time."""
+        """Return a key that sorts by UTC time, then by local time."""
         return (self.ns - self.offset * SECOND_NS, self.ns)
 
     def component(self, key: str) -> Value:
-        """``t.hour``, ``t.offset`` and kin."""
+        """Return a component such as ``hour`` or ``offset``, or None if ``key`` is unknown."""
         value = _time_component(self.ns, key)
         return _offset_component(self.offset, None, key) if value is None else value
 
     def plus(self, duration: Duration) -> Time:
-        """Round the clock."""
+        """Add a duration's time part, wrapping at midnight. Months and days are ignored."""
         return Time((self.ns + duration.time_ns) % DAY_NS, self.offset)
 
     def to_python(self) -> python_datetime.time:
-        """``datetime.time`` with a fixed offset, cut to microseconds."""
+        """Convert to ``datetime.time`` with a fixed offset, truncating to microseconds."""
         zone = python_datetime.timezone(python_datetime.timedelta(seconds=self.offset))
         return LocalTime(self.ns).to_python().replace(tzinfo=zone)
 
 
 class LocalDateTime(Struct, frozen=True, gc=False):
-    """A day and a time of day without zone."""
+    """A date and time of day without a time zone."""
 
     days: int
     ns: int
@@ -212,27 +212,27 @@ class LocalDateTime(Struct, frozen=True, gc=False):
         return f"{_format_date(self.days)}T{_format_time(self.ns)}"
 
     def sort_key(self) -> tuple[int, ...]:
-        """Chronological."""
+        """Return a key that sorts chronologically."""
         return (self.days, self.ns)
 
     def component(self, key: str) -> Value:
-        """Those of a date and of a time."""
+        """Return a date or time component, or None if ``key`` is unknown."""
         value = _date_component(self.days, key)
         return _time_component(self.ns, key) if value is None else value
 
     def plus(self, duration: Duration) -> LocalDateTime:
-        """Months, then days, then time."""
+        """Add a duration's months, then its days, then its time part."""
         days = (add_months(self.days, duration.months) if duration.months else self.days) + duration.days
         carry, ns = divmod(self.ns + duration.time_ns, DAY_NS)
         return LocalDateTime(_checked_days(days + carry), ns)
 
     def to_python(self) -> python_datetime.datetime:
-        """``datetime.datetime`` without zone, cut to microseconds."""
+        """Convert to a naive ``datetime.datetime``, truncating to microseconds."""
         return python_datetime.datetime.combine(Date(self.days).to_python(), LocalTime(self.ns).to_python())
 
 
 class DateTime(Struct, frozen=True, gc=False):
-    """A moment: local ``days`` and ``ns``, ``offset`` in seconds, and the IANA ``zone`` where it has one."""
+    """An instant, stored as local ``days`` and ``ns``, a UTC ``offset`` in seconds and an optional IANA ``zone``."""
 
     days: int
     ns: int
@@ -244,15 +244,15 @@ class DateTime(Struct, frozen=True, gc=False):
         return f"{text}[{self.zone}]" if self.zone else text
 
     def sort_key(self) -> tuple[int | str, ...]:
-        """By the moment, then by offset and zone."""
+        """Return a key that sorts by instant, then by offset and zone name."""
         return (self.utc_ns(), self.offset, self.zone or "")
 
     def utc_ns(self) -> int:
-        """Nanoseconds since 1970 in UTC."""
+        """Return the nanoseconds since 1970 in UTC."""
         return self.days * DAY_NS + self.ns - self.offset * SECOND_NS
 
     def component(self, key: str) -> Value:
-        """Those of a date, a time and a zone, and the epoch's."""
+        """Return a date, time, zone or epoch component, or None if ``key`` is unknown."""
         value = _date_component(self.days, key)
         if value is None:
             value = _time_component(self.ns, key)
@@ -265,7 +265,7 @@ class DateTime(Struct, frozen=True, gc=False):
         return value
 
     def plus(self, duration: Duration) -> DateTime:
-        """Months and days on the local calendar, time on the clock of UTC."""
+        """Add a duration: months and days on the local calendar, then the time part as elapsed time."""
         local = LocalDateTime(self.days, self.ns).plus(Duration(duration.months, duration.days))
         if not duration.months and not duration.days:
             start = self
@@ -274,7 +274,7 @@ class DateTime(Struct, frozen=True, gc=False):
         return at_instant(start.utc_ns() + duration.time_ns, self.zone if self.zone else self.offset)
 
     def to_python(self) -> python_datetime.datetime:
-        """``datetime.datetime`` with its zone, cut to microseconds."""
+        """Convert to an aware ``datetime.datetime``, truncating to microseconds."""
         local = LocalDateTime(self.days, self.ns).to_python()
         offset = python_datetime.timedelta(seconds=self.offset)
         if self.zone:
@@ -285,23 +285,23 @@ class DateTime(Struct, frozen=True, gc=False):
 
 Temporal: TypeAlias = Date | LocalTime | Time | LocalDateTime | DateTime
 Zone: TypeAlias = str | int
-"""An IANA name, or a fixed offset in seconds."""
+"""A time zone: an IANA name or a fixed UTC offset in seconds."""
 
 
 def days_of(value: Temporal) -> int:
-    """A value's day; TypeMismatch for a time."""
+    """Return a value's date in days since 1970; raise TypeMismatch if it has no date."""
     if isinstance(value, (LocalTime, Time)):
         raise TypeMismatch("A time has no date.")
     return value.days
 
 
 def ns_of(value: Temporal) -> int:
-    """A value's time of day in nanoseconds; midnight for a date."""
+    """Return a value's time of day in nanoseconds, or 0 for a date."""
     return 0 if isinstance(value, Date) else value.ns
 
 
 def zone_of(value: Temporal) -> Zone | None:
-    """A value's IANA zone or else its offset; None for a local value."""
+    """Return a value's IANA zone name, or else its offset, or None for a local value."""
     if isinstance(value, DateTime):
         return value.zone if value.zone else value.offset
     return value.offset if isinstance(value, Time) else None
@@ -313,10 +313,10 @@ def _checked_days(days: int) -> int:
 
 
 def at_zone(local: LocalDateTime, zone: Zone, preferred_offset: int | None = None) -> DateTime:
-    """The moment at which clocks in ``zone`` show ``local``.
+    """Resolve a local date and time in ``zone`` to an instant.
 
-    Where clocks went back and show it twice: the moment at ``preferred_offset``, else the first. Where they went
-    forward and never show it: as much later as they jumped.
+    In an overlap, use ``preferred_offset`` if it applies, otherwise the earlier instant. In a gap, move the local time
+    forward by the length of the gap.
     """
     if isinstance(zone, int):
         return DateTime(local.days, local.ns, zone)
@@ -328,7 +328,7 @@ def at_zone(local: LocalDateTime, zone: Zone, preferred_offset: int | None = Non
 
 
 def at_instant(utc_ns: int, zone: Zone) -> DateTime:
-    """What clocks in ``zone`` show at a moment."""
+    """Return the datetime in ``zone`` for an instant given in nanoseconds since 1970 in UTC."""
     days, ns = divmod(utc_ns, DAY_NS)
     offset = zone if isinstance(zone, int) else offset_at_instant(zone, days, ns)
     days, ns = divmod(utc_ns + offset * SECOND_NS, DAY_NS)
@@ -336,7 +336,7 @@ def at_instant(utc_ns: int, zone: Zone) -> DateTime:
 
 
 def from_python(value: python_datetime.date | python_datetime.time | python_datetime.timedelta) -> Value:
-    """A value of the ``datetime`` module as MemQL's."""
+    """Convert an object of Python's ``datetime`` module to a MemQL value."""
     if isinstance(value, python_datetime.timedelta):
         microseconds = value.seconds * 1_000_000 + value.microseconds
         return Duration.of(0, value.days, microseconds * 1000)
@@ -347,7 +347,7 @@ def from_python(value: python_datetime.date | python_datetime.time | python_date
         if offset is None:
             return LocalDateTime(days, ns)
         seconds = int(offset.total_seconds())
-        # Through the moment: Python lets a datetime stand in the gap of a change of clocks, where no clock shows it.
+        # Normalise via the instant, because Python allows local times that fall into a daylight saving gap.
         moment = days * DAY_NS + ns - seconds * SECOND_NS
         return at_instant(moment, getattr(value.tzinfo, "key", None) or seconds)
     if isinstance(value, python_datetime.date):

@@ -1,6 +1,6 @@
-"""From one temporal value to another: ``duration.between`` and its kin in one unit."""
+"""Differences between temporal values: ``duration.between``, ``inMonths``, ``inDays`` and ``inSeconds``."""
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from .values import Value
 
 
 def _pair(a: Value, b: Value) -> tuple[int | None, int, int | None, int]:
-    """Both as local (days, ns) on one clock; days None where either has no date."""
+    """Return the (days, ns) of both values in a common zone. Days are None if either value has no date."""
     kinds = (Date, LocalTime, Time, LocalDateTime, DateTime)
     if not isinstance(a, kinds) or not isinstance(b, kinds):
         raise TypeMismatch("A duration lies between two temporal values.")
@@ -35,7 +35,7 @@ def _pair(a: Value, b: Value) -> tuple[int | None, int, int | None, int]:
 
 
 def _whole_months(days_a: int, ns_a: int, days_b: int, ns_b: int) -> int:
-    """Months that are over: a month is when its day of the month comes, and on that day its time of day."""
+    """Count complete months. A month is complete once the starting day of month and time of day are reached."""
     if days_b > days_a and ns_b < ns_a:
         days_b -= 1
     elif days_b < days_a and ns_b > ns_a:
@@ -53,7 +53,7 @@ def _truncated_division(value: int, by: int) -> int:
 
 
 def duration_between(a: Value, b: Value) -> Value:
-    """Months, then days, then time."""
+    """Return the duration from ``a`` to ``b`` as whole months, whole days and the remaining time."""
     if a is None or b is None:
         return None
     days_a, ns_a, days_b, ns_b = _pair(a, b)
@@ -65,14 +65,14 @@ def duration_between(a: Value, b: Value) -> Value:
     days = _truncated_division(rest, DAY_NS)
     time_ns = rest - days * DAY_NS
     if isinstance(a, DateTime) and isinstance(b, DateTime) and a.zone:
-        # Clocks may have moved in what is left of a day: the moments say how long it was.
+        # The offset may change during the last partial day, so compute the remainder from the instants.
         reached = a.plus(Duration(months, days))
         time_ns = b.utc_ns() - reached.utc_ns()
     return Duration.of(months, days, time_ns)
 
 
 def duration_in_months(a: Value, b: Value) -> Value:
-    """Whole months only."""
+    """Return the duration from ``a`` to ``b`` in whole months."""
     if a is None or b is None:
         return None
     days_a, ns_a, days_b, ns_b = _pair(a, b)
@@ -82,7 +82,7 @@ def duration_in_months(a: Value, b: Value) -> Value:
 
 
 def duration_in_days(a: Value, b: Value) -> Value:
-    """Whole days only."""
+    """Return the duration from ``a`` to ``b`` in whole days."""
     if a is None or b is None:
         return None
     days_a, ns_a, days_b, ns_b = _pair(a, b)
@@ -92,13 +92,13 @@ def duration_in_days(a: Value, b: Value) -> Value:
 
 
 def duration_in_seconds(a: Value, b: Value) -> Value:
-    """Seconds and nanoseconds only."""
+    """Return the duration from ``a`` to ``b`` in seconds and nanoseconds."""
     if a is None or b is None:
         return None
     if isinstance(a, DateTime) and isinstance(b, DateTime):
         return Duration.of(0, 0, b.utc_ns() - a.utc_ns())
     if isinstance(a, DateTime) != isinstance(b, DateTime):
-        # The one without a zone is on the other's clock: between them daylight saving may change.
+        # Interpret the local value in the other value's zone, since daylight saving time may change between them.
         zoned, local = (a, b) if isinstance(a, DateTime) else (b, a)
         assert isinstance(zoned, DateTime)
         zone: Zone = zoned.zone if zoned.zone else zoned.offset

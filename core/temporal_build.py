@@ -1,10 +1,10 @@
-"""Making temporal values: from text, from maps, from each other.
+"""Construction of temporal values from text, maps and other temporal values.
 
-A map may hold a whole value (``{date: d, day: 1}``) whose parts the other keys override; a larger unit may be left
-out only with all smaller ones. The current instant is an argument: nothing here reads a clock.
+A map may contain a base value whose components the other keys override (``{date: d, day: 1}``). A unit may be omitted
+only if all smaller units are omitted too. The caller passes the current instant; this module never reads a clock.
 """
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
@@ -137,7 +137,7 @@ def _map_ns(parts: dict[str, Value]) -> int:
     minute = check_range("minute", _integer(parts, "minute", ns // (60 * SECOND_NS) % 60), 0, 59)
     second = check_range("second", _integer(parts, "second", ns // SECOND_NS % 60), 0, 59)
     rest = ns % SECOND_NS
-    # A millisecond keeps nothing below it, but microsecond and nanosecond may add to it.
+    # The largest sub-second unit given replaces the base value's fraction; smaller units are added to it.
     if "millisecond" in parts:
         rest = check_range("millisecond", _integer(parts, "millisecond", 0), 0, 999) * 1_000_000
         rest += check_range("microsecond", _integer(parts, "microsecond", 0), 0, 999) * 1000
@@ -160,7 +160,7 @@ def _zone(parts: dict[str, Value]) -> Zone | None:
 
 
 def _check_keys(parts: dict[str, Value], allowed: frozenset[str], what: str) -> bool:
-    """Whether any part is null; ArgumentError for a key that means nothing here."""
+    """Raise ArgumentError for an unknown key; return whether any value is null."""
     for key in parts:
         if key not in allowed:
             raise ArgumentError(f"A {what} has no part `{key}`.")
@@ -172,7 +172,7 @@ def _unusable(value: Value, what: str) -> TypeMismatch:
 
 
 def date(value: Value, now: DateTime) -> Value:
-    """``date(value)``; ``now`` where nothing was given."""
+    """Evaluate ``date(value)``. A map with only a time zone gives the date of ``now`` in that zone."""
     if value is None:
         return None
     if isinstance(value, str):
@@ -190,7 +190,7 @@ def date(value: Value, now: DateTime) -> Value:
 
 
 def localtime(value: Value, now: DateTime) -> Value:
-    """``localtime(value)``."""
+    """Evaluate ``localtime(value)``."""
     if value is None:
         return None
     if isinstance(value, str):
@@ -208,7 +208,7 @@ def localtime(value: Value, now: DateTime) -> Value:
 
 
 def time(value: Value, now: DateTime) -> Value:
-    """``time(value)``: at offset zero unless said otherwise."""
+    """Evaluate ``time(value)``. The offset defaults to UTC."""
     if value is None:
         return None
     if isinstance(value, str):
@@ -254,7 +254,7 @@ def _offset_for(base: Temporal | None, zone: Zone | None) -> int:
 
 
 def localdatetime(value: Value, now: DateTime) -> Value:
-    """``localdatetime(value)``."""
+    """Evaluate ``localdatetime(value)``."""
     if value is None:
         return None
     if isinstance(value, str):
@@ -275,7 +275,7 @@ def localdatetime(value: Value, now: DateTime) -> Value:
 
 
 def datetime(value: Value, now: DateTime) -> Value:
-    """``datetime(value)``: in UTC unless said otherwise."""
+    """Evaluate ``datetime(value)``. The zone defaults to UTC."""
     if value is None:
         return None
     if isinstance(value, str):
@@ -304,7 +304,7 @@ def _datetime_from_map(parts: dict[str, Value], now: DateTime) -> DateTime:
     time_base = _base(parts, ("time", "datetime"))
     base_zone = None if time_base is None else zone_of(time_base)
     if zone is not None and base_zone is not None:
-        # The other value's moment, seen in the new zone; then its parts may be overridden.
+        # Convert the base value to the new zone before overriding its components.
         assert time_base is not None
         if isinstance(time_base, DateTime) and "date" not in parts:
             moved = at_instant(time_base.utc_ns(), zone)
@@ -327,7 +327,7 @@ def _datetime_from_map(parts: dict[str, Value], now: DateTime) -> DateTime:
 
 
 def duration(value: Value) -> Value:
-    """``duration(value)``."""
+    """Evaluate ``duration(value)``."""
     if value is None or isinstance(value, Duration):
         return value
     if isinstance(value, str):
@@ -338,7 +338,7 @@ def duration(value: Value) -> Value:
 
 
 def datetime_from_epoch(seconds: Value, nanoseconds: Value) -> Value:
-    """``datetime.fromepoch(seconds, nanoseconds)``."""
+    """Evaluate ``datetime.fromepoch(seconds, nanoseconds)``."""
     if seconds is None or nanoseconds is None:
         return None
     if type(seconds) is not int or type(nanoseconds) is not int:
@@ -347,7 +347,7 @@ def datetime_from_epoch(seconds: Value, nanoseconds: Value) -> Value:
 
 
 def datetime_from_epoch_millis(milliseconds: Value) -> Value:
-    """``datetime.fromepochmillis(milliseconds)``."""
+    """Evaluate ``datetime.fromepochmillis(milliseconds)``."""
     if milliseconds is None:
         return None
     if type(milliseconds) is not int:

@@ -1,22 +1,21 @@
-"""Columns of dates and times on integers, and their order.
+"""Columns of dates and times, stored as integer arrays.
 
 =================  ===================================================  ==========================================
 Kind               Arrays                                               Bounds
 =================  ===================================================  ==========================================
 DATE               days since 1970, int64                               years -999,999,999 to 999,999,999
 LOCAL TIME         nanoseconds of the day, int64                        one day
-LOCAL DATETIME     seconds since 1970, int64; nanoseconds, int32        as a date
-TIME               nanoseconds of the day in UTC, int64; zone, int32    one day, and the largest offset either way
-DATETIME           seconds since 1970 in UTC, int64; nanoseconds,       as a date, by the local clock
+LOCAL DATETIME     seconds since 1970, int64; nanoseconds, int32        as for DATE
+TIME               nanoseconds of the day in UTC, int64; zone, int32    one day, plus or minus the largest offset
+DATETIME           seconds since 1970 in UTC, int64; nanoseconds,       as for DATE, in local time
                    int32; zone, int32
 =================  ===================================================  ==========================================
 
-A *zone* is a code into the column's ``ZoneDictionary``: the offset in force and the IANA name, so that a value comes
-back exactly as it went in. Arrays stand in the order in which values of the kind compare, the moment first; where
-moments are equal the zone decides, by its rank, as ``sort_key`` says. Equal arrays (of one dictionary) are therefore
-equality, equivalence and a tie of the order all at once.
+A *zone* is a code into the column's ``ZoneDictionary``, which stores the offset and the IANA name so that values
+round-trip exactly. The arrays are in comparison order, as in ``sort_key``: first the instant, then the zone by its
+rank. Given one dictionary, two values are equal, equivalent and tied in sorting exactly if their array entries match.
 
-Durations have no such form: months have no length, so no integers order them as the law does.
+Durations have no such representation: months have no fixed length, so no integer encoding orders them correctly.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ if TYPE_CHECKING:
 
 
 class TemporalKind(IntEnum):
-    """The one type of a temporal column's values."""
+    """The type shared by all values of a temporal column."""
 
     DATE = 0
     LOCAL_TIME = 1
@@ -63,15 +62,15 @@ DTYPES: Final[dict[TemporalKind, tuple[type, ...]]] = {
     TemporalKind.TIME: (np.int64, np.int32),
     TemporalKind.DATETIME: (np.int64, np.int32, np.int32),
 }
-"""The element types of a kind's arrays."""
+"""The dtypes of the arrays of each temporal kind."""
 ZONED: Final = frozenset((TemporalKind.TIME, TemporalKind.DATETIME))
-"""Kinds whose last array are zone codes."""
+"""The kinds whose last array holds zone codes."""
 
 Arrays: TypeAlias = tuple[NDArray[Any], ...]
 
 
 class TemporalColumn:
-    """Values of one temporal kind; ``mask`` is True where null. Value objects are made when asked for."""
+    """A column of one temporal type; ``mask`` is True for nulls. Python objects are created on demand."""
 
     __slots__ = ("arrays", "kind", "mask", "zones")
 
@@ -81,7 +80,7 @@ class TemporalColumn:
         self.kind = kind
         self.arrays = arrays
         self.zones = zones
-        """Of the kinds in ``ZONED``, else None."""
+        """The zone dictionary for kinds in ``ZONED``, otherwise None."""
         self.mask = mask
 
     def __len__(self) -> int:
@@ -104,7 +103,7 @@ class TemporalColumn:
         return items
 
     def _fields(self) -> list[list[Any]]:
-        """The arguments of the kind's constructor, row by row."""
+        """Return one list per constructor argument of the value type."""
         parts: list[list[Any]] = []
         if self.kind not in (TemporalKind.LOCAL_TIME, TemporalKind.TIME):
             parts.append(self.local_days().tolist())
@@ -130,7 +129,7 @@ class TemporalColumn:
         return self.mask
 
     def offsets(self) -> IntArray:
-        """Seconds east of UTC, row by row; 0 for kinds without zone."""
+        """Return each row's offset in seconds east of UTC, or zeros for kinds without a zone."""
         if self.zones is None:
             return np.zeros(len(self), np.int64)
         return self.zones.offsets().take(self.arrays[-1])
@@ -140,11 +139,11 @@ class TemporalColumn:
         return seconds + self.offsets() if self.kind == TemporalKind.DATETIME else seconds
 
     def local_days(self) -> IntArray:
-        """Days since 1970 by the local calendar, of kinds that have a date."""
+        """Return each row's local date in days since 1970. The kind must have a date."""
         return self.arrays[0] if self.kind == TemporalKind.DATE else self._local_seconds() // DAY_SECONDS
 
     def local_ns(self) -> IntArray:
-        """Nanoseconds since midnight by the local clock, of kinds that have a time."""
+        """Return each row's nanoseconds since local midnight. The kind must have a time."""
         if self.kind == TemporalKind.LOCAL_TIME:
             return self.arrays[0]
         if self.kind == TemporalKind.TIME:
@@ -152,7 +151,7 @@ class TemporalColumn:
         return self._local_seconds() % DAY_SECONDS * SECOND_NS + self.arrays[1]
 
     def in_range(self) -> bool:
-        """Whether all values are within the bounds of their kind; nulls are not looked at."""
+        """Return whether all non-null values are within the bounds of their type."""
         column = self if self.mask is None else self.take(np.flatnonzero(~self.mask))
         assert isinstance(column, TemporalColumn)
         if not len(column):
@@ -163,7 +162,7 @@ class TemporalColumn:
                 return False
             if any(abs(offset) > OFFSET_MAX for offset, _ in self.zones.entries()):
                 return False
-        # Before anything is computed with them, which could leave 64 bits.
+        # Check this first, because the arithmetic below could overflow 64 bits.
         if abs(int(column.arrays[0].min())) > _FIRST_MAX or abs(int(column.arrays[0].max())) > _FIRST_MAX:
             return False
         if len(column.arrays) - (self.zones is not None) > 1 and not _within(column.arrays[1], 0, SECOND_NS - 1):
@@ -173,14 +172,14 @@ class TemporalColumn:
         return _within(column.local_days(), DAY_MIN, DAY_MAX)
 
     def order_arrays(self) -> Arrays:
-        """Arrays whose rows compare, first array first, as the values do."""
+        """Return arrays whose lexicographic row order is the order of the values."""
         if self.zones is None:
             return self.arrays
         return (*self.arrays[:-1], self.zones.ranks().take(self.arrays[-1]))
 
 
 _FIRST_MAX: Final = 1 << 60
-"""Larger than any number in the first array can be."""
+"""An upper bound on the magnitude of any valid entry in a column's first array."""
 
 
 def _within(numbers: IntArray, low: int, high: int) -> bool:
@@ -188,7 +187,7 @@ def _within(numbers: IntArray, low: int, high: int) -> bool:
 
 
 def value_of(kind: TemporalKind, numbers: Sequence[int], zones: ZoneDictionary | None) -> Temporal:
-    """One value from a row of the arrays."""
+    """Build a temporal value from one row of a column's arrays."""
     first = numbers[0]
     if kind == TemporalKind.DATE:
         return Date(first)
@@ -205,7 +204,7 @@ def value_of(kind: TemporalKind, numbers: Sequence[int], zones: ZoneDictionary |
 
 
 def numbers_of(value: Temporal, zones: ZoneDictionary | None) -> tuple[int, ...]:
-    """The inverse of ``value_of``; the value's zone is interned."""
+    """Return the array entries that encode ``value``, adding its zone to ``zones`` if needed."""
     match value:
         case Date(days):
             return (days,)
@@ -223,7 +222,7 @@ def numbers_of(value: Temporal, zones: ZoneDictionary | None) -> tuple[int, ...]
 
 
 def valid(value: Temporal) -> bool:
-    """Whether a value is within the bounds of its type: one made by hand may be anything."""
+    """Return whether a value is within the bounds of its type, which the constructors do not check."""
     if not isinstance(value, (LocalTime, Time)) and not DAY_MIN <= value.days <= DAY_MAX:
         return False
     if not isinstance(value, Date) and not 0 <= value.ns < DAY_NS:
@@ -232,7 +231,7 @@ def valid(value: Temporal) -> bool:
 
 
 def temporal_column(kind: TemporalKind, items: Sequence[Any]) -> TemporalColumn | None:
-    """The column of ``items``, which are None or of the kind's type; None where one is out of bounds."""
+    """Build a column from values of type ``kind`` and nulls; return None if a value is out of bounds."""
     zones = ZoneDictionary() if kind in ZONED else None
     mask = np.fromiter((v is None for v in items), np.bool_, len(items))
     if mask.any():
@@ -279,7 +278,7 @@ def _arrays_of(kind: TemporalKind, items: Sequence[Any], zones: ZoneDictionary |
 def datetimes_at(
     seconds: IntArray, nanoseconds: NDArray[np.int32], zone: Zone, mask: BoolArray | None = None
 ) -> TemporalColumn:
-    """What clocks in one zone show at moments in UTC; see ``temporal.at_instant``. Bounds are not checked."""
+    """Build a column of datetimes in ``zone`` from UTC instants, without checking bounds."""
     zones = ZoneDictionary()
     if isinstance(zone, int):
         codes = np.full(len(seconds), zones.intern(zone, None), np.int32)
@@ -292,17 +291,17 @@ def datetimes_at(
 
 
 def with_zones(column: TemporalColumn, zones: ZoneDictionary) -> Arrays:
-    """The column's arrays with zones as codes of another dictionary; unchanged for kinds without zone."""
+    """Return the column's arrays with any zone codes translated to the dictionary ``zones``."""
     if column.zones is None or column.zones is zones:
         return column.arrays
     codes = column.arrays[-1]
     if column.mask is not None:
-        codes = np.where(column.mask, 0, codes)  # what a null hides needs no zone
+        codes = np.where(column.mask, 0, codes)  # do not intern the zones of null rows
     return (*column.arrays[:-1], zones.translation(codes, column.zones))
 
 
 def concat_temporal(columns: Sequence[TemporalColumn], mask: BoolArray | None) -> TemporalColumn:
-    """One after the other; all are of one kind."""
+    """Concatenate temporal columns of the same kind."""
     first = columns[0]
     zones = first.zones
     parts: list[Arrays] = [c.arrays for c in columns]
@@ -314,7 +313,7 @@ def concat_temporal(columns: Sequence[TemporalColumn], mask: BoolArray | None) -
 
 
 def comparable_arrays(a: TemporalColumn, b: TemporalColumn) -> tuple[Arrays, Arrays]:
-    """Arrays of two columns of one kind whose rows compare, first array first, as the values do."""
+    """Return sort arrays for two columns of the same kind, with zone ranks that are comparable between them."""
     if a.zones is None or b.zones is None or a.zones is b.zones:
         return a.order_arrays(), b.order_arrays()
     zones = ZoneDictionary()

@@ -1,4 +1,4 @@
-"""``d.year`` and kin of a whole column: integer arithmetic on arrays, the same that single values use."""
+"""Vectorised extraction of components such as ``d.year``, using the same arithmetic as for single values."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ _TIME_UNITS = {
     "microsecond": (1_000, 1_000_000),
     "nanosecond": (1, SECOND_NS),
 }
-"""By key: nanoseconds in one, and how many there are before they begin again."""
+"""For each time component: its length in nanoseconds and the value at which it wraps around."""
 _MILLIS_SECONDS_MAX = (1 << 63) // 1000 - 1
-"""Beyond it, past the year 292 million, milliseconds do not fit 64 bits."""
+"""Largest epoch second (around the year 292 million) whose milliseconds fit in 64 bits."""
 _ZONE_KEYS = frozenset(("timezone", "offset", "offsetMinutes", "offsetSeconds"))
 
 
 def civil_from_days(days: IntArray) -> tuple[IntArray, IntArray, IntArray]:
-    """Years, months and days of the month; see ``calendar.civil_from_days``.
+    """Convert days since 1970 to arrays of years, months and days; see ``calendar.civil_from_days``.
 
     >>> [part.tolist() for part in civil_from_days(np.array([11017, -1]))]
     [[2000, 1969], [3, 12], [1, 31]]
@@ -43,7 +43,7 @@ def civil_from_days(days: IntArray) -> tuple[IntArray, IntArray, IntArray]:
 
 
 def _first_day(year: IntArray, month: IntArray) -> IntArray:
-    """The day that a month begins on."""
+    """Return the first day of each month in days since 1970."""
     year = year - (month <= 2)
     era = year // 400
     of_era = year - era * 400
@@ -82,7 +82,7 @@ def _date_component(days: IntArray, key: str) -> IntArray:
 
 
 def component_column(column: TemporalColumn, key: str) -> Column:
-    """``value.key`` row by row; null for a component that the kind has not."""
+    """Evaluate ``value.key`` for every row. The result is null if the type has no such component."""
     has_date = column.kind not in (TemporalKind.LOCAL_TIME, TemporalKind.TIME)
     if has_date and key in _DATE_KEYS:
         return TypedColumn(Kind.INTEGER, _date_component(column.local_days(), key), column.mask)
@@ -101,7 +101,7 @@ def component_column(column: TemporalColumn, key: str) -> Column:
 
 
 def _zone_component(column: TemporalColumn, key: str) -> Column:
-    """Once for each zone of the column."""
+    """Extract a zone component, formatting each distinct zone only once."""
     assert column.zones is not None
     if key == "offsetSeconds":
         return TypedColumn(Kind.INTEGER, column.offsets(), column.mask)

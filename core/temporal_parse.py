@@ -1,4 +1,4 @@
-"""Temporal text: every ISO 8601 form that openCypher reads."""
+"""Parsers for the ISO 8601 date and time formats that openCypher accepts."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def _bad(what: str, text: str) -> ArgumentError:
 
 
 def parse_days(text: str) -> int:
-    """A date's days since 1970."""
+    """Parse a date into days since 1970."""
     found = _DATE.fullmatch(text)
     if not found:
         raise _bad("date", text)
@@ -52,7 +52,7 @@ def parse_days(text: str) -> int:
 
 
 def week_days(year: int, week: int, day: int) -> int:
-    """The day of an ISO week; ArgumentError where the year has no such week."""
+    """Convert an ISO week date to days since 1970; raise ArgumentError if the year has no such week."""
     check_range("week", week, 1, 53)
     check_range("dayOfWeek", day, 1, 7)
     days = week_start(year) + (week - 1) * 7 + day - 1
@@ -62,7 +62,7 @@ def week_days(year: int, week: int, day: int) -> int:
 
 
 def quarter_days(year: int, quarter: int, day: int) -> int:
-    """The day of a quarter."""
+    """Convert a day of a quarter to days since 1970."""
     check_range("quarter", quarter, 1, 4)
     start = date_days(year, quarter * 3 - 2, 1)
     following = days_from_civil(year + (quarter == 4), quarter * 3 % 12 + 1, 1)
@@ -70,12 +70,12 @@ def quarter_days(year: int, quarter: int, day: int) -> int:
 
 
 def ordinal_days(year: int, day: int) -> int:
-    """The day of a year."""
+    """Convert a day of a year to days since 1970."""
     return date_days(year, 1, 1) + check_range("ordinalDay", day, 1, 366 if is_leap(year) else 365) - 1
 
 
 def parse_time_ns(text: str) -> int:
-    """A time's nanoseconds since midnight."""
+    """Parse a time of day into nanoseconds since midnight."""
     found = _TIME.fullmatch(text)
     if not found:
         raise _bad("time", text)
@@ -86,7 +86,7 @@ def parse_time_ns(text: str) -> int:
 
 
 def parse_offset(text: str) -> int:
-    """``+01``, ``+0100``, ``+01:00`` or ``+01:00:30`` as seconds."""
+    """Parse ``+01``, ``+0100``, ``+01:00`` or ``+01:00:30`` into seconds."""
     digits = text[1:].replace(":", "")
     seconds = int(digits[:2]) * 3600 + int(digits[2:4] or 0) * 60 + int(digits[4:6] or 0)
     check_range("offset", seconds, 0, OFFSET_MAX)
@@ -94,7 +94,7 @@ def parse_offset(text: str) -> int:
 
 
 def parse_zone(text: str) -> Zone | None:
-    """The zone at the end of a time, a bare IANA name, or None for nothing."""
+    """Parse the zone suffix of a time or a bare IANA name; return None for empty text."""
     found = _ZONE.fullmatch(text)
     if not found:
         return text
@@ -106,7 +106,7 @@ def parse_zone(text: str) -> Zone | None:
 
 
 def _split_zone(text: str) -> tuple[str, Zone | None]:
-    """The local part of a time's text, and its zone."""
+    """Split a time into the text of its local part and its parsed zone."""
     place = re.search(r"[Zz+\[-]", text)
     if not place:
         return text, None
@@ -119,17 +119,17 @@ def _split(text: str) -> tuple[str, str]:
 
 
 def parse_date(text: str) -> Date:
-    """``2015-07-21``, ``2015W302``, ``2015-202``, ``2015-Q2-60``, ..."""
+    """Parse a date such as ``2015-07-21``, ``2015W302``, ``2015-202`` or ``2015-Q2-60``."""
     return Date(parse_days(text))
 
 
 def parse_local_time(text: str) -> LocalTime:
-    """``21:40:32.142`` and shorter."""
+    """Parse a local time such as ``21:40:32.142``. Trailing components are optional."""
     return LocalTime(parse_time_ns(text))
 
 
 def parse_time(text: str, default: Zone) -> Time:
-    """A time with an offset; without one it is at ``default``."""
+    """Parse a time with an optional UTC offset, which defaults to ``default``."""
     local, zone = _split_zone(text)
     zone = default if zone is None else zone
     if isinstance(zone, str):
@@ -138,13 +138,13 @@ def parse_time(text: str, default: Zone) -> Time:
 
 
 def parse_local_datetime(text: str) -> LocalDateTime:
-    """A date and a time with ``T`` between; a date alone is its midnight."""
+    """Parse a date and time separated by ``T``. A date alone means midnight."""
     date, time = _split(text)
     return LocalDateTime(parse_days(date), parse_time_ns(time))
 
 
 def parse_datetime(text: str, default: Zone) -> DateTime:
-    """A date, a time and a zone. With both an offset and a name, the offset says which of two moments is meant."""
+    """Parse a date, time and zone. An offset before a zone name resolves an ambiguous local time."""
     if "T" not in text and "[" in text:
         date, rest = text[: text.index("[")], "00" + text[text.index("[") :]
     else:

@@ -1,6 +1,6 @@
-"""Truncation: a temporal value cut to a unit, ``date.truncate('month', d, {day: 5})`` and kin."""
+"""Truncation of temporal values to a unit, as in ``date.truncate('month', d, {day: 5})``."""
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ _MAKERS: Final[dict[str, Callable[[Value, DateTime], Value]]] = {
 
 
 def truncate(kind: str, unit: Value, value: Value, overrides: Value, now: DateTime) -> Value:
-    """``date.truncate(unit, value, overrides)`` and kin; ``kind`` is the result's constructor name."""
+    """Evaluate ``<kind>.truncate(unit, value, overrides)``, where ``kind`` is a name such as ``date``."""
     if unit is None or value is None:
         return None
     if not isinstance(unit, str) or not isinstance(value, (Date, LocalTime, Time, LocalDateTime, DateTime)):
@@ -100,13 +100,13 @@ def truncate(kind: str, unit: Value, value: Value, overrides: Value, now: DateTi
         parts = _stack_fractions(parts, ns, overrides)
     result = _MAKERS[kind](parts, now)
     if isinstance(result, DateTime) and isinstance(value, DateTime) and result.zone:
-        # Where clocks went back, an hour cut to its start stays the hour that it was.
+        # In a daylight saving overlap, keep the offset of the original value.
         return at_zone(LocalDateTime(result.days, result.ns), result.zone, value.offset)
     return result
 
 
 def _stack_fractions(parts: dict[str, Value], ns: int, overrides: dict[str, Value]) -> dict[str, Value]:
-    """A nanosecond override keeps the milli- and microseconds that the truncation kept."""
+    """Preserve the truncated value's milliseconds and microseconds when only a smaller unit is overridden."""
     if "nanosecond" in overrides and "millisecond" not in overrides and "microsecond" not in overrides:
         rest = ns % SECOND_NS
         if rest:

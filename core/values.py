@@ -1,7 +1,7 @@
-"""The values of MemQL: which Python objects stand for them, inside the engine and at its borders.
+"""The Python types that represent MemQL values, inside the engine and in results.
 
 =================  =====================================  ==========================================
-MemQL              in the engine                          handed out
+MemQL              in the engine                          in results
 =================  =====================================  ==========================================
 NULL               ``None``                               the same
 BOOLEAN            ``bool``                               the same
@@ -17,8 +17,8 @@ RELATIONSHIP       ``RelationshipRef`` (a slot)           ``Relationship``
 PATH               ``PathRef`` (slots)                    ``Path``
 =================  =====================================  ==========================================
 
-A *slot* is an element's dense position in apply order; it never leaves the engine. An *id* is its identity, never
-reused. References are turned into values once, at the result cursor.
+A *slot* is an element's dense array index, assigned in apply order; it never leaves the engine. An *id* is the
+element's public identity and is never reused. References are materialised once, at the result cursor.
 """
 
 from __future__ import annotations
@@ -29,33 +29,33 @@ from typing import Any, Protocol, TypeAlias
 from msgspec import Struct
 
 Value: TypeAlias = Any
-"""Any MemQL value. A recursive union of the above would be true but unreadable in every error message."""
+"""Any MemQL value. A recursive union would be more precise, but would make type errors unreadable."""
 
 INTEGER_MIN = -(2**63)
 INTEGER_MAX = 2**63 - 1
 
 
 class NodeRef(Struct, frozen=True, gc=False):
-    """A node inside the engine: its slot in the snapshot or overlay at hand."""
+    """An internal reference to a node by its slot in the current snapshot or overlay."""
 
     slot: int
 
 
 class RelationshipRef(Struct, frozen=True, gc=False):
-    """A relationship inside the engine: its slot."""
+    """An internal reference to a relationship by its slot."""
 
     slot: int
 
 
 class PathRef(Struct, frozen=True, gc=False):
-    """A path inside the engine: node slots n0..nk and relationship slots r1..rk."""
+    """An internal reference to a path: node slots n0..nk and relationship slots r1..rk."""
 
     nodes: tuple[int, ...]
     relationships: tuple[int, ...]
 
 
 class _Identified(Struct, frozen=True, gc=False):
-    """Equal when the ids are."""
+    """Base class of elements that compare and hash by id."""
 
     id: int
 
@@ -67,7 +67,7 @@ class _Identified(Struct, frozen=True, gc=False):
 
 
 class Node(_Identified, frozen=True, gc=False):
-    """A node as handed out: a value, not a live view. Equal when the ids are."""
+    """A node in a query result. It is a copy rather than a live view, and compares by id."""
 
     labels: tuple[str, ...] = ()
     properties: dict[str, Value] = {}
@@ -77,12 +77,12 @@ class Node(_Identified, frozen=True, gc=False):
         return self.properties[key]
 
     def get(self, key: str, default: Value = None) -> Value:
-        """The property ``key``, or ``default``."""
+        """Return the property ``key``, or ``default`` if it is missing."""
         return self.properties.get(key, default)
 
 
 class Relationship(_Identified, frozen=True, gc=False):
-    """A relationship as handed out; ``start`` and ``end`` are node ids."""
+    """A relationship in a query result; ``start`` and ``end`` are node ids."""
 
     type: str = ""
     start: int = -1
@@ -94,33 +94,33 @@ class Relationship(_Identified, frozen=True, gc=False):
         return self.properties[key]
 
     def get(self, key: str, default: Value = None) -> Value:
-        """The property ``key``, or ``default``."""
+        """Return the property ``key``, or ``default`` if it is missing."""
         return self.properties.get(key, default)
 
 
 class PathSource(Protocol):
-    """Many paths in columns of their own, which nothing changes any more."""
+    """Immutable columnar storage from which result paths are materialised on demand."""
 
     def path_length(self, row: int) -> int:
-        """How many relationships a path has."""
+        """Return the number of relationships of the path in ``row``."""
         ...
 
     def path_elements(self, row: int) -> tuple[tuple[Node, ...], tuple[Relationship, ...]]:
-        """The nodes and relationships of a path."""
+        """Return the nodes and relationships of the path in ``row``."""
         ...
 
 
 class _PathType(type(Struct)):
-    """Lets ``match`` take a path apart by what it shows, not by what it holds."""
+    """Metaclass that makes ``match`` destructure a path by its public properties instead of its fields."""
 
     __match_args__ = property(lambda _: ("nodes", "relationships"))  # pyright: ignore[reportAssignmentType]
 
 
 class Path(Struct, frozen=True, eq=False, gc=False, metaclass=_PathType):
-    """A path as handed out: nodes n0..nk, relationships r1..rk. A value: nothing of it changes.
+    """An immutable path in a query result: nodes n0..nk and relationships r1..rk.
 
-    Of many paths that are returned at once the elements are made when they are first asked for, and the garbage
-    collector, which would go through all of them again and again, does not know them.
+    In large results, a path's elements are created on first access. Paths are not tracked by the garbage collector,
+    which would otherwise scan all of them repeatedly.
 
     >>> path = Path((Node(1), Node(2)), (Relationship(7, "KNOWS", 1, 2),))
     >>> len(path), path.nodes[1].id, path == Path((Node(1), Node(2)), (Relationship(7),))
@@ -128,13 +128,13 @@ class Path(Struct, frozen=True, eq=False, gc=False, metaclass=_PathType):
     """
 
     _nodes: tuple[Node, ...] | PathSource
-    """Or where the path comes from."""
+    """The nodes, or the source of a lazily materialised path."""
     _relationships: tuple[Relationship, ...] | int
-    """Or its row there."""
+    """The relationships, or the path's row in its source."""
 
     @staticmethod
     def each_of(source: PathSource, count: int) -> list[Path]:
-        """The paths in the first rows of ``source``."""
+        """Return lazy paths for the first ``count`` rows of ``source``."""
         return list(map(Path, repeat(source), range(count)))
 
     def _whole(self) -> tuple[tuple[Node, ...], tuple[Relationship, ...]]:
@@ -143,12 +143,12 @@ class Path(Struct, frozen=True, eq=False, gc=False, metaclass=_PathType):
 
     @property
     def nodes(self) -> tuple[Node, ...]:
-        """The nodes, from the start."""
+        """The nodes in path order."""
         return self._whole()[0]
 
     @property
     def relationships(self) -> tuple[Relationship, ...]:
-        """The relationships, from the start; one less than nodes."""
+        """The relationships in path order; there is one fewer than nodes."""
         return self._whole()[1]
 
     def __len__(self) -> int:

@@ -1,6 +1,6 @@
-"""Vectors: similarity functions, and the value type for vectors with a declared element type."""
+"""The VECTOR value type, and similarity and distance functions."""
 
-# A value narrowed by its type keeps unknown parts (lists of any values): strictness about those has no use here.
+# Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from .values import Value
 
 
 class Vector(Struct, frozen=True, gc=False):
-    """A vector of fixed dimension. Elements are Python floats that 32 bits hold: what is given is rounded to that.
+    """A vector of fixed dimension whose elements are rounded to float32 on construction.
 
     Raises:
-        ArgumentError: no elements, too many, or one that is not a finite number of 32 bits.
+        ArgumentError: there are no elements or too many, or one is not a finite float32.
 
     >>> Vector((1, 0.1)).elements
     (1.0, 0.10000000149011612)
@@ -34,7 +34,7 @@ class Vector(Struct, frozen=True, gc=False):
         if not 1 <= count <= VECTOR_DIMENSIONS_MAX:
             raise ArgumentError(f"A vector has 1 to {VECTOR_DIMENSIONS_MAX} dimensions, not {count}.")
         try:
-            # Rounded here, not when stored: a vector is the same before and after it was on disk.
+            # Round now rather than on write, so that a vector is unchanged by a round trip to disk.
             rounded = struct.unpack(f"<{count}f", struct.pack(f"<{count}f", *self.elements))
         except OverflowError:
             raise ArgumentError("An element of a vector does not fit 32 bits.") from None
@@ -53,7 +53,7 @@ class Vector(Struct, frozen=True, gc=False):
 
 
 def as_floats(value: Value, what: str) -> Sequence[float]:
-    """``value`` as numbers; TypeMismatch where it is no list of numbers."""
+    """Convert a vector or a list of numbers to floats; raise TypeMismatch for other values."""
     items = value.elements if isinstance(value, Vector) else value
     if not isinstance(items, (list, tuple)) or not all(
         isinstance(x, (int, float)) and not isinstance(x, bool) for x in items
@@ -63,7 +63,7 @@ def as_floats(value: Value, what: str) -> Sequence[float]:
 
 
 def parse_elements(text: str) -> list[float]:
-    """The numbers of ``"[1, 2.5]"``; ArgumentError where the text is no such list.
+    """Parse a list of numbers such as ``"[1, 2.5]"``; raise ArgumentError if it is malformed.
 
     >>> parse_elements("[1, -2.5e3]")
     [1.0, -2500.0]
@@ -85,7 +85,7 @@ def _pair(a: Value, b: Value, what: str) -> tuple[Sequence[float], Sequence[floa
 
 
 def cosine_similarity(a: Value, b: Value) -> float:
-    """(1 + cos) / 2, between 0 and 1, as Neo4j scores it.
+    """Return (1 + cosine) / 2, a score between 0 and 1 as in Neo4j.
 
     >>> cosine_similarity([1, 0], [0, 1])
     0.5
@@ -99,7 +99,7 @@ def cosine_similarity(a: Value, b: Value) -> float:
 
 
 def euclidean_similarity(a: Value, b: Value) -> float:
-    """1 / (1 + squared distance).
+    """Return 1 / (1 + squared Euclidean distance).
 
     >>> euclidean_similarity([0, 0], [1, 0])
     0.5
@@ -109,7 +109,7 @@ def euclidean_similarity(a: Value, b: Value) -> float:
 
 
 def norm(a: Value, metric: Value = "EUCLIDEAN") -> float:
-    """The length of a vector.
+    """Return the Euclidean or Manhattan norm of a vector.
 
     >>> norm([3, -4]), norm([3, -4], "MANHATTAN")
     (5.0, 7.0)
@@ -123,7 +123,7 @@ def norm(a: Value, metric: Value = "EUCLIDEAN") -> float:
 
 
 def distance(a: Value, b: Value, metric: Value = "EUCLIDEAN") -> float:
-    """How far two vectors are apart; smaller is nearer, so DOT is negated.
+    """Return the distance between two vectors. Smaller means nearer, so DOT is negated.
 
     >>> distance([0, 0], [3, 4]), distance([1, 2], [3, 4], "DOT"), distance([1, 0], [0, 1], "COSINE")
     (5.0, -11.0, 1.0)

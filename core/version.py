@@ -1,3 +1,3 @@
-"""The version of the whole."""
+"""The MemoraDB version number."""
 
 __version__ = "0.1.0"

@@ -1,4 +1,4 @@
-"""Zones of many values at once: their dictionary, and their offsets at many moments."""
+"""Time zones for columns: dictionary encoding and vectorised offset lookup."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ if TYPE_CHECKING:
     from .columns import IntArray
 
 ZoneEntry: TypeAlias = tuple[int, str | None]
-"""Offset in seconds east of UTC, and the IANA name where the value has one."""
+"""An offset in seconds east of UTC and an optional IANA zone name."""
 
 
 class ZoneDictionary:
-    """The distinct zones of a column, by code. Grows only, codes never change; a new one begins with UTC.
+    """An append-only dictionary of a column's distinct time zones. Codes never change.
 
-    Never empty where a column has rows, so that what stands under a null has a zone too.
+    A new dictionary starts with UTC. It is never empty if the column has rows, so null rows have a valid code too.
     """
 
     def __init__(self, entries: Sequence[ZoneEntry] = ((0, None),)) -> None:
@@ -32,21 +32,21 @@ class ZoneDictionary:
         return len(self._entries)
 
     def entries(self) -> Sequence[ZoneEntry]:
-        """All zones, by code."""
+        """Return all zones, indexed by code."""
         return self._entries
 
     def intern(self, offset: int, name: str | None) -> int:
-        """The code of a zone, given now if it has none."""
+        """Return the code of a zone, adding the zone if it is new."""
         entry = (offset, name or None)
         found = self._codes.get(entry)
         if found is None:
             found = len(self._entries)
-            self._entries.append(entry)  # before its code: a reader that sees the code finds the zone
+            self._entries.append(entry)  # append first, so a reader that sees the code also finds the zone
             self._codes[entry] = found
         return found
 
     def translation(self, codes: NDArray[np.int32], other: ZoneDictionary) -> NDArray[np.int32]:
-        """``codes`` of ``other`` as codes of this one, interned as needed."""
+        """Translate ``codes`` from the dictionary ``other`` to this one, adding zones as needed."""
         if other is self:
             return codes
         table = np.zeros(len(other), np.int32)
@@ -57,11 +57,11 @@ class ZoneDictionary:
         return table.take(codes)
 
     def offsets(self) -> IntArray:
-        """Seconds east of UTC, by code."""
+        """Return each zone's offset in seconds east of UTC, indexed by code."""
         return np.array([offset for offset, _ in list(self._entries)], np.int64)
 
     def ranks(self) -> IntArray:
-        """By code: the place of its zone in the order of values at one moment."""
+        """Return each zone's rank by offset and name, indexed by code. Ranks break ties between equal instants."""
         found = self._ranks
         if found is None or len(found) != len(self._entries):
             entries = list(self._entries)
@@ -73,10 +73,10 @@ class ZoneDictionary:
 
 
 def offsets_at_instants(name: str, seconds: IntArray) -> IntArray:
-    """Seconds east of UTC at moments given in seconds of UTC, asking the zone once or twice a day, not a row.
+    """Return a zone's UTC offsets in seconds at the given epoch seconds, with lookups per day instead of per row.
 
-    A zone changes its clocks at most once in a day of UTC (the shortest time between two changes that the IANA
-    database knows is a week), so a day that ends as it began has one offset, and any other has two.
+    A zone has at most one transition per UTC day (the closest two in the IANA database are a week apart). So a day that
+    starts and ends with the same offset has only that offset, and any other day has two.
     """
     days, which = np.unique(seconds // DAY_SECONDS, return_inverse=True)
     first = np.array([offset_at_instant(name, day, 0) for day in days.tolist()], np.int64)
@@ -84,7 +84,7 @@ def offsets_at_instants(name: str, seconds: IntArray) -> IntArray:
     changes = (days + 1) * DAY_SECONDS
     for i in np.flatnonzero(first != after).tolist():
         day = int(days[i])
-        low, high = 0, DAY_SECONDS  # the last second known to have the first offset, and one that has the other
+        low, high = 0, DAY_SECONDS  # binary search: low has the old offset, high the new one
         while high - low > 1:
             middle = (low + high) // 2
             if offset_at_instant(name, day, middle * SECOND_NS) == first[i]:
