@@ -1,1 +1,9 @@
-"""Immutable snapshot files and their manifests."""
+"""Checkpoints: the graph at one log position, stored as immutable files that are mapped on open.
+
+Start with ``checkpointer``, which schedules and writes checkpoints while transactions continue.
+
+- ``contents`` converts a store to sections and back; ``opener`` opens a checkpoint as a store.
+- ``container`` is the file format of a section; ``packed`` is its compressed form for older checkpoints.
+- ``manifest`` lists a checkpoint's files, and writes, verifies and garbage-collects them.
+- ``retention`` decides how much history is kept.
+"""

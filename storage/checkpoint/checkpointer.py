@@ -1,15 +1,15 @@
-"""Writes checkpoints while everything goes on, and folds adjacency.
+"""Writes checkpoints and compacts adjacency while transactions continue.
 
-    fold      long deltas into new bases, beside the writer; each is installed under its lock, for a moment
-    pin       the newest state, under the lock; wait until it is committed
-    write     its sections and the manifest, without the lock: undo gives back what is overwritten meanwhile
-    install   the files in the place of memory, under the lock, for a moment
-    forget    the checkpoints, files and log segments that the history setting does not keep
+    fold      merge large adjacency deltas into new bases, taking the writer lock only to install each
+    pin       capture the latest state under the lock, then wait until it is committed
+    write     write sections and manifest without the lock; undo supplies values overwritten in the meantime
+    install   map the new files over memory, holding the lock briefly for each step
+    forget    delete checkpoints, files and log segments that the retention policy no longer needs
 
-Every step is small, and others get their turn in between: the interpreter runs one thread at a time. A crash at any
-point leaves the last checkpoint, and files that the next one collects.
+The work is done in small steps that yield the GIL. A crash at any point leaves the previous checkpoint intact, plus
+orphaned files that the next checkpoint deletes.
 
-A thread does this after so much log, where ``start`` was called; else whoever commits does.
+Log growth triggers a checkpoint. It runs in a background thread after ``start``, otherwise in the committing thread.
 """
 
 from __future__ import annotations
@@ -47,21 +47,21 @@ if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
 
 STATE_HASH_ELEMENTS: Final = 100_000
-"""Larger graphs get no state hash into their manifests: making it would take longer than writing what has changed."""
+"""Maximum elements for which a manifest gets a state hash. Hashing more takes longer than writing the changes."""
 
 
 WORK_NS: Final = 500_000
-"""Work between two pauses, at least."""
+"""Minimum nanoseconds of work between two pauses."""
 PAUSE_MAX_NS: Final = 5_000_000
-"""What a pause takes at most: as long as the interpreter lets a thread run."""
+"""Maximum pause in nanoseconds, equal to the interpreter's thread switch interval."""
 SPACING_BYTES: Final = 64 << 20
-"""Log between two old checkpoints that are both kept, or"""
+"""Bytes of log between old checkpoints that are retained. Bounds the replay needed to read a past state."""
 SPACING_TRANSACTIONS: Final = 50_000
-"""transactions between them: what reading the past has to replay at most."""
+"""Transactions between old checkpoints that are retained, if reached before ``SPACING_BYTES``."""
 
 
 class Checkpointer:
-    """Of one open database. ``checkpoint`` may be called by any thread."""
+    """Schedules and writes the checkpoints of an open database. Any thread may call ``checkpoint``."""
 
     def __init__(
         self,
@@ -77,20 +77,20 @@ class Checkpointer:
         pause: Callable[[float], None] = time.sleep,
         members: Callable[[], str] = str,
     ) -> None:
-        """Of a database that is open.
+        """Create a checkpointer without starting its thread.
 
         Args:
             store: the graph.
-            vfs: the disk.
+            vfs: the file system.
             path: the data directory.
-            writer: the log's.
-            lock: the writer's.
-            publish: waits until a position is committed, and lets readers see it.
-            clock: tells the age of checkpoints.
-            retention: what of the past is kept; all of it if None.
-            checkpointed: position of the newest checkpoint, None where there is none.
-            pause: waits so many seconds.
-            members: what to remember of who shares the log.
+            writer: the log writer.
+            lock: the writer lock.
+            publish: waits until a position is committed and makes it visible to readers.
+            clock: used to determine the age of checkpoints.
+            retention: how much history to keep; None keeps all of it.
+            checkpointed: position of the latest checkpoint, or None if there is none.
+            pause: sleeps for a number of seconds.
+            members: returns the replication group's membership, to store in the manifest.
         """
         self._pause = pause
         self._members = members
@@ -117,26 +117,25 @@ class Checkpointer:
 
     @property
     def _log_bytes(self) -> int:
-        """How long the log was at the newest checkpoint: read when the next one asks, not while a database opens."""
+        """Total log bytes written up to the latest checkpoint. Read lazily to keep opening fast."""
         if self._log_bytes_known is None:
             newest = next(newest_manifests(self._vfs, self._path), None)
             self._log_bytes_known = 0 if newest is None else newest.log_bytes
         return self._log_bytes_known
 
-    # --- when
+    # --- scheduling
 
     def due(self) -> bool:
-        """Whether there is so much log since the last checkpoint that it is time for one."""
+        """Return whether the log has grown enough since the last checkpoint to require a new one."""
         return (
             self._writer.bytes - self._bytes_at_last > limits.CHECKPOINT_LOG_BYTES
             or self._store.position - self._position_at_last > limits.CHECKPOINT_LOG_RECORDS
         )
 
     def touch(self) -> None:
-        """A commit happened: do what is due, or let the thread do it.
+        """After a commit, write a checkpoint if one is due, or wake the background thread to do so.
 
-        A checkpoint that fails makes the commit before it no less good: the failure is counted, and it is tried again
-        after as much more log.
+        A failed checkpoint does not affect the commit. It is counted and retried after another interval of log growth.
         """
         if self._thread is not None:
             if self.due() or self._fold_is_due():
@@ -145,9 +144,9 @@ class Checkpointer:
             self._try()
 
     def hurry(self) -> None:
-        """Memory is short: let the thread, where there is one, write a checkpoint soon, however little came since.
+        """Request an early checkpoint from the background thread, if any, because memory is low.
 
-        The next one, whoever asks for it, gives back what others leave in memory.
+        The next checkpoint, however it is triggered, also releases data that checkpoints normally leave in memory.
         """
         self._is_urgent = True
         self._wanted.set()
@@ -164,7 +163,7 @@ class Checkpointer:
             self._position_at_last = self._store.position
 
     def start(self) -> None:
-        """Let a thread do it from now on, until ``stop``."""
+        """Start the background thread that writes checkpoints and compacts adjacency."""
         self._store.folds_elsewhere = True
         self._thread = threading.Thread(target=self._run, name="memoradb-checkpoint", daemon=True)
         self._thread.start()
@@ -182,7 +181,7 @@ class Checkpointer:
                     self._fold(at_rest=False)
 
     def stop(self) -> None:
-        """End the thread, after what it is at."""
+        """Stop the background thread, waiting for its current work to finish."""
         self._stopping.set()
         self._wanted.set()
         if self._thread is not None:
@@ -190,15 +189,15 @@ class Checkpointer:
             self._thread = None
             self._store.folds_elsewhere = False
 
-    # --- the work
+    # --- writing
 
     def checkpoint(self) -> Manifest | None:
-        """Write the newest state as files; durable on return. None where nothing has changed since the last one.
+        """Durably checkpoint the latest state and return its manifest, or None if nothing has changed.
 
         Raises:
-            DiskFull: no room; the log still tells everything.
-            ReadOnlyDatabase: the log takes no more.
-            SnapshotTooOld: more was overwritten meanwhile than undo is kept for.
+            DiskFull: there is no space; the log still holds all data.
+            ReadOnlyDatabase: the log writer has stopped.
+            SnapshotTooOld: concurrent writes exceeded the undo limit.
         """
         with self._working:
             is_short, self._is_urgent = self._is_urgent, False
@@ -230,7 +229,7 @@ class Checkpointer:
             self.count += 1
             self._writer.mark()
             self._forget()
-            give_back_freed_memory()  # of the deltas and arrays whose place files have taken
+            give_back_freed_memory()  # the deltas and arrays that files have replaced
             return written.manifest
 
     def _write(self, pin: Pin, place: LogPlace, at: GroupState | None, members: str, log_bytes: int) -> Written:
@@ -254,7 +253,7 @@ class Checkpointer:
         )
 
     def _give_way(self) -> None:
-        """Let others have the interpreter for as long as was worked since the last time, where there may be others."""
+        """In background mode, sleep for about as long as the last step ran, so other threads get the GIL."""
         if self._thread is None:
             return
         now = self._clock.monotonic_ns()
@@ -263,7 +262,7 @@ class Checkpointer:
             self._rested = self._clock.monotonic_ns()
 
     def _fold(self, at_rest: bool) -> None:
-        """Long deltas into new bases."""
+        """Merge large adjacency deltas into new bases."""
         for adjacency in list(self._store.adjacency.values()):
             if not adjacency.is_due(at_rest):
                 continue
@@ -277,18 +276,18 @@ class Checkpointer:
                     self._store.refresh()
 
     def _forget(self) -> None:
-        """Let go of what the history setting does not keep, and compress what only the past needs."""
+        """Delete what the retention policy no longer needs, and compress files used only for history."""
         manifests = readable_manifests(self._vfs, self._path)
         horizon = self._horizon(manifests)
         kept = self._kept(manifests, horizon)
-        newest = manifest_numbers(self._vfs, self._path)[-KEPT:]  # also one that is damaged: it may be looked into
+        newest = manifest_numbers(self._vfs, self._path)[-KEPT:]  # keep damaged ones too, for diagnosis
         collect(self._vfs, self._path, {*kept, *newest})
         if not self.retention.is_all:
             self._writer.forget(horizon)
         pack_cold(self._vfs, self._path, sorted(kept), self._give_way)
 
     def _horizon(self, manifests: list[Manifest]) -> int:
-        """The position from which the past stays: 0, where the log is whole, or a checkpoint's."""
+        """Return the oldest position to keep readable: 0 for the whole log, otherwise a checkpoint's position."""
         end = self._log_bytes + self._writer.bytes - self._bytes_counted
         points = [HistoryPoint(m.position, m.time_us, end - m.log_bytes) for m in manifests]
         is_whole = self._writer.archive.oldest == 1
@@ -299,9 +298,9 @@ class Checkpointer:
 
     @staticmethod
     def _kept(manifests: list[Manifest], horizon: int) -> set[int]:
-        """The numbers of the checkpoints that stay: the newest two, and those that the past is read from.
+        """Return the numbers of the checkpoints to keep.
 
-        Of the latter so many that a point of the past is never far behind one; none lies before the horizon.
+        These are the newest two, plus enough older ones from ``horizon`` on to bound the replay for any past state.
         """
         kept = {m.number for m in manifests[-KEPT:]}
         last: Manifest | None = None

@@ -1,12 +1,12 @@
-"""One section in one file: arrays with a header, aligned so that they can be mapped.
+"""The file format of a section: a header followed by arrays that are aligned for mapping.
 
 magic 8 | version 4 | header length 4 | crc32c of those and the header 4 | header (JSON) | padding to 64 | arrays
 
-Each array begins at a multiple of 64 bytes, a large one at a multiple of the largest page size, so that its pages can
-stand in the place of memory.
+Arrays start at multiples of 64 bytes. Large ones are aligned to the largest page size, so that they can be mapped over
+existing memory.
 
-The header holds the checksum of each array. It is verified when the array is first asked for: a database opens without
-reading what nobody wants yet, and nothing that is damaged is ever used.
+The header holds each array's checksum, which is verified on first access. Opening a database therefore does not read
+unused arrays, yet damaged data is never used.
 """
 
 from __future__ import annotations
@@ -33,15 +33,15 @@ MAGIC = b"MEMORSEC"
 VERSION = 2
 ALIGNMENT = 64
 PIECE_BYTES = 1 << 18
-"""Bytes that one step of encoding works on."""
+"""Bytes processed per encoding step."""
 
 Bytes: TypeAlias = bytes | memoryview
 
 Data: TypeAlias = memoryview | PackedBytes
-"""A file's bytes: mapped, or decompressed when they are read."""
+"""A file's contents, either mapped or decompressed on access."""
 
 MapOver: TypeAlias = Callable[[str, int, memoryview], None]
-"""``Vfs.map_over``."""
+"""The signature of ``Vfs.map_over``."""
 
 _FIXED = struct.Struct("<8sII")
 _CHECKSUM = struct.Struct("<I")
@@ -49,7 +49,7 @@ _HEADER_AT = _FIXED.size + _CHECKSUM.size
 
 
 class _ArrayHeader(msgspec.Struct, frozen=True, array_like=True):
-    """Where an array is, counted from the end of the header, and what it is."""
+    """Describes one array; ``offset`` is relative to the end of the padded header."""
 
     name: str
     dtype: str
@@ -63,7 +63,7 @@ class _Header(msgspec.Struct, frozen=True):
     name: str
     arrays: list[_ArrayHeader]
     metadata: str
-    """Hexadecimal digits of an encoded map."""
+    """The serialised metadata map, in hexadecimal."""
 
 
 def _aligned(size: int, alignment: int = ALIGNMENT) -> int:
@@ -75,9 +75,9 @@ def _alignment(size: int) -> int:
 
 
 class EncodedSection:
-    """The file of a section: its size and hash, and its bytes part by part. Equal sections give equal bytes.
+    """A section encoded as a file, with its size and hash. Equal sections give equal bytes.
 
-    No step works on more than ``PIECE_BYTES``, so that other threads get their turn in between.
+    Each step processes at most ``PIECE_BYTES``, so that other threads can run in between.
     """
 
     def __init__(self, section: Section, rest: Callable[[], None] = lambda: None) -> None:
@@ -107,11 +107,11 @@ class EncodedSection:
         self.hash = hashed.hexdigest()
 
     def blocks(self) -> Iterator[Bytes]:
-        """The file's bytes for writing: a small file in one piece."""
+        """Return the file's bytes in blocks for writing. A small file is a single block."""
         return iter([b"".join(self.parts())]) if self.size <= PIECE_BYTES else self.parts()
 
     def parts(self) -> Iterator[Bytes]:
-        """The file's bytes, in order."""
+        """Yield the header, padding and array data in file order."""
         yield self._head
         at = 0
         for header, array in zip(self._headers, self._arrays.values(), strict=True):
@@ -122,7 +122,7 @@ class EncodedSection:
 
 
 def _start_of(header_bytes: int, headers: Iterable[_ArrayHeader]) -> int:
-    """Where the arrays begin: at a page where one of them is large."""
+    """Return the offset of the first array, which is page-aligned if any array is large."""
     return _aligned(_HEADER_AT + header_bytes, max((_alignment(h.size) for h in headers), default=ALIGNMENT))
 
 
@@ -138,7 +138,7 @@ def encode_section(section: Section) -> bytes:
 
 
 class MappedArrays(PlacedArrays):
-    """The arrays of a file; each is verified when first asked for. Those of a compressed one are made every time."""
+    """A file's arrays, each verified on first access. Those of a compressed file are rebuilt on every access."""
 
     def __init__(
         self, data: Data, start: int, headers: list[_ArrayHeader], path: str, map_over: MapOver | None = None
@@ -176,7 +176,7 @@ class MappedArrays(PlacedArrays):
         if target.dtype.str != header.dtype or target.shape != header.shape:
             raise CorruptionError(f"{self._path} holds another `{name}` than was asked for.", file=self._path)
         begin = self._start + header.offset
-        if self._map_over is None or not is_region(target):  # no pages of its own, or none on this system
+        if self._map_over is None or not is_region(target):  # cannot map, so copy
             target[:] = self[name]
             return
         raw = target.view(np.uint8).data
@@ -184,7 +184,7 @@ class MappedArrays(PlacedArrays):
             self._map_over(self._path, begin, raw)
         except CorruptionError:
             raise
-        except StorageError:  # removed or compressed since it was opened: this mapping still has it
+        except StorageError:  # the file was removed or compressed since opening; copy from the old mapping
             target[:] = self[name]
             return
         if not trusted:
@@ -199,7 +199,7 @@ class MappedArrays(PlacedArrays):
             )
 
     def trust(self) -> None:
-        """The file was written a moment ago: its arrays need not be verified."""
+        """Mark all arrays as verified, because the file was just written."""
         for name in self._headers:
             self._verified.setdefault(name, self._array(name))
 
@@ -211,7 +211,7 @@ class MappedArrays(PlacedArrays):
 
 
 class EncodedMap(Mapping[str, Any]):
-    """A section's metadata, decoded when they are first asked for: of most sections they never are."""
+    """A section's metadata, decoded on first access since most of it is never needed."""
 
     __slots__ = ("_decoded", "_digits")
 
@@ -236,11 +236,11 @@ class EncodedMap(Mapping[str, Any]):
 
 
 def decode_section(data: Data, path: str, file: DataFile | None = None, map_over: MapOver | None = None) -> Section:
-    """The section in a file; its arrays are views of ``data``, where that is no compressed file.
+    """Decode a section file. Its arrays are views of ``data`` unless the file is compressed.
 
     Raises:
-        CorruptionError: it is cut off, or its header fails its checksum.
-        ForeignDirectory: another program's file, or another format.
+        CorruptionError: the file is truncated or its header is damaged.
+        ForeignDirectory: the file has another format version.
     """
     if len(data) < _HEADER_AT:
         raise CorruptionError(f"{path} is too short.", file=path)

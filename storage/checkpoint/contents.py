@@ -1,11 +1,10 @@
-"""A store as the sections of a checkpoint, and back.
+"""Conversion of a store to checkpoint sections and back.
 
-Names are kept in the order in which the graph first saw them, which readers can tell; their numbers stand in file
-names. Columns are cut into chunks of rows, and what has not changed since the last checkpoint is handed on as the
-section that is in its files: it is not written again.
+Labels, types and keys keep their order of first use, which readers can observe; file names contain their numbers.
+Columns are split into chunks of rows, and a chunk that is unchanged since the last checkpoint reuses its file.
 
-``Pin`` is taken under the writer's lock, ``dump`` needs none: the writer may go on, the sections tell the state of the
-pin. ``installing`` puts the files in the place of memory, under the lock again, in short steps.
+A ``Pin`` is taken under the writer lock. ``dump`` then reads the pinned state without a lock while writes continue.
+Finally ``installing`` replaces memory with the new files, in short steps under the lock.
 """
 
 from __future__ import annotations
@@ -34,11 +33,11 @@ from ..view import Element, IndexDefinition, IndexKind, definition_from_value, d
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
 _ROWS: Final = "edges/rows"
 _ROWS_A_STEP: Final = 32
-"""Chunks of relationships whose memory is replaced at once: about a millisecond."""
+"""Relationship chunks remapped per step, which takes about a millisecond."""
 
 
 class Pin:
-    """The state that a checkpoint is of: the newest one. Made by the writer, or under its lock."""
+    """The latest state of a store, captured for a checkpoint. Create it under the writer lock."""
 
     def __init__(self, store: GraphStore) -> None:
         self.store = store
@@ -54,23 +53,23 @@ class Pin:
         self.bases = dict(store.adjacency_states())
 
     def names(self) -> Iterator[tuple[str, PropertyColumn]]:
-        """The columns, each with the name of its sections."""
+        """Yield each property column with the name prefix of its sections."""
         for element, folder in _FOLDERS.items():
             columns = [column for (of, _), (column, _) in self.columns.items() if of is element]
             for number, column in enumerate(columns):
                 yield f"{folder}/property-{number}", column
 
     def release(self) -> None:
-        """The checkpoint failed: what was to be written is still to be written. Called by the writer."""
+        """Unpin after a failed checkpoint, so that the changed chunks remain dirty. Requires the writer lock."""
         for column, pin in self.columns.values():
             column.unpin(pin)
 
 
 def dump(pin: Pin) -> Iterator[Section]:
-    """The pinned state as sections. Takes no lock, and no step takes long.
+    """Yield the pinned state as sections, in short steps and without locking.
 
     Raises:
-        SnapshotTooOld: so much was overwritten meanwhile that undo was dropped which the pin needs.
+        SnapshotTooOld: concurrent writes caused undo that the pin needs to be discarded.
     """
     store, snapshot = pin.store, pin.snapshot
     tops = {Element.NODE: snapshot.nodes_top, Element.RELATIONSHIP: snapshot.relationships_top}
@@ -105,10 +104,10 @@ def dump(pin: Pin) -> Iterator[Section]:
 
 
 def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False) -> Iterator[Callable[[], None]]:
-    """What ``dump`` gave is in files, as ``sections``: steps that let these stand in for memory.
+    """Yield the steps that replace in-memory data with the newly written ``sections``.
 
-    Each is short and is to be called by the writer, or under its lock; it may go on in between. ``is_short``: memory
-    is, so values that are read faster there go, too.
+    Each step is short and must run under the writer lock; writes may occur between steps. If ``is_short`` (memory is
+    low), values that are normally kept in memory for speed are released too.
     """
     store = pin.store
     grouped = _grouped(sections)
@@ -123,10 +122,10 @@ def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False
 
 
 def load(sections: Mapping[str, Section]) -> GraphStore:
-    """The store that ``dump`` saw. Arrays may be maps; most of them are read when they are first used.
+    """Rebuild a store from the output of ``dump``. Most arrays are loaded on first use.
 
     Raises:
-        CorruptionError: something is missing or of another shape.
+        CorruptionError: a section is missing or malformed.
     """
     try:
         return _load(dict(sections))
@@ -170,7 +169,7 @@ def _load(sections: dict[str, Section]) -> GraphStore:
 
 
 def _grouped(sections: Mapping[str, Section]) -> dict[str, list[Section]]:
-    """The sections of each property column, by the name of its head."""
+    """Group the sections of property columns by the name of each column's head section."""
     grouped: dict[str, list[Section]] = {}
     for name, section in sections.items():
         folder, _, rest = name.partition("/")

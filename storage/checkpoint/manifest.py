@@ -1,9 +1,9 @@
-"""Checkpoints: a manifest that names immutable data files, at a log position.
+"""Checkpoint manifests, and the writing, opening and garbage collection of their data files.
 
-``metadata/snapshot-000001.json`` lists every file with size and hash, and the place in the log that the checkpoint
-stands for. A file's name holds the hash of its content, so an unchanged section is the same file in the next
-checkpoint. Data files are durable before the manifest is written, which happens atomically; the newest one that is
-whole counts. Files that only older checkpoints name are compressed.
+``metadata/snapshot-000001.json`` records a log position and lists every data file with its size and hash. File names
+contain the content hash, so checkpoints share the files of unchanged sections. The manifest is written atomically after
+its data files are durable, and recovery uses the newest intact one. Files that only older checkpoints reference are
+compressed.
 """
 
 from __future__ import annotations
@@ -28,19 +28,19 @@ from .packed import ColdCache, PackedBytes, cold_cache, pack
 
 FORMAT = 2
 KEPT = 2
-"""Checkpoints that stay whatever the history setting says: should the newest be damaged, there is another."""
+"""Number of checkpoints kept regardless of retention, so that there is a fallback if the newest is damaged."""
 
 PACKED = ".zst"
-"""Ending of a compressed file."""
+"""File name suffix of compressed data files."""
 FOLDERS = ("nodes", "edges", "vectors", "text")
-"""Where data files are."""
+"""The subdirectories that hold data files."""
 
 _DATA_FILE = re.compile(r"[a-z]+(-[a-z0-9]+)*-[0-9a-f]{16}\.bin(\.zst)?(\.tmp)?")
 _MANIFEST = re.compile(r"snapshot-(\d{6,})\.json")
 
 
 class Manifest(msgspec.Struct, frozen=True):
-    """A checkpoint; ``crc32c`` is of the manifest with zero in its place."""
+    """Describes one checkpoint. ``crc32c`` is computed over the manifest with that field set to zero."""
 
     format: int
     number: int
@@ -49,50 +49,50 @@ class Manifest(msgspec.Struct, frozen=True):
     files: list[DataFile]
     crc32c: int = 0
     time_us: int = 0
-    """When the newest transaction in it was committed: microseconds since 1970."""
+    """Commit time of the checkpoint's last transaction, in microseconds since 1970."""
     transaction: int = 0
-    """Its number."""
+    """Number of the checkpoint's last transaction."""
     log_bytes: int = 0
-    """About how much log there was up to there since the database was made."""
+    """Approximate bytes of log written from the database's creation up to the checkpoint."""
     audit: str = ""
-    """The audit chain up to there, in hexadecimal digits."""
+    """The log's audit hash at the checkpoint, in hexadecimal."""
     state_hash: str = ""
-    """The hash of what the graph holds, in hexadecimal digits; empty where it was not made: the graph is large."""
+    """Hash of the graph's contents in hexadecimal; empty if the graph was too large to hash."""
     at: GroupState | None = None
-    """Where the log stood, where that is not the place: reading from there passes over what the checkpoint has."""
+    """The log state at the checkpoint, if it differs from ``place``. Replay then skips the entries up to it."""
     members: str = ""
-    """Who shares the log as of then, for whoever orders it; nothing here looks into it."""
+    """The replication group's membership at the checkpoint; opaque to storage."""
     is_foreign: bool = False
-    """Another member made it: the log here has no way to it, and goes on after it with a record that says so."""
+    """Whether another member made the checkpoint. The local log then restarts after it with a CHECKPOINT record."""
 
     @property
     def position(self) -> int:
-        """The log position that the checkpoint stands for."""
+        """Index of the last log entry that the checkpoint includes."""
         return self.place.index if self.at is None else self.at.index
 
 
 def _checksum(fields: dict[str, Any]) -> int:
-    """What ``crc32c`` must be, in this format and any later one."""
+    """Compute a manifest's checksum. The method must stay the same in future format versions."""
     return crc32c(msgspec.json.encode({**fields, "crc32c": 0}))
 
 
 def manifest_name(number: int) -> str:
-    """``snapshot-000001.json``."""
+    """Return a manifest's file name, such as ``snapshot-000001.json``."""
     return f"snapshot-{number:06d}.json"
 
 
 def manifest_numbers(vfs: Vfs, directory: str) -> list[int]:
-    """The numbers of all manifests, ascending."""
+    """Return the numbers of all manifests in ascending order."""
     found = (_MANIFEST.fullmatch(name) for name in vfs.list(f"{directory}/metadata"))
     return sorted(int(match.group(1)) for match in found if match)
 
 
 def read_manifest(vfs: Vfs, directory: str, number: int) -> Manifest:
-    """One manifest.
+    """Read and validate manifest ``number``.
 
     Raises:
-        CorruptionError: it is not what was written.
-        ForeignDirectory: another version wrote it.
+        CorruptionError: the manifest is damaged.
+        ForeignDirectory: it has another format version.
     """
     path = f"{directory}/metadata/{manifest_name(number)}"
     raw = vfs.read(path)
@@ -109,21 +109,21 @@ def read_manifest(vfs: Vfs, directory: str, number: int) -> Manifest:
 
 
 def readable_manifests(vfs: Vfs, directory: str) -> list[Manifest]:
-    """All manifests that are whole, by number."""
+    """Return all intact manifests, oldest first."""
     return [*newest_manifests(vfs, directory)][::-1]
 
 
 def newest_manifests(vfs: Vfs, directory: str) -> Iterator[Manifest]:
-    """The manifests that are whole, the newest first; each is read when it is asked for."""
+    """Lazily yield the intact manifests, newest first."""
     for number in reversed(manifest_numbers(vfs, directory)):
         try:
             yield read_manifest(vfs, directory, number)
         except CorruptionError:
-            continue  # opening passes it over, ``check`` reports it
+            continue  # recovery skips it, and ``check`` reports it
 
 
 class Written(Struct, frozen=True):
-    """A checkpoint that is durable: its manifest, and its sections as they are read from its files."""
+    """A durable checkpoint: its manifest and its file-backed sections."""
 
     manifest: Manifest
     sections: dict[str, Section]
@@ -142,7 +142,7 @@ def write_checkpoint(
     members: str = "",
     rest: Callable[[], None] = lambda: None,
 ) -> Written:
-    """Write all sections that are not there yet, and then the manifest. ``rest`` is called between small steps."""
+    """Write the sections that are not on disk yet, then the manifest. ``rest`` is called between steps."""
     number = (manifest_numbers(vfs, directory) or [0])[-1] + 1
     found: dict[str, Section] = {}
     changed: set[str] = set()
@@ -160,7 +160,7 @@ def write_checkpoint(
 
 
 def write_manifest(vfs: Vfs, directory: str, manifest: Manifest) -> Manifest:
-    """Let the checkpoint count; durable on return. Gives it back with its checksum."""
+    """Durably write a manifest, which publishes its checkpoint. Return it with the checksum filled in."""
     manifest = msgspec.structs.replace(manifest, crc32c=0)
     manifest = msgspec.structs.replace(manifest, crc32c=_checksum(msgspec.to_builtins(manifest)))
     vfs.make_directory(f"{directory}/metadata")
@@ -170,7 +170,7 @@ def write_manifest(vfs: Vfs, directory: str, manifest: Manifest) -> Manifest:
 
 
 def _write_section(vfs: Vfs, directory: str, section: Section, changed: set[str], rest: Callable[[], None]) -> Section:
-    """The section as it is in its file, which is written if it is not there."""
+    """Write a section unless its file already exists, and return the file-backed section."""
     if section.file is not None and vfs.exists(f"{directory}/{section.file.path}"):
         return section
     encoded = EncodedSection(section, rest)
@@ -179,7 +179,7 @@ def _write_section(vfs: Vfs, directory: str, section: Section, changed: set[str]
     vfs.make_directory(folder)
     if not holds(vfs, f"{directory}/{path}", encoded.hash):
         vfs.write_parts(f"{directory}/{path}", encoded.blocks(), sync_directory=False)
-    changed.add(folder)  # one that is there may be what a failure left: its name need not be durable
+    changed.add(folder)  # even an existing file may be left from a failure, with an unsynced directory entry
     about = section.metadata
     rows, low, high = (about.get(name) for name in ("rows", "min", "max"))
     file = DataFile(section.name, path, encoded.size, encoded.hash, rows or 0, low, high)
@@ -190,7 +190,7 @@ def _write_section(vfs: Vfs, directory: str, section: Section, changed: set[str]
 
 
 def holds(vfs: Vfs, path: str, hashed: str) -> bool:
-    """Whether a file is there already, and whole: a checkpoint that mended what was damaged may find it again."""
+    """Return whether a file exists and matches its hash. The name is not enough: the file may be damaged."""
     return vfs.exists(path) and digest(vfs.map(path)).hex() == hashed
 
 
@@ -207,13 +207,13 @@ def _open_section(vfs: Vfs, directory: str, file: DataFile, cold: ColdCache) -> 
 
 
 def _data(vfs: Vfs, path: str, cold: ColdCache) -> Data:
-    """The bytes of a data file, which may be compressed.
+    """Map a data file, falling back to its compressed version.
 
     Raises:
-        CorruptionError: it is not there.
+        CorruptionError: neither exists.
     """
     try:
-        return vfs.map(path)  # not asked first whether it is there: a checkpoint has many files
+        return vfs.map(path)  # skip the existence check, which adds up over many files
     except StorageError:
         if vfs.exists(path):
             raise
@@ -226,19 +226,19 @@ def _data(vfs: Vfs, path: str, cold: ColdCache) -> Data:
 def open_checkpoint(
     vfs: Vfs, directory: str, manifest: Manifest, cold: ColdCache | None = None
 ) -> Mapping[str, Section]:
-    """The sections of a checkpoint, mapped. Sizes and headers are checked here, arrays when they are first used.
+    """Map a checkpoint's sections. Sizes and headers are checked now, arrays on first use.
 
-    Of compressed files only what is used is decompressed; ``cold`` keeps it for whoever reads it next.
+    Compressed files are decompressed on demand, and ``cold`` caches the frames.
 
     Raises:
-        CorruptionError: a file is missing, cut off, or has a damaged header.
+        CorruptionError: a file is missing, truncated, or has a damaged header.
     """
     cold = cold or cold_cache()
     return {file.section: _open_section(vfs, directory, file, cold) for file in manifest.files}
 
 
 def verify_checkpoint(vfs: Vfs, directory: str, manifest: Manifest) -> list[CorruptionError]:
-    """Every file against its hash: what is wrong, file by file."""
+    """Verify every data file against its hash, and return one error per missing or damaged file."""
     found: list[CorruptionError] = []
     for file in manifest.files:
         path = f"{directory}/{file.path}"
@@ -256,14 +256,14 @@ def verify_checkpoint(vfs: Vfs, directory: str, manifest: Manifest) -> list[Corr
     return found
 
 
-# --- what stays
+# --- garbage collection
 
 
 def collect(vfs: Vfs, directory: str, keep: Collection[int]) -> None:
-    """Remove all manifests but those of the numbers in ``keep``, and the data files that none of them names.
+    """Remove the manifests whose numbers are not in ``keep``, and the data files that are then unreferenced.
 
-    Other files are not ours to remove. Whatever a crash leaves is collected the next time: manifests go first, and
-    their directory is synced before a data file goes.
+    Unrecognised files are left alone. Manifests are removed durably before any data file, so a crash leaves only
+    orphaned files, which the next call removes.
     """
     numbers = manifest_numbers(vfs, directory)
     for number in numbers:
@@ -273,7 +273,7 @@ def collect(vfs: Vfs, directory: str, keep: Collection[int]) -> None:
     try:
         kept = [read_manifest(vfs, directory, number) for number in numbers if number in keep]
     except CorruptionError:
-        return  # what a damaged manifest names is not known: its files stay until it is the oldest and goes
+        return  # a damaged manifest may reference any file, so keep them all until it is removed
     named = {file.path for manifest in kept for file in manifest.files}
     for folder in FOLDERS:
         for name in vfs.list(f"{directory}/{folder}"):
@@ -282,9 +282,9 @@ def collect(vfs: Vfs, directory: str, keep: Collection[int]) -> None:
 
 
 def pack_cold(vfs: Vfs, directory: str, numbers: Sequence[int], rest: Callable[[], None] = lambda: None) -> int:
-    """Compress the files that none of the newest ``KEPT`` of these checkpoints names; returns how many.
+    """Compress the files that only checkpoints older than the newest ``KEPT`` use; return their number.
 
-    The compressed file is durable before the other goes.
+    Each compressed file is durable before the original is removed.
     """
     manifests = [read_manifest(vfs, directory, number) for number in sorted(numbers)]
     warm = {file.path for manifest in manifests[-KEPT:] for file in manifest.files}

@@ -1,4 +1,4 @@
-"""A store from a checkpoint."""
+"""Opening a checkpoint as a graph store."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from .packed import ColdCache
 
 
 def open_store(vfs: Vfs, directory: str, manifest: Manifest, cold: ColdCache | None = None) -> GraphStore:
-    """The store as of a checkpoint's position. Most of it is read when it is first used.
+    """Open the store at a checkpoint's position. Most data is loaded on first use.
 
     Raises:
-        CorruptionError: a file is missing, cut off, or holds something else.
+        CorruptionError: a file is missing, truncated or malformed.
     """
     store = load(open_checkpoint(vfs, directory, manifest, cold))
-    # After the newest changeset others may follow that change nothing: the log has come past them.
+    # The checkpoint may also cover entries after its last changeset that do not change the graph.
     store.position = max(store.position, manifest.position)
     return store

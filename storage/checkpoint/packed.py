@@ -1,8 +1,8 @@
-"""Compressed data files, of which only those parts are decompressed that somebody reads.
+"""Compressed data files with random access.
 
-A file is a series of zstd frames and, at its end, a table of their sizes in a skippable frame: zstd's seekable format,
-which every zstd tool unpacks. The first frame is small, for the header alone is read to open a file. Decompressed
-frames stay in a cache under a byte budget.
+A file uses zstd's seekable format, which any zstd tool can unpack: a series of frames, then a skippable frame with a
+table of their sizes. The first frame is small, because opening a file reads only its header. Decompressed frames are
+kept in a size-bounded cache.
 
 table: magic 0x184D2A5E, size | per frame: bytes packed, bytes unpacked | frames 4, flags 1, magic 0x8F92EAB1
 """
@@ -23,9 +23,9 @@ from memoradb.core.limits import COLD_CACHE_BYTES
 
 LEVEL: Final = 3
 FIRST_BYTES: Final = 1 << 12
-"""Bytes in the first frame: most headers."""
+"""Uncompressed bytes in the first frame, enough for most headers."""
 FRAME_BYTES: Final = 1 << 20
-"""Bytes in every other frame."""
+"""Uncompressed bytes in each later frame."""
 
 _SKIPPABLE: Final = struct.Struct("<II")
 _ENTRY: Final = struct.Struct("<II")
@@ -34,16 +34,16 @@ _SKIPPABLE_MAGIC: Final = 0x184D2A5E
 _SEEKABLE_MAGIC: Final = 0x8F92EAB1
 
 ColdCache: TypeAlias = Cache[tuple[str, int], bytes]
-"""Decompressed frames by path, which names the content, and number."""
+"""A cache of decompressed frames, keyed by the content-addressed path and the frame number."""
 
 
 def cold_cache(bytes_max: int = COLD_CACHE_BYTES) -> ColdCache:
-    """An empty cache; one scan of everything does not wash out what is read often."""
+    """Create a scan-resistant cache for decompressed frames."""
     return Cache(TinyLfuPolicy(bytes_max))
 
 
 def pack(data: memoryview, rest: Callable[[], None] = lambda: None) -> bytes:
-    """The compressed file. ``rest`` is called between small steps."""
+    """Compress ``data`` into the seekable format. ``rest`` is called after each frame."""
     edges = [0, *range(FIRST_BYTES, len(data), FRAME_BYTES), len(data)] if len(data) > FIRST_BYTES else [0, len(data)]
     compressor = zstandard.ZstdCompressor(LEVEL, write_checksum=True)
     frames: list[bytes] = []
@@ -57,13 +57,13 @@ def pack(data: memoryview, rest: Callable[[], None] = lambda: None) -> bytes:
 
 
 class PackedBytes:
-    """The bytes of a compressed file; a slice decompresses what it touches, and is a copy of its own."""
+    """A sliceable view of a compressed file. Slicing decompresses the frames it needs and returns a copy."""
 
     def __init__(self, data: memoryview, path: str, cache: ColdCache) -> None:
-        """``data``: the compressed file, mapped.
+        """Read the seek table of the mapped file ``data``.
 
         Raises:
-            CorruptionError: it has no table at its end, or one of other frames.
+            CorruptionError: the table is missing or does not match the file.
         """
         self._data = data
         self._path = path

@@ -1,7 +1,7 @@
-"""How much of the past is kept: all of it, so much time, or so many bytes of log.
+"""The history retention policy: keep everything, a period of time, or a number of log bytes.
 
-The past is read from a checkpoint and the log after it, so what is kept always begins at a checkpoint. ``horizon``
-says at which: checkpoints before it and the log before it can go.
+A past state is rebuilt from a checkpoint and the log after it, so retained history always starts at a checkpoint.
+``horizon`` selects that checkpoint; earlier checkpoints and log segments can be deleted.
 """
 
 from __future__ import annotations
@@ -17,22 +17,22 @@ from memoradb.core.errors import ConfigurationError
 
 _SECONDS: Final = {"s": 1, "m": 60, "min": 60, "h": 3_600, "d": 86_400, "w": 604_800}
 _DURATION: Final = re.compile(r"\s*(\d+(?:\.\d+)?)\s*(min|[smhdwSHDW])\s*", re.ASCII)
-"""Without ``M``: as for ``memory_limit`` that is a size."""
+"""Matches a duration. Upper-case ``M`` is excluded because it means megabytes, as in ``memory_limit``."""
 
 
 class HistoryPoint(Struct, frozen=True):
-    """A checkpoint, as a place where the past can begin."""
+    """A checkpoint at which retained history could start."""
 
     position: int
-    """The log position that it stands for."""
+    """The checkpoint's log position."""
     time_us: int
-    """When that was committed: microseconds since 1970."""
+    """Commit time of that position, in microseconds since 1970."""
     log_bytes: int
-    """Bytes of log from there to the end."""
+    """Bytes of log after the checkpoint."""
 
 
 class Retention(Struct, frozen=True):
-    """``duration_us`` or ``bytes`` bounds the past; with neither all of it is kept.
+    """A limit on history by age (``duration_us``) or size (``bytes``). With neither, everything is kept.
 
     >>> Retention.parse("36h").duration_us == 36 * 3600 * 1_000_000
     True
@@ -45,12 +45,12 @@ class Retention(Struct, frozen=True):
 
     @staticmethod
     def parse(text: str) -> Retention:
-        """``all``, a duration (``90s``, ``30m``, ``30min``, ``36h``, ``7d``, ``2w``), or a size (``500MiB``, ``10GB``).
+        """Parse ``all``, a duration (``90s``, ``30m``, ``30min``, ``36h``, ``7d``, ``2w``) or a size (``10GB``).
 
-        Sizes are those of ``memory_limit``, so that ``500M`` is the same for both: only a small ``m`` is minutes.
+        Sizes use the syntax of ``memory_limit``, so ``500M`` is a size and only lower-case ``m`` means minutes.
 
         Raises:
-            ConfigurationError: anything else; a number alone could be either.
+            ConfigurationError: the text is invalid. A bare number is rejected as ambiguous.
         """
         if not isinstance(text, str):
             raise _unknown(text)
@@ -66,20 +66,19 @@ class Retention(Struct, frozen=True):
 
     @property
     def is_all(self) -> bool:
-        """Whether nothing is ever forgotten."""
+        """Whether all history is kept."""
         return self.duration_us is None and self.bytes is None
 
     def horizon(self, points: Sequence[HistoryPoint], now_us: int) -> int:
-        """The position from which the past can be read on; 0 where all of it stays.
+        """Return the oldest position that must stay readable, or 0 to keep everything.
 
         Args:
-            points: all whole checkpoints, by position.
-            now_us: microseconds since 1970.
+            points: all intact checkpoints, ordered by position.
+            now_us: the current time in microseconds since 1970.
 
         Returns:
-            With a duration the position of the newest checkpoint that is older than it: whatever was true within the
-            duration can still be read. With a size that of the oldest checkpoint after which the log is no larger;
-            where even the newest has more log after it, the newest.
+            For a duration, the newest checkpoint that is at least that old, so the whole period stays readable.
+            For a size, the oldest checkpoint whose following log fits, or the newest if none does.
         """
         if self.duration_us is not None:
             since = now_us - self.duration_us

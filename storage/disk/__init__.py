@@ -1,1 +1,8 @@
-"""The file system interface, its faulty test double, and file headers."""
+"""File system access for the storage engine.
+
+Start with ``vfs``: the ``Vfs`` protocol, through which the engine does all its I/O, and the real implementation.
+
+- ``vfs_memory`` is an in-memory implementation with fault injection; ``disk_image`` models its power failures.
+- ``section`` defines the named groups of arrays that checkpoints write and load lazily.
+- ``file_format`` reports files of an unsupported format version.
+"""

@@ -1,10 +1,9 @@
-"""What a disk keeps of a file when the power goes: for the file system in memory, and so for tests.
+"""A model of what a file contains after a power failure, used by the in-memory file system.
 
-A file has the bytes that are durable, and the changes since its last sync. Of these a real disk may have kept any
-part: each write whole, not at all or torn at a sector of 512 or 4096 bytes, in any combination; a file may have grown
-although its data is missing, with zeros there, with noise, or with what another file once held. Writes that touch the
-same sector are kept in their order, since the page that both are in has only one newest content; all others have no
-order.
+A file consists of its durable bytes and the changes since its last sync. A real disk may keep any subset of those
+changes: each write may be complete, missing, or torn at a 512- or 4096-byte sector boundary. A file may also have grown
+without receiving its data, leaving zeros, noise or another file's old contents. Writes to the same sector keep their
+order because they share a cached page; all other writes are unordered.
 """
 
 from __future__ import annotations
@@ -17,36 +16,36 @@ from typing import Final
 from msgspec import Struct, field
 
 SECTORS: Final = (512, 4096)
-"""Bytes that a disk writes whole: old disks and new ones."""
+"""Sizes in bytes of an atomically written sector, on older and on newer disks."""
 
 NOISE_BYTES_MAX: Final = 16_384
-"""How much of a grown file a crash fills with noise; the rest of a large one is zeros."""
+"""Maximum bytes of a grown file that a crash fills with noise; the rest is zeros."""
 
 
 class Filler(StrEnum):
-    """What a crash leaves where a file has grown and its data is missing."""
+    """The contents that a crash leaves in a range that was added to a file but never written."""
 
     ZEROS = "zeros"
     NOISE = "noise"
     STALE = "stale"
-    """Bytes of another file, as a file system shows that gives blocks away again before it has cleared them."""
+    """Another file's bytes, as on a file system that reuses blocks before clearing them."""
 
 
 class Write(Struct, frozen=True):
-    """Bytes at a place."""
+    """A write of ``data`` at a file offset."""
 
     offset: int
     data: bytes
 
 
 class Resize(Struct, frozen=True):
-    """Cut off, or grown with zeros."""
+    """A size change that truncates a file or extends it with zeros."""
 
     size: int
 
 
 class Image:
-    """A file's bytes; those past ``data`` up to ``size`` are zeros that need no memory."""
+    """A file's contents. The range from ``len(data)`` to ``size`` is implicit zeros."""
 
     __slots__ = ("data", "size")
 
@@ -76,7 +75,7 @@ class Image:
 
 
 class Content(Struct):
-    """One file: what is durable, what is visible, and the changes between the two."""
+    """A file's durable contents, its visible contents, and the unsynced changes between them."""
 
     durable: Image = field(default_factory=Image)
     visible: Image = field(default_factory=Image)
@@ -92,7 +91,7 @@ class Content(Struct):
         self.pending.clear()
 
     def lose(self, loss: PowerLoss) -> None:
-        """A sync failed: some of what was pending got to the disk, and the rest will never be tried again."""
+        """Simulate a failed sync: some pending changes become durable and the rest are never retried."""
         self.durable = loss.remains(self)
         self.pending.clear()
 
@@ -101,12 +100,12 @@ class Content(Struct):
 
 
 def solid(image: Image) -> Content:
-    """A file with nothing pending."""
+    """Return a file whose contents are ``image`` and fully durable."""
     return Content(image, image.copy())
 
 
 class PowerLoss:
-    """One way to lose power: which pending changes survive, torn where, and what stands in for what is missing."""
+    """A simulated power failure that chooses at random which pending changes survive or are torn."""
 
     def __init__(self, choice: random.Random, sector: int, filler: Filler, stale: bytes) -> None:
         self.choice = choice
@@ -115,7 +114,7 @@ class PowerLoss:
         self.stale = stale
 
     def remains(self, content: Content) -> Image:
-        """The durable bytes with some of the pending changes."""
+        """Return the file after the failure: its durable bytes plus a random part of the pending changes."""
         image = content.durable.copy()
         for change in content.pending:
             fate = self.choice.random()
@@ -136,7 +135,7 @@ class PowerLoss:
         return image
 
     def _grow(self, image: Image, size: int) -> None:
-        """The length reached the disk, the bytes did not."""
+        """Extend the file with filler, as if its new length had reached the disk but its data had not."""
         missing = size - image.size
         if missing <= 0:
             return
@@ -151,7 +150,7 @@ class PowerLoss:
         image.size = size
 
     def _sectors(self, write: Write) -> Iterator[tuple[int, bytes]]:
-        """A write's parts, each in one sector of the disk."""
+        """Split a write at sector boundaries into (offset, data) pairs."""
         at = 0
         while at < len(write.data):
             stop = min(len(write.data), at + self.sector - (write.offset + at) % self.sector)

@@ -1,4 +1,4 @@
-"""Every file carries the version of its format."""
+"""Reporting of unsupported format versions. Every file records the version of its format."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from memoradb.core.errors import ForeignDirectory
 
 
 def other_format(path: str, found: Any, known: int) -> ForeignDirectory:
-    """What is said of a file that another version of MemoraDB wrote."""
+    """Build the error for a file whose format version is ``found`` instead of ``known``."""
     return ForeignDirectory(
         f"{path} has format {found}; this version of MemoraDB reads {known}.",
         hint="Open it with the version that wrote it.",

@@ -1,4 +1,4 @@
-"""A part of the graph as arrays: what a checkpoint writes to one file and maps back, and how it is read when needed."""
+"""Sections: named groups of arrays, each stored in one checkpoint file and loaded on demand."""
 
 from __future__ import annotations
 
@@ -14,48 +14,48 @@ from memoradb.core.regions import CHUNK_ROWS, allocate
 
 
 class DataFile(msgspec.Struct, frozen=True):
-    """One immutable file of a checkpoint; ``path`` is below the data directory."""
+    """Describes one immutable checkpoint file; ``path`` is relative to the data directory."""
 
     section: str
     path: str
     size: int
     hash: str
     rows: int = 0
-    """Elements that it is about, where that can be said."""
+    """Number of elements that the file covers, if applicable."""
     min: float | int | None = None
-    """The smallest and the largest number in it, where it holds numbers."""
+    """The smallest value in a numeric file; ``max`` is the largest."""
     max: float | int | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """``name`` is a path such as ``nodes/property-0``; metadata are plain values.
+    """A part of the graph as named arrays with metadata; ``name`` is a path such as ``nodes/property-0``.
 
-    The arrays of a section that comes from a file are read-only views of it; each is verified when it is first asked
-    for, with CorruptionError where it is not what was written.
+    If the section was loaded from a file, its arrays are read-only views of that file. Each is verified on first
+    access, which raises CorruptionError on a checksum mismatch.
     """
 
     name: str
     arrays: Mapping[str, NDArray[Any]]
     metadata: Mapping[str, Any] = field(default_factory=dict)
     file: DataFile | None = field(default=None, compare=False)
-    """Where the section is already on the disk: it need not be written again."""
+    """The file that already holds this section, if any, so that it need not be rewritten."""
 
 
 class PlacedArrays(Mapping[str, NDArray[Any]]):
-    """Arrays of a file, which can stand in the place of memory."""
+    """File-backed arrays that can be mapped over existing memory."""
 
     def unverified(self, name: str) -> NDArray[Any]:
-        """Array ``name`` as it lies on the disk: good enough for estimates, and only what is read of it costs time."""
+        """Return an array without verifying its checksum. For estimates, which read only a few pages."""
         raise NotImplementedError
 
     def place(self, name: str, target: NDArray[Any], trusted: bool = False) -> None:
-        """Let array ``name`` be where ``target``, of its type and length, is; verified unless ``trusted``."""
+        """Load an array into ``target``, which has the same dtype and shape. Verify it unless ``trusted``."""
         raise NotImplementedError
 
 
 def place(section: Section, name: str, target: NDArray[Any], trusted: bool = False) -> None:
-    """Array ``name`` of a section into ``target``: by mapping where that is possible, else by copying."""
+    """Load a section's array into ``target``, by mapping if possible and otherwise by copying."""
     if isinstance(section.arrays, PlacedArrays):
         section.arrays.place(name, target, trusted)
     else:
@@ -63,22 +63,22 @@ def place(section: Section, name: str, target: NDArray[Any], trusted: bool = Fal
 
 
 def unverified(arrays: Mapping[str, NDArray[Any]], name: str) -> NDArray[Any]:
-    """An array for estimates: what a few of its numbers are need not be certain."""
+    """Return an array without verifying its checksum. Use it only for estimates."""
     return arrays.unverified(name) if isinstance(arrays, PlacedArrays) else arrays[name]
 
 
 def chunks_of(rows: int) -> range:
-    """The numbers of the chunks that so many rows take."""
+    """Return the chunk numbers of a column with ``rows`` rows."""
     return range(-(-rows // CHUNK_ROWS))
 
 
 def chunk_slice(chunk: int, rows: int) -> slice:
-    """The rows of a chunk, of so many."""
+    """Return the row range of ``chunk`` in a column with ``rows`` rows."""
     return slice(chunk * CHUNK_ROWS, min((chunk + 1) * CHUNK_ROWS, rows))
 
 
 def assembled(sections: Sequence[Section], name: str, rows: int, dtype: DTypeLike) -> NDArray[Any]:
-    """A column of ``rows`` rows whose chunks are in sections, with room to grow where it is a region."""
+    """Assemble an array of ``rows`` rows from one section per chunk. Large arrays get room to grow."""
     whole = allocate(rows, dtype) if rows < CHUNK_ROWS else allocate(2 * rows, dtype)
     for chunk, section in enumerate(sections):
         place(section, name, whole[chunk_slice(chunk, rows)])
@@ -86,13 +86,13 @@ def assembled(sections: Sequence[Section], name: str, rows: int, dtype: DTypeLik
 
 
 class ReadLater:
-    """Base of what a checkpoint holds: an attribute that was never touched is read when it is.
+    """Base class for objects whose attributes are loaded from a checkpoint on first access.
 
-    Opening a database so costs nothing for what is not used; afterwards access is that of any attribute.
+    Unused data therefore adds nothing to the time to open a database. Once loaded, an attribute is an ordinary one.
     """
 
     _later: Mapping[str, Callable[[], Any]] = MappingProxyType({})
-    """How to read attributes that are not there yet. Two readers may both do it: the first one's result stays."""
+    """Loaders by attribute name. If two readers load an attribute concurrently, the first result wins."""
 
     def __getattr__(self, name: str) -> Any:
         read = self._later.get(name)
@@ -101,7 +101,7 @@ class ReadLater:
         return self.__dict__.setdefault(name, read())
 
     def read_later(self, **attributes: Callable[[], Any]) -> None:
-        """Forget these attributes' values; the functions give them when they are asked for."""
+        """Discard the named attributes and register functions that load them on first access."""
         for name in attributes:
             self.__dict__.pop(name, None)
         self._later = attributes

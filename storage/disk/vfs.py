@@ -1,4 +1,4 @@
-"""Everything that touches disk goes through here: a protocol, and the operating system behind it."""
+"""The file system protocol through which the engine does all disk I/O, and its real implementation."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _ZEROS: Final = bytes(1 << 20)
 
 _NO_LOCKS: Final = frozenset((errno.ENOLCK, errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTSUP))
 _NO_DIRECTORY_SYNC: Final = frozenset((errno.EINVAL, errno.EBADF))
-"""How some file systems say that a directory cannot be synced."""
+"""The errno values of file systems that do not support syncing a directory."""
 
 
 class Lock(Protocol):
@@ -25,11 +25,11 @@ class Lock(Protocol):
 
     @property
     def is_inherited(self) -> bool:
-        """Whether this process is a forked child of the one that has the lock."""
+        """Whether this process is a forked child of the lock's holder."""
         ...
 
     def release(self) -> None:
-        """Let others in; a second time is no error."""
+        """Release the lock; idempotent."""
         ...
 
 
@@ -37,34 +37,34 @@ class File(Protocol):
     """An open file."""
 
     def append(self, data: bytes) -> None:
-        """Write at the end; volatile until ``sync``. Where it fails, a part of ``data`` may be there."""
+        """Append ``data``, which is not durable until ``sync``. A failure may leave a partial write."""
         ...
 
     def write_at(self, offset: int, data: bytes) -> None:
-        """Write at ``offset`` bytes from the start; the file grows where it must. Volatile until ``sync``."""
+        """Write ``data`` at ``offset``, extending the file if needed. Not durable until ``sync``."""
         ...
 
     def preallocate(self, size: int) -> None:
-        """Make the file at least ``size`` bytes long, with zeros that have their place on the disk.
+        """Extend the file to at least ``size`` bytes with zeros that are allocated on disk.
 
-        Writing there later needs no room and changes no length, so that a ``sync`` has only the data to write. Size
-        and zeros are durable after ``sync``. Where it fails, the file may be longer than before.
+        Later writes to that range need no new space and do not change the length, so ``sync`` only has to flush data.
+        The new size and the zeros are durable after ``sync``. A failure may leave the file partly extended.
 
         Raises:
-            DiskFull: no room for so much.
+            DiskFull: there is not enough free space.
         """
         ...
 
     def start_writing(self, offset: int, size: int) -> None:
-        """A hint: let the disk begin with these bytes now, since ``sync`` will be asked for soon. Never fails."""
+        """Hint that writeback of this range should start now because a ``sync`` will follow. Never fails."""
         ...
 
     def sync(self) -> None:
-        """Make everything written, and the size, durable."""
+        """Make all written data and the file size durable."""
         ...
 
     def truncate(self, size: int) -> None:
-        """Cut the end off."""
+        """Truncate the file to ``size`` bytes."""
         ...
 
     def size(self) -> int: ...
@@ -73,86 +73,86 @@ class File(Protocol):
 
 
 class Vfs(Protocol):
-    """A file system. Paths are absolute or relative to where the process started, with ``/`` between parts."""
+    """A file system. Paths use ``/`` as the separator and are absolute or relative to the working directory."""
 
     def exists(self, path: str) -> bool: ...
 
     def list(self, path: str) -> list[str]:
-        """Names in a directory, sorted; empty where there is none."""
+        """Return the sorted names in a directory, or an empty list if it does not exist."""
         ...
 
     def make_directory(self, path: str) -> None:
-        """With its parents; durable when it returns."""
+        """Create a directory and its parents durably."""
         ...
 
     def remove_directory(self, path: str) -> None:
-        """An empty one; any other stays as it is."""
+        """Remove a directory if it is empty; otherwise do nothing."""
         ...
 
     def resolve(self, path: str) -> str:
-        """The one absolute path of what may be called by several."""
+        """Return the canonical absolute form of ``path``."""
         ...
 
     def read(self, path: str) -> bytes:
-        """A whole file."""
+        """Read a whole file."""
         ...
 
     def map(self, path: str) -> memoryview:
-        """A file's bytes without reading them; must not be written to."""
+        """Map a file into memory, read-only."""
         ...
 
     def map_over(self, path: str, offset: int, target: memoryview) -> None:
-        """Let a file's bytes from ``offset`` on stand where ``target`` is, by mapping where that is possible.
+        """Fill ``target`` with the file's bytes from ``offset``, by mapping the file over it if possible.
 
-        The file never changes; what is written to ``target`` later stays in memory.
+        The mapping is copy-on-write: later writes to ``target`` never change the file.
         """
         ...
 
     def open(self, path: str, create: bool = False) -> File:
-        """A file to append to."""
+        """Open a file for writing, creating it if ``create`` is true."""
         ...
 
     def write_atomically(self, path: str, data: bytes, sync_directory: bool = True) -> None:
-        """The whole content or nothing: a temporary file, synced, renamed, directory synced.
+        """Replace a file atomically: write a temporary file, sync it, rename it, and sync the directory.
 
-        Without ``sync_directory`` the caller does that, once for many files.
+        With ``sync_directory=False`` the caller must sync the directory, which it can do once for many files.
         """
         ...
 
     def write_parts(self, path: str, parts: Iterable[bytes | memoryview], sync_directory: bool = True) -> int:
-        """As ``write_atomically``, part by part: for files that need not be in memory whole. Returns their bytes."""
+        """Like ``write_atomically``, but stream the contents in parts. Return the file's size in bytes."""
         ...
 
     def free_bytes(self, path: str) -> int | None:
-        """Room on the disk that holds the directory ``path``, in bytes; None where nobody knows."""
+        """Return the free bytes on the disk that holds the directory ``path``, or None if unknown."""
         ...
 
     def total_bytes(self, path: str) -> int | None:
-        """Size of the disk that holds the directory ``path``, in bytes; None where nobody knows."""
+        """Return the capacity in bytes of the disk that holds the directory ``path``, or None if unknown."""
         ...
 
     def remove(self, path: str) -> None:
-        """A file; no error where there is none. Durable once the directory is synced."""
+        """Remove a file if it exists. The removal is durable once the directory is synced."""
         ...
 
     def sync_directory(self, path: str) -> None:
-        """Make names that were added, replaced or removed in a directory durable."""
+        """Make file creations, renames and removals in a directory durable."""
         ...
 
     def lock(self, path: str, note: str = "") -> Lock:
-        """An exclusive lock; DatabaseLocked where another process has it, with the ``note`` that it took it with."""
+        """Lock ``path`` exclusively and write ``note`` to it; raise DatabaseLocked if it is already locked."""
         ...
 
 
 def translate(error: OSError, path: str) -> StorageError:
-    """An operating system error as ours, once, at the border."""
+    """Convert an OSError to DiskFull or StorageError."""
     if error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
         return DiskFull(f"No room left to write {path}: {error.strerror}.")
     return StorageError(f"{path}: {error.strerror or error}.")
 
 
 _MAP_FIXED = 0x10
-"""The same on Linux and macOS; Python's ``mmap`` has no name for it."""
+"""The value of MAP_FIXED on Linux and macOS, which Python's ``mmap`` module does not export."""
 
 
 @lru_cache(maxsize=1)
@@ -166,7 +166,7 @@ def _system_mmap() -> Any:
 
 
 def _map_at(target: Any, size: int, access: int, flags: int, descriptor: int, offset: int) -> bool:
-    """Put ``size`` bytes of a file in the place of memory that begins at a page: whether the system did."""
+    """Map ``size`` bytes of a file over the page-aligned buffer ``target``; return whether it succeeded."""
     import ctypes
 
     address = ctypes.addressof(ctypes.c_char.from_buffer(target))
@@ -174,7 +174,7 @@ def _map_at(target: Any, size: int, access: int, flags: int, descriptor: int, of
 
 
 def _mapped_over(descriptor: int, offset: int, target: memoryview) -> int:
-    """Put a file's whole pages in the place of memory that begins at a page; returns how many bytes were mapped."""
+    """Map as many whole file pages over ``target`` as fit; return the bytes mapped, or 0 if unsupported."""
     import ctypes
     import mmap
 
@@ -188,7 +188,7 @@ def _mapped_over(descriptor: int, offset: int, target: memoryview) -> int:
 
 
 def _seek_and_write(descriptor: int, data: bytes | memoryview, offset: int) -> int:
-    """``os.pwrite`` where there is none: on Windows. A file has one writer at a time."""
+    """Emulate ``os.pwrite`` on Windows. This is safe because a file has one writer at a time."""
     os.lseek(descriptor, offset, os.SEEK_SET)
     return os.write(descriptor, data)
 
@@ -197,7 +197,7 @@ _write_at: Final = getattr(os, "pwrite", _seek_and_write)
 
 
 class RealFile:
-    """A file of the operating system."""
+    """A ``File`` backed by an operating system file descriptor."""
 
     def __init__(self, path: str, create: bool) -> None:
         self._path = path
@@ -234,15 +234,15 @@ class RealFile:
             try:
                 os.posix_fallocate(self._descriptor, self._size, size - self._size)
             except OSError as error:
-                if error.errno not in (errno.EOPNOTSUPP, errno.EINVAL):  # the file system cannot: the zeros below do
+                if error.errno not in (errno.EOPNOTSUPP, errno.EINVAL):  # if unsupported, writing zeros suffices
                     raise translate(error, self._path) from error
-        # Allocated space reads as zeros, but the first write to it still changes the file's metadata, which each sync
-        # would have to journal: zeros that were really written spare that.
+        # Allocated space reads as zeros, but the first write to it still changes file metadata, which every sync would
+        # have to journal. Writing the zeros now avoids that.
         while self._size < size:
             self.write_at(self._size, _ZEROS[: size - self._size])
 
     def start_writing(self, offset: int, size: int) -> None:
-        # Linux begins to write dirty pages that are called needless; it drops no page before it is written.
+        # On Linux, DONTNEED starts writeback of dirty pages and never drops a page before it is written.
         if hasattr(os, "posix_fadvise"):
             with contextlib.suppress(OSError):
                 os.posix_fadvise(self._descriptor, offset, size, os.POSIX_FADV_DONTNEED)
@@ -253,7 +253,7 @@ class RealFile:
                 os.fdatasync(self._descriptor)
             else:
                 os.fsync(self._descriptor)
-            # Some file systems count no names at all.
+            # Some file systems always report a link count of 0, hence the test of ``_has_name``.
             is_deleted = self._has_name and os.fstat(self._descriptor).st_nlink == 0
         except OSError as error:
             raise translate(error, self._path) from error
@@ -278,7 +278,7 @@ class RealFile:
 
 
 class RealVfs:
-    """The operating system's file system."""
+    """A ``Vfs`` backed by the operating system."""
 
     def exists(self, path: str) -> bool:
         return os.path.exists(path)
@@ -307,7 +307,7 @@ class RealVfs:
                 try:
                     os.mkdir(path)
                 except FileExistsError:
-                    if not os.path.isdir(path):  # else another process was first
+                    if not os.path.isdir(path):  # otherwise another process created it first
                         raise
                 self.sync_directory(parent)
         except OSError as error:
@@ -324,14 +324,14 @@ class RealVfs:
         import mmap
 
         try:
-            # Not with ``open``, whose object takes longer than all the rest: a checkpoint has many files.
+            # Avoid ``open``: its file object costs more than the mapping, and a checkpoint has many files.
             descriptor = os.open(path, os.O_RDONLY | getattr(os, "O_BINARY", 0) | getattr(os, "O_CLOEXEC", 0))
             try:
                 size = os.fstat(descriptor).st_size
                 if size == 0:
                     return memoryview(b"")
                 if os.name != "nt":
-                    # Python's mapping of a file keeps it open, and a checkpoint may have more files than a process may.
+                    # Python's file mappings hold a descriptor each, and a checkpoint's files may exceed the limit.
                     room = mmap.mmap(-1, size)
                     if _map_at(room, size, mmap.PROT_READ, mmap.MAP_SHARED, descriptor, 0):
                         return memoryview(room).toreadonly()
@@ -370,7 +370,7 @@ class RealVfs:
             os.replace(temporary, path)
         except BaseException as error:
             with contextlib.suppress(OSError):
-                os.remove(temporary)  # on a full disk its bytes are needed
+                os.remove(temporary)  # free the space in case the disk is full
             if isinstance(error, OSError):
                 raise translate(error, path) from error
             raise
@@ -400,7 +400,7 @@ class RealVfs:
 
     def sync_directory(self, path: str) -> None:
         if os.name == "nt":
-            return  # Windows makes renames durable by itself and opens no directories
+            return  # Windows makes renames durable by itself and cannot open directories
         try:
             descriptor = os.open(path or ".", os.O_RDONLY)
             try:

@@ -1,12 +1,11 @@
-"""A file system in memory that can fail: lost and torn writes, full disk, failing sync, lost renames. For tests.
+"""An in-memory file system that injects faults for tests: torn writes, a full disk, failed syncs, lost renames.
 
-Every file has the bytes that are *durable* and the operations since its last sync; every directory has durable names
-and the changes of names since its last sync. ``crash`` keeps what is durable and any part of the rest that a real disk
-may have kept: of files see ``disk_image``; changes of names likewise, in order for each name. What survives is chosen
-by a seed.
+Every file and directory has a durable state and a list of changes since its last sync. ``crash`` keeps the durable
+state plus a seeded random subset of the changes, as a real disk might. ``disk_image`` describes the model for file
+contents; directory changes keep their order for each name.
 
-Every call that changes the disk is an *operation*, counted from 1, and every call that reads file contents or names is
-a *read*: a failure can be put at exactly the n-th of either.
+A call that modifies the disk is an *operation*, and a call that reads contents or names is a *read*. Both are counted
+from 1, so a fault can be injected at exactly the n-th of either.
 """
 
 from __future__ import annotations
@@ -27,54 +26,54 @@ from .vfs import File, Lock
 
 
 class Crashed(Exception):
-    """The machine stopped here. No error of the database: nothing in the engine may catch it."""
+    """The simulated machine crashed. This is not a database error, and the engine must not catch it."""
 
 
 class Fault(StrEnum):
-    """What can go wrong with one operation."""
+    """The ways in which a disk operation can fail."""
 
     EIO = "EIO"
-    """It does nothing, and an input/output error is raised; a sync loses what was pending."""
+    """The operation has no effect and raises an I/O error. A sync also loses pending changes."""
     ENOSPC = "ENOSPC"
-    """It does nothing, and there is no room."""
+    """The operation has no effect and raises DiskFull."""
     SHORT = "short write"
-    """Half of a write is done, and then an error is raised; other operations do not fail so."""
+    """A write stops halfway and raises an I/O error. Other operations are unaffected."""
     SYNC = "fsync error"
-    """A sync of a file fails, and what was pending is lost; other operations do not fail so."""
+    """A file sync fails and loses pending changes. Other operations are unaffected."""
     CRASH = "crash"
-    """The machine stops before it."""
+    """The machine crashes before the operation."""
 
 
 class Faults(Struct):
-    """What goes wrong."""
+    """The schedule of faults to inject."""
 
     crash_at: int | None = None
-    """The operation that the machine does not live to see."""
+    """Number of the operation before which the machine crashes."""
     at: dict[int, Fault] = field(default_factory=dict)
-    """What happens to which operation, once each."""
+    """One-time faults, keyed by operation number."""
     since: tuple[int, Fault] | None = None
-    """What happens to every operation from the n-th on."""
+    """An operation number and the fault to inject into every operation from then on."""
     read_at: int | None = None
-    """The read that raises an input/output error, once."""
+    """Number of the read that raises an I/O error."""
     fail_syncs: bool = False
-    """Every sync of a file fails from now on."""
+    """Whether every file sync fails."""
     capacity_bytes: int | None = None
-    """Room on the disk: a write beyond it is cut short and raises DiskFull."""
+    """Disk capacity in bytes. A write that exceeds it is cut short and raises DiskFull."""
 
 
 class MemoryVfs:
-    """Implements ``Vfs``. ``faults`` may be changed at any time; ``operations`` counts what changed the disk."""
+    """An in-memory ``Vfs``. ``faults`` may be changed at any time; ``operations`` counts the modifying calls."""
 
     def __init__(self, seed: int = 0) -> None:
         self.faults = Faults()
         self.operations = 0
         self.reads = 0
         self.history: list[str] = []
-        """What each operation was: the n-th is ``history[n - 1]``."""
+        """A description of each operation; operation n is ``history[n - 1]``."""
         self.fired = 0
-        """How many of the faults have happened."""
+        """Number of faults injected so far."""
         self.before: Callable[[int], object] | None = None
-        """Called before each operation, with its number: the place to take images from, or to stop threads at."""
+        """Hook called with the number of each operation before it runs, to take disk images or pause threads."""
         self._random = random.Random(seed)
         self._names: dict[str, Content] = {}
         self._durable_names: dict[str, Content] = {}
@@ -84,26 +83,26 @@ class MemoryVfs:
         self._lock = threading.RLock()
         self._dead = False
 
-    # --- the disk's life
+    # --- faults and crashes
 
     def fail_at(self, number: int, fault: Fault, *, persistent: bool = False) -> None:
-        """Let the operation of that number fail, or with ``persistent`` that one and all after it."""
+        """Make operation ``number`` fail, and with ``persistent`` all later ones too."""
         if persistent:
             self.faults.since = (number, fault)
         else:
             self.faults.at[number] = fault
 
     def crash(self, *, sector: int | None = None, filler: Filler | None = None) -> MemoryVfs:
-        """What a machine finds after this one lost power now: some legal state of the disk, without faults.
+        """Simulate a power failure and return a new, fault-free file system in one possible resulting state.
 
-        This one is dead from then on. Sector size and filler are chosen by the seed where they are not given.
+        Further operations on this instance raise ``Crashed``. ``sector`` and ``filler`` default to random choices.
         """
         after = self.image(sector=sector, filler=filler)
         self._dead = True
         return after
 
     def image(self, *, sector: int | None = None, filler: Filler | None = None) -> MemoryVfs:
-        """As ``crash``, but this machine goes on: each call gives another possible state."""
+        """Return a possible post-crash state like ``crash``, but keep this instance running."""
         with self._lock:
             after = MemoryVfs(self._random.randrange(1 << 62))
             names = dict(self._durable_names)
@@ -130,9 +129,9 @@ class MemoryVfs:
         return PowerLoss(self._random, sector, filler, stale)
 
     def restart(self) -> MemoryVfs:
-        """What the next process finds after this one was killed: all that was written is visible, nothing more durable.
+        """Simulate a killed process: return a file system in which unsynced writes are visible but not durable.
 
-        This one is dead from then on.
+        Further operations on this instance raise ``Crashed``.
         """
         with self._lock:
             after = MemoryVfs(self._random.randrange(1 << 62))
@@ -149,7 +148,7 @@ class MemoryVfs:
         return after
 
     def copy(self) -> MemoryVfs:
-        """The same disk again, as it is visible now and all of it durable; for damaging a copy."""
+        """Return an independent copy in which all currently visible data is durable."""
         with self._lock:
             same = MemoryVfs(self._random.randrange(1 << 62))
             for path, content in self._names.items():
@@ -158,23 +157,23 @@ class MemoryVfs:
         return same
 
     def files(self) -> dict[str, bytes]:
-        """Every file and its visible bytes, by path."""
+        """Return the visible contents of every file, keyed by path."""
         with self._lock:
             return {path: content.visible.bytes() for path, content in sorted(self._names.items())}
 
     def overwrite(self, path: str, data: bytes) -> None:
-        """Put other bytes in a file, durably, behind everybody's back: bit rot and meddling."""
+        """Durably replace a file's contents without counting an operation, to simulate corruption."""
         self._names[path] = self._durable_names[path] = solid(Image(data))
 
     def used_bytes(self) -> int:
-        """Bytes in all files."""
+        """Return the total size of all files in bytes."""
         return sum(content.visible.size for content in self._names.values())
 
     def operation(self, what: str, path: str) -> Fault | None:
-        """Count one change of the disk; crash or fail where the faults say so.
+        """Count one modifying operation and inject any fault scheduled for it.
 
         Returns:
-            What the caller must do itself: a write half, a sync not at all.
+            A fault that the caller must simulate itself (a short write or a failed sync), or None.
         """
         if self._dead:
             raise Crashed(f"{what} {path} after the crash")
@@ -201,14 +200,14 @@ class MemoryVfs:
         return None
 
     def _read(self, path: str) -> None:
-        """Count one read; fail where the faults say so. A dead machine is read only by who examines it."""
+        """Count one read and inject a scheduled read error. Reads work after a crash, for inspection."""
         self.reads += 1
         if self.faults.read_at == self.reads:
             self.fired += 1
             raise _error(Fault.EIO, path)
 
     def room_for(self, size: int) -> int:
-        """How many of ``size`` more bytes fit."""
+        """Return how many of ``size`` additional bytes fit on the disk."""
         capacity = self.faults.capacity_bytes
         return size if capacity is None else max(0, min(size, capacity - self.used_bytes()))
 
@@ -283,7 +282,7 @@ class MemoryVfs:
             content = Content()
             self._set_name(temporary, content)
         try:
-            for part in parts:  # not under the lock: making a part may take others
+            for part in parts:  # outside the lock, because producing a part may acquire other locks
                 with self._lock:
                     self.write(temporary, content, content.visible.size, bytes(part))
             with self._lock:
@@ -302,7 +301,7 @@ class MemoryVfs:
         try:
             self.remove(path)
         except StorageError:
-            return  # the error before this one is the one to tell
+            return  # report the original error instead
 
     def free_bytes(self, path: str) -> int | None:
         capacity = self.faults.capacity_bytes
@@ -312,7 +311,7 @@ class MemoryVfs:
         return self.faults.capacity_bytes
 
     def write(self, path: str, content: Content, offset: int, data: bytes, what: str = "write") -> None:
-        """Write as much as fits."""
+        """Write as much of ``data`` as capacity and faults allow, and raise if that is not all of it."""
         with self._lock:
             fault = self.operation(what, path)
             growth = max(0, offset + len(data) - content.visible.size)
@@ -324,7 +323,7 @@ class MemoryVfs:
                 raise _error(Fault.ENOSPC, path)
 
     def preallocate(self, path: str, content: Content, size: int) -> None:
-        """Grow a file with zeros, as far as there is room."""
+        """Extend a file with zeros as far as capacity and faults allow, and raise if it falls short."""
         with self._lock:
             if size <= content.visible.size:
                 return
@@ -338,13 +337,13 @@ class MemoryVfs:
                 raise _error(Fault.ENOSPC, path)
 
     def truncate(self, path: str, content: Content, size: int) -> None:
-        """Cut a file's end off."""
+        """Truncate a file to ``size`` bytes."""
         with self._lock:
             self.operation("truncate", path)
             content.change(Resize(size))
 
     def sync_content(self, path: str, content: Content) -> None:
-        """Make a file's bytes durable, unless syncs fail: then what is pending is lost, as Linux does it."""
+        """Make a file's contents durable. A failed sync loses pending changes, as on Linux."""
         with self._lock:
             fault = self.operation("sync", path)
             if fault is not None:

@@ -1,1 +1,14 @@
-"""Look-up by value."""
+"""Secondary indexes on property values.
+
+Start with ``index``, the protocol that every index implements, and ``range_index``, the most common kind.
+
+- ``range_index`` (one key) and ``composite_index`` (several) keep bulk data in the sorted runs of ``frozen`` and
+  ``composite_run``.
+- ``text_index`` finds substrings by trigrams; ``point_index`` finds points by box or distance.
+- ``rebuilt`` is the base class of these four, and ``removals`` keeps removed entries for older snapshots.
+- ``condition`` defines the predicates that they evaluate.
+- ``upkeep`` maintains indexes while a changeset is applied.
+- ``populating`` wraps an index during an online build; ``declared`` represents definitions that hold no data.
+
+Full-text and vector indexes are in ``storage.text`` and ``storage.vector``.
+"""

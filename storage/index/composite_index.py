@@ -1,8 +1,8 @@
-"""Range indexes on several keys: a dictionary for all of them, sorted order for the first few and a range on the next.
+"""Range indexes on several keys, for equality on a prefix of the keys and optionally a range on the next.
 
-An element is in it where its first key has a value; the others may be null. What comes first and in bulk stands in
-sorted arrays (``composite_run``), all else in a dictionary, whose sorted order is made when first asked for; keys that
-came since are looked through one by one until they are worth sorting.
+An element is indexed if its first key is not null. The initial bulk load goes into sorted arrays (``composite_run``),
+and all other entries into a dictionary. The dictionary's keys are sorted on demand; newer keys are scanned linearly
+until there are enough to justify sorting again.
 """
 
 from __future__ import annotations
@@ -28,27 +28,27 @@ from .range_index import FRESH_KEYS_MIN, Held
 from .rebuilt import RebuiltIndex
 
 Key = tuple[Any, ...]
-"""Equivalence keys, one for each property."""
+"""A tuple with one equivalence key per indexed property."""
 
 
 class _Order(Struct, frozen=True):
-    """The first ``count`` keys that the index was given, sorted: (order keys, key)."""
+    """The first ``count`` inserted keys as sorted (order keys, key) pairs."""
 
     count: int
     items: list[tuple[Key, Key]]
 
 
 class CompositeIndex(RebuiltIndex):
-    """One label, two keys or more. One writer; any number of readers."""
+    """A range index on one label and several keys. Supports one writer and concurrent readers."""
 
     def __init__(self, definition: IndexDefinition) -> None:
         super().__init__(definition)
         self._run: CompositeRun | None = None
         self._held: dict[Key, Held] = {}
         self._values: dict[Key, tuple[Value, ...]] = {}
-        """The values of each key that is not itself the values."""
+        """The original values, for keys that differ from them."""
         self._keys: list[Key] = []
-        """Every key in the order in which it came; a key that went and came again is there twice."""
+        """All keys in insertion order. A key that was removed and reinserted appears twice."""
         self._order: _Order | None = None
         self._elements = 0
 
@@ -57,13 +57,13 @@ class CompositeIndex(RebuiltIndex):
 
     @property
     def size(self) -> tuple[int, int]:
-        """(elements, distinct values); what both the run and the dictionary have counts twice."""
+        """The number of (elements, distinct keys). A key in both the run and the dictionary counts twice."""
         self.settle()
         return self._elements, len(self._held) + (0 if self._run is None else self._run.distinct)
 
     @property
     def memory_bytes(self) -> int:
-        """See ``index.Index``. Strings in keys are the column's."""
+        """Estimated memory use in bytes, excluding strings, which are shared with the columns."""
         run = self._run
         entries = len(self._held) + len(self._values)
         key = ENTRY_BYTES + NUMBER_BYTES * len(self.definition.keys)
@@ -80,9 +80,9 @@ class CompositeIndex(RebuiltIndex):
                 self._run, self._elements = run, len(run)
                 slots, values = slots.take(others), [column.take(others) for column in values]
         if all(map(is_own_key, values)):
-            # Numbers and strings that are all there are their own keys.
+            # Non-null integers and strings are their own equivalence keys.
             keys = list(zip(*(column.values() for column in values), strict=True))
-            first = not self._elements and not self._keys  # else a reader may have sorted what was there
+            first = not self._elements and not self._keys  # otherwise a reader may have cached a sort order
             if first and len(held := dict(zip(keys, slots.tolist(), strict=True))) == len(keys):
                 self._held = dict(held)
                 self._keys = keys
@@ -130,9 +130,9 @@ class CompositeIndex(RebuiltIndex):
             rest = [s for s in held if s != slot]
             self._held[key] = rest if len(rest) > 1 else rest[0]
         elif held == slot:
-            del self._held[key]  # its values stay: a reader may be looking at the key
+            del self._held[key]  # keep its values, which a concurrent reader may still need
         if self._run is not None and slot < self._run.top:
-            self._run.gone.add(slot)  # if it stands there at all, in its only row
+            self._run.gone.add(slot)  # safe, since a slot has at most one row in the run
 
     def contents(self) -> dict[Any, Any]:
         self.settle()
@@ -143,17 +143,17 @@ class CompositeIndex(RebuiltIndex):
             found[key] = slots if len(slots) > 1 else slots[0]
         return found
 
-    # --- answers
+    # --- lookups
 
     def seek(self, values: Sequence[Value], position: int) -> list[int]:
-        """Slots whose values are equivalent, ascending; nothing is equal to null or NaN."""
+        """Return the candidate slots with the given values, ascending. Null and NaN match nothing."""
         self.settle()
         if not all(map(is_equal_to_itself, values)):
             return []
         try:
             held = self._held.get(key_of(values))
         except TypeError:
-            return []  # a value that cannot be stored is nowhere
+            return []  # an unstorable value cannot be in the index
         found = [] if held is None else held if isinstance(held, list) else [held]
         if self._run is not None and (frozen := self._run.find(values)):
             found = sorted({*found, *frozen}) if found else frozen
@@ -164,14 +164,14 @@ class CompositeIndex(RebuiltIndex):
         return isinstance(condition, Keys) and len(condition.equal) == len(self.definition.keys)
 
     def lacks(self, keys: Sequence[Key]) -> bool:
-        """Whether none of these keys is held."""
+        """Return whether the index contains none of ``keys``."""
         self.settle()
         if self._run is not None and any(map(self._run.find, keys)):
             return False
         return self._held.keys().isdisjoint(keys)
 
     def candidates(self, condition: Condition, position: int) -> IntArray:
-        """Slots among which are all whose values meet the condition, ascending."""
+        """Return a sorted superset of the slots that satisfy ``condition`` at ``position``."""
         self.settle()
         assert isinstance(condition, Keys)
         if len(condition.equal) == len(self.definition.keys):
@@ -191,11 +191,11 @@ class CompositeIndex(RebuiltIndex):
             if held is not None:
                 found.extend(held if isinstance(held, list) else (held,))
         frozen = np.zeros(0, np.int64) if self._run is None else self._run.candidates(condition)
-        found += self.removals.since(position)  # last: what leaves meanwhile is noted before it goes
+        found += self.removals.since(position)  # read last: the writer records a removal before making it
         return distinct(np.concatenate([frozen, np.array(found, np.int64)]))
 
     def _sorted(self) -> tuple[_Order, Sequence[Key]]:
-        """Sorted keys, and those that came since."""
+        """Return the sorted keys and the keys added since, re-sorting if there are too many of those."""
         order = self._order
         count = len(self._keys)
         if order is None or count - order.count > max(FRESH_KEYS_MIN, order.count // 8):
@@ -206,10 +206,10 @@ class CompositeIndex(RebuiltIndex):
 
 
 def key_of(values: Sequence[Value]) -> Key:
-    """The key of an element's values.
+    """Return the dictionary key for an element's values.
 
     Raises:
-        TypeError: one of them cannot be stored.
+        TypeError: a value is not storable.
     """
     key = tuple(map(equivalence_key, values))
     hash(key)
@@ -220,7 +220,7 @@ _OWN_KEYS: Final = frozenset((int, str))
 
 
 def is_own_key(column: Column) -> bool:
-    """Whether a column holds integers or strings and no null."""
+    """Return whether a column has only non-null integers or strings, which are their own equivalence keys."""
     if isinstance(column, ConstantColumn):
         return column.value.__class__ is int or column.value.__class__ is str
     if isinstance(column, ListColumn):
@@ -231,7 +231,7 @@ def is_own_key(column: Column) -> bool:
 
 
 def _span(condition: Keys) -> tuple[Key, Key]:
-    """The order keys between which all lie that meet a condition; those of other types are outside."""
+    """Return the lower and upper order key that enclose all matches of a condition and exclude other types."""
     first = tuple(map(order_key, condition.equal))
     if not condition.has_next:
         return first, first
@@ -248,6 +248,6 @@ def _span(condition: Keys) -> tuple[Key, Key]:
 
 
 def _after(prefix: str) -> str | None:
-    """The least string after all that start with ``prefix``; None where there is none."""
+    """Return the smallest string greater than all that start with ``prefix``, or None if there is none."""
     stem = prefix.rstrip("\U0010ffff")
     return stem[:-1] + chr(ord(stem[-1]) + 1) if stem else None

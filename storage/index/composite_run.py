@@ -1,8 +1,8 @@
-"""What a composite index holds of many elements at once: rows of numbers and strings in order, beside their slots.
+"""The bulk-loaded part of a composite index: immutable sorted rows of numbers and strings, with their slots.
 
-One array for each key, sorted by the first key, then by the second and so on: whatever is equal in the first keys is
-one stretch, in which the next key ascends. Strings stand as their places in the order of all strings of their column,
-so that ranges and prefixes of them are stretches as well. Like any run it is made by one sort and never changes.
+There is one array per key, and rows are sorted lexicographically. Rows that agree in their leading keys therefore form
+a contiguous range (a ``Stretch``) ordered by the next key. Strings are stored as their ranks in sort order, so string
+ranges and prefixes are contiguous too.
 """
 
 from __future__ import annotations
@@ -26,17 +26,17 @@ Stretch: TypeAlias = tuple[int, int]
 
 
 class _Numbers:
-    """A key of numbers."""
+    """A numeric key column of a run."""
 
     def __init__(self, keys: NDArray[Any]) -> None:
         self.keys = keys
 
     def number(self, value: Value) -> Any:
-        """How a value stands among the keys; None where it cannot."""
+        """Return the stored form of ``value``, or None if it cannot occur in this column."""
         return value if (type(value) is int or type(value) is float) and value == value else None
 
     def between(self, condition: Keys, within: Stretch) -> Stretch:
-        """The part of a stretch in which the key is as the end of a condition says."""
+        """Narrow the row range ``within`` to the rows that satisfy the condition's range or prefix."""
         start, stop = within
         view = self.keys.data
         for bound in (condition.low, condition.high):
@@ -50,12 +50,12 @@ class _Numbers:
         return start, stop
 
     def values(self, keys: NDArray[Any]) -> list[Any]:
-        """The values of keys."""
+        """Convert stored keys back to values."""
         return keys.tolist()
 
 
 class _Strings(_Numbers):
-    """A key of strings: their places in the order of ``codes``."""
+    """A string key column of a run, stored as ranks in sort order."""
 
     def __init__(self, codes: NDArray[np.int32], dictionary: Dictionary) -> None:
         self._dictionary = dictionary
@@ -96,7 +96,7 @@ class _Strings(_Numbers):
 
 
 class CompositeRun:
-    """Rows that have a number or a string for each key. What leaves stays in the arrays and is in ``gone``."""
+    """Sorted rows with a number or string for every key. Removed slots stay in the arrays, listed in ``gone``."""
 
     def __init__(self, parts: Sequence[_Numbers], slots: IntArray) -> None:
         order = np.lexsort([slots, *(part.keys for part in reversed(parts))])
@@ -112,11 +112,11 @@ class CompositeRun:
 
     @property
     def memory_bytes(self) -> int:
-        """What the arrays take in memory."""
+        """Estimated memory use in bytes."""
         return array_bytes(self.slots, *(part.keys for part in self._parts)) + ENTRY_BYTES * len(self.gone)
 
     def equal(self, values: Sequence[Value]) -> Stretch:
-        """The stretch of the rows whose first keys are equal to ``values``."""
+        """Return the range of rows whose leading keys equal ``values``."""
         start, stop = 0, len(self)
         for part, value in zip(self._parts, values, strict=False):
             key = part.number(value)
@@ -127,7 +127,7 @@ class CompositeRun:
         return start, stop
 
     def find(self, values: Sequence[Value]) -> list[int]:
-        """The slots of the rows with these values, ascending."""
+        """Return the slots of the live rows that equal ``values``, ascending."""
         start, stop = self.equal(values)
         if start == stop:
             return []
@@ -135,7 +135,7 @@ class CompositeRun:
         return [slot for slot in found if slot not in self.gone] if self.gone else found
 
     def candidates(self, condition: Keys) -> IntArray:
-        """The slots of the rows that meet a condition, in any order."""
+        """Return the slots of the live rows that satisfy ``condition``, in any order."""
         start, stop = self.equal(condition.equal)
         if condition.has_next and start < stop:
             start, stop = self._parts[len(condition.equal)].between(condition, (start, stop))
@@ -148,11 +148,11 @@ class CompositeRun:
 
     @cached_property
     def distinct(self) -> int:
-        """How many different rows there are, those that left among them."""
+        """The number of distinct rows, including removed ones."""
         return int(self._first().sum())
 
     def items(self) -> Iterator[tuple[tuple[Any, ...], list[int]]]:
-        """Each row of values with its slots."""
+        """Yield each distinct tuple of values with its live slots."""
         starts = np.flatnonzero(self._first())
         slots = self.slots.tolist()
         rows = zip(*(part.values(part.keys.take(starts)) for part in self._parts), strict=True)
@@ -162,7 +162,7 @@ class CompositeRun:
                 yield row, kept
 
     def _first(self) -> BoolArray:
-        """Which rows are not equal to the one before."""
+        """Return a mask of the rows that differ from their predecessor."""
         first = np.zeros(len(self), np.bool_)
         first[:1] = True
         for part in self._parts:
@@ -171,9 +171,9 @@ class CompositeRun:
 
 
 def run_of_rows(slots: IntArray, columns: Sequence[Column]) -> tuple[CompositeRun, IntArray] | None:
-    """The rows of columns of numbers and strings that lack nothing, and the positions of the others.
+    """Build a run from the rows without null or NaN, and return it with the positions of the other rows.
 
-    None for columns of other forms, and where there are no such rows.
+    Return None if no row qualifies or a column is neither numeric nor dictionary-encoded.
     """
     whole = np.ones(len(slots), np.bool_)
     for column in columns:

@@ -1,7 +1,7 @@
-"""What an index on several keys, a text index or a point index is asked for.
+"""The predicates that range, text and point indexes evaluate.
 
-A condition says whether an element's values meet it; an index gives candidates, and whoever asks it tests them. The
-same object stands for the predicate in a plan, and for what a transaction has read of an index.
+An index returns candidates for a condition, and the caller rechecks them with ``holds``. The same object represents the
+predicate in a plan and the index read in a transaction's read set.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from ..view import RangeBound
 
 
 def between(value: Value, low: RangeBound | None, high: RangeBound | None) -> bool:
-    """Whether ``value`` is comparable with both bounds and lies between them."""
+    """Return whether ``value`` is comparable with the given bounds and lies between them."""
     for bound, sign in ((low, 1), (high, -1)):
         if bound is not None:
             order = compare(value, bound.value)
@@ -29,7 +29,7 @@ def between(value: Value, low: RangeBound | None, high: RangeBound | None) -> bo
 
 
 class Keys(Struct, frozen=True):
-    """Of a range index: its first keys equal ``equal``; the next one lies in a range, or starts with ``prefix``."""
+    """A range index condition: the leading keys equal ``equal``, and the next may have bounds or a ``prefix``."""
 
     equal: tuple[Value, ...]
     low: RangeBound | None = None
@@ -38,30 +38,30 @@ class Keys(Struct, frozen=True):
 
     @property
     def has_next(self) -> bool:
-        """Whether anything is asked of the key after the equal ones."""
+        """Whether the condition restricts the key that follows the equality keys."""
         return self.low is not None or self.high is not None or self.prefix is not None
 
     def holds(self, values: Sequence[Value]) -> bool:
-        """Whether an element with these values, by key, is one."""
+        """Return whether an element's values, in key order, satisfy the condition."""
         if not all(equals(value, wanted) is True for value, wanted in zip(values, self.equal, strict=False)):
             return False
         return not self.has_next or self.next_holds(values[len(self.equal)])
 
     def next_holds(self, value: Value) -> bool:
-        """Whether the key after the equal ones is right."""
+        """Return whether ``value`` satisfies the bounds or the prefix."""
         if self.prefix is not None:
             return starts_with(value, self.prefix) is True
         return value is not None and between(value, self.low, self.high)
 
 
 class TextMatch(Struct, frozen=True):
-    """Of a text index: ``operator`` is ``STARTS WITH``, ``ENDS WITH`` or ``CONTAINS``."""
+    """A text index condition; ``operator`` is ``STARTS WITH``, ``ENDS WITH`` or ``CONTAINS``."""
 
     operator: str
     text: str
 
     def holds(self, values: Sequence[Value]) -> bool:
-        """Whether the string is one."""
+        """Return whether the indexed value is a matching string."""
         return _TESTS[self.operator](values[0], self.text) is True
 
 
@@ -69,14 +69,14 @@ _TESTS = {"STARTS WITH": starts_with, "ENDS WITH": ends_with, "CONTAINS": contai
 
 
 class Near(Struct, frozen=True):
-    """Of a point index: nearer to ``center`` than ``radius`` (metres on Earth, units elsewhere), or just as near."""
+    """A point index condition: within ``radius`` of ``center``, in metres for WGS 84, else in coordinate units."""
 
     center: Point
     radius: float
     inclusive: bool
 
     def holds(self, values: Sequence[Value]) -> bool:
-        """Whether the point is one."""
+        """Return whether the indexed value is a point within the radius."""
         if not isinstance(values[0], Point):
             return False
         far = distance(values[0], self.center)
@@ -84,13 +84,13 @@ class Near(Struct, frozen=True):
 
 
 class InBox(Struct, frozen=True):
-    """Of a point index: in the box between two corners."""
+    """A point index condition: inside the box between two corners."""
 
     low: Point
     high: Point
 
     def holds(self, values: Sequence[Value]) -> bool:
-        """Whether the point is one."""
+        """Return whether the indexed value is a point inside the box."""
         return isinstance(values[0], Point) and within_box(values[0], self.low, self.high) is True
 
 

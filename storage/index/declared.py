@@ -1,4 +1,4 @@
-"""Definitions without a structure: look-ups, existence and type constraints, and indexes that cannot be made."""
+"""Schema entries that hold no data: lookup indexes, existence and type constraints, and failed indexes."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 
 def failed(definition: IndexDefinition, error: Exception) -> Declared:
-    """Stands in for an index that cannot be made: it can be listed and dropped, and no query uses it."""
+    """Return a placeholder for an index that could not be built. It can be listed and dropped, but not queried."""
     reason = error.message if isinstance(error, MemoraDBError) else repr(error)
     return Declared(definition, IndexState("FAILED", 0.0, reason))
 
 
 class Declared:
-    """A definition that stands among the indexes and holds nothing."""
+    """An ``Index`` that has a definition but stores nothing."""
 
     def __init__(self, definition: IndexDefinition, state: IndexState = ONLINE) -> None:
         self.definition = definition

@@ -1,12 +1,11 @@
-"""What an index holds of many elements at once: values of one type in order, beside the slots that have them.
+"""The bulk-loaded part of a range index: immutable sorted runs of values with their slots.
 
-A *run* is two arrays, made of a column by one sort (or none, where values ascend already, as ids do) and never changed.
-It takes a tenth of the memory of a dictionary and a hundredth of the time to make, so that an index of a database that
-was just opened answers at once. What changes later stands beside the runs: see ``range_index``.
+A *run* is two arrays, built from a column with one sort, or none if the values already ascend, as ids do. It needs a
+tenth of a dictionary's memory and a hundredth of its build time, so indexes are usable right after opening. Later
+changes are stored separately; see ``range_index``.
 
-Numbers and dates are searched as they are: comparing a Python number with one out of an array is exact, whichever of
-the two is a float. Strings are searched by their codes; only ranges and prefixes of them need their order, which is
-made when it is first asked for.
+Numbers and dates are searched directly; Python compares integers with floats exactly. Strings are searched by their
+dictionary codes. Only range and prefix searches need the strings' order, which is computed on first use.
 """
 
 from __future__ import annotations
@@ -30,22 +29,22 @@ from memoradb.core.values import Value
 from ..view import RangeBound
 
 FROZEN_ROWS_MIN: Final = 1_024
-"""Elements that are worth a run of their own; fewer go to the dictionary of what changed."""
+"""Minimum elements for a new run. Smaller batches go into the index's dictionary."""
 
 TOGETHER_MIN: Final = 32
-"""Values from which on it is cheaper to look for all of them in one call."""
+"""Minimum number of values for which a vectorised lookup is cheaper than individual ones."""
 
 _SECONDS_MAX: Final = (1 << 62) // SECOND_NS
-"""Date times within so many seconds of 1970 fit one integer of nanoseconds."""
+"""Largest distance from 1970, in seconds, of a datetime that is stored as int64 nanoseconds."""
 
 _NONE: Final = np.zeros(0, np.int64)
 
 
 class Run:
-    """Numbers, whole or not, in ascending order, and where they are equal by slot."""
+    """An immutable run of integers or floats with their slots, sorted by value and then by slot."""
 
     types: tuple[type, ...] = (int, float)
-    """Of the values that may be equal to one in the run, or comparable with it."""
+    """The Python types that are comparable with the run's values."""
 
     def __init__(self, keys: NDArray[Any], slots: NDArray[Any]) -> None:
         if len(keys) > 1:
@@ -64,17 +63,17 @@ class Run:
         return len(self.keys)
 
     def number(self, value: Any) -> Any:
-        """How a value of one of ``types`` stands among the keys; None where it cannot."""
+        """Return the stored key for a value of one of ``types``, or None if it cannot occur in the run."""
         return value
 
     def values(self, keys: NDArray[Any]) -> list[Any]:
-        """The inverse for keys of the run; each is its own equivalence key."""
+        """Convert stored keys back to values, each of which is its own equivalence key."""
         return keys.tolist()
 
     # --- equality
 
     def find(self, value: Value) -> list[int]:
-        """The slots with a value, ascending."""
+        """Return the slots that have ``value``, ascending."""
         key = self.number(value) if type(value) in self.types else None
         if key is None or key < self._low or key > self._high:
             return []
@@ -88,19 +87,19 @@ class Run:
         return self.slots[start:stop].tolist()
 
     def _start(self, key: Any) -> int:
-        """The place of the first one that is not less."""
+        """Return the index of the first key that is not less than ``key``."""
         view = self._view
         guess = key - self._low
         if self.distinct == len(view) and type(guess) is int and guess < len(view) and view[guess] == key:
-            return guess  # consecutive numbers, as ids are
+            return guess  # fast path for consecutive integers such as ids
         return bisect.bisect_left(view, key)
 
     def find_all(self, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
-        """(place of the value, slot) of each slot with one of these values, by place and slot."""
+        """Look up many values. Return the matches as arrays (index in ``values``, slot), sorted by both."""
         keys: list[Any] = []
         places: list[int] = []
         if type(self) is Run and set(map(type, values)) == {type(self._low)}:
-            # All are as the keys are, as most are: looked at without a step for each.
+            # Fast path: all values have the keys' type, so no per-value conversion is needed.
             wanted = np.array(values, self.keys.dtype)
             rows = np.flatnonzero((wanted >= self._low) & (wanted <= self._high))
             return self._find_sorted(wanted.take(rows), rows)
@@ -115,7 +114,7 @@ class Run:
         return self._find_sorted(np.array(keys, self.keys.dtype), np.array(places, np.int64))
 
     def _find_sorted(self, wanted: NDArray[Any], places: IntArray) -> tuple[IntArray, IntArray]:
-        """(place, slot) of each slot with one of the keys, which lie between the least and the largest one."""
+        """Return the (place, slot) matches of the ``wanted`` keys, which must be within the run's key range."""
         if self.distinct == len(self.keys):
             consecutive = self.keys.dtype == np.int64 and self._high - self._low == len(self.keys) - 1
             start = wanted - self._low if consecutive else self.keys.searchsorted(wanted)
@@ -125,10 +124,10 @@ class Run:
         counts = self.keys.searchsorted(wanted, "right") - start
         return np.repeat(places, counts), self.slots.take(_ranges(start, counts)).astype(np.int64)
 
-    # --- order
+    # --- ranges
 
     def span(self, low: RangeBound | None, high: RangeBound | None) -> IntArray:
-        """The slots with values between bounds, in any order; none where a bound is of another type."""
+        """Return the slots with values between the bounds, unordered. A bound of another type matches nothing."""
         start, stop = 0, len(self)
         if low is not None:
             key = self._bound(low)
@@ -147,19 +146,19 @@ class Run:
         return self.number(value) if type(value) in self.types and value == value else None
 
     def prefix(self, prefix: str) -> IntArray:
-        """The slots whose string begins with ``prefix``, in any order."""
+        """Return the slots whose string starts with ``prefix``, in any order."""
         return _NONE
 
-    # --- several
+    # --- merging and compaction
 
     def joined(self, other: Run) -> Run | None:
-        """One run of both; None where they have nothing in common."""
+        """Merge two runs, or return None if their key types differ."""
         if type(self) is not type(other) or self.keys.dtype != other.keys.dtype:
             return None
         return self._with(np.concatenate([self.keys, other.keys]), np.concatenate([self.slots, other.slots]))
 
     def without(self, slots: IntArray) -> Run | None:
-        """The rest; None where nothing is left."""
+        """Return a run without ``slots``, or None if it would be empty."""
         kept = np.flatnonzero(~np.isin(self.slots, slots))
         return self._with(self.keys.take(kept), self.slots.take(kept)) if len(kept) else None
 
@@ -168,11 +167,11 @@ class Run:
 
     @property
     def memory_bytes(self) -> int:
-        """What the arrays take in memory."""
+        """Memory used by the arrays, in bytes."""
         return array_bytes(self.keys, self.slots)
 
     def items(self) -> Iterator[tuple[Any, list[int]]]:
-        """Each value with its slots."""
+        """Yield each distinct value with its slots."""
         edges = [0, *(np.flatnonzero(self.keys[1:] != self.keys[:-1]) + 1).tolist(), len(self)]
         slots = self.slots.tolist()
         values = self.values(self.keys.take(np.array(edges[:-1], np.int64)))
@@ -181,7 +180,7 @@ class Run:
 
 
 class DateRun(Run):
-    """Dates, as days."""
+    """A run of dates, stored as days since 1970."""
 
     types = (Date,)
 
@@ -193,7 +192,7 @@ class DateRun(Run):
 
 
 class LocalTimeRun(Run):
-    """Times without a zone, as nanoseconds of the day."""
+    """A run of local times, stored as nanoseconds since midnight."""
 
     types = (LocalTime,)
 
@@ -205,7 +204,7 @@ class LocalTimeRun(Run):
 
 
 class LocalDateTimeRun(Run):
-    """Date times without a zone, as nanoseconds since 1970: all of them are within 146 years of it."""
+    """A run of local datetimes within 146 years of 1970, stored as nanoseconds since then."""
 
     types = (LocalDateTime,)
 
@@ -217,16 +216,16 @@ class LocalDateTimeRun(Run):
 
 
 class _Names(Struct, frozen=True):
-    """A run's distinct strings in their order."""
+    """The codes of a run's distinct strings in string order, with their slots."""
 
     codes: list[int]
     begins: list[int]
-    """Where the slots of each begin, and where the last ones end."""
+    """The offset in ``slots`` of each string's slots, followed by the total length."""
     slots: NDArray[Any]
 
 
 class StringRun(Run):
-    """Strings, as codes of one dictionary."""
+    """A run of strings, stored as codes of one dictionary."""
 
     types = (str,)
 
@@ -294,14 +293,14 @@ def _part(names: _Names, start: int, stop: int) -> IntArray:
 
 
 def _ranges(starts: NDArray[Any], counts: NDArray[Any]) -> IntArray:
-    """``starts[0]``, ``starts[0] + 1`` and so on, ``counts[0]`` of them, and so for the others."""
+    """Return the concatenation of ``arange(start, start + count)`` for each start and count."""
     ends = np.cumsum(counts)
     total = int(ends[-1]) if len(ends) else 0
     return np.arange(total) + np.repeat(starts - ends + counts, counts)
 
 
 def run_of(slots: IntArray, column: Column) -> Run | None:
-    """The values that are there, with their slots, which ascend. None for columns that have no such form."""
+    """Build a run from ascending ``slots``, skipping null and NaN. Return None if empty or unsupported."""
     made: type[Run] = Run
     if isinstance(column, StringColumn):
         kept = np.flatnonzero(column.codes >= 0)
@@ -331,16 +330,16 @@ def run_of(slots: IntArray, column: Column) -> Run | None:
 
 
 class Frozen(Struct, frozen=True):
-    """All runs of an index: where several have values of one type, each is more than twice as long as the next one."""
+    """All runs of an index. Among runs of one type, each is more than twice as long as the next."""
 
     runs: tuple[Run, ...] = ()
     gone: set[int] = field(default_factory=set[int])
-    """Slots that left their runs. The writer adds to it."""
+    """Slots that were removed from their runs (tombstones). The writer updates the set in place."""
     top: int = 0
-    """No slot in a run is as high as that."""
+    """An exclusive upper bound on the slots in all runs."""
 
     def with_run(self, run: Run) -> Frozen | None:
-        """These and one of later slots; None where it is of a dictionary of its own."""
+        """Return a copy with a run of higher slots merged in, or None if its string dictionary differs."""
         runs = list(self.runs)
         if isinstance(run, StringRun) and any(isinstance(r, StringRun) and run.joined(r) is None for r in runs):
             return None
@@ -352,12 +351,12 @@ class Frozen(Struct, frozen=True):
         return Frozen((*runs, run), self.gone, top)
 
     def settled(self) -> Frozen:
-        """The same without what left."""
+        """Return a compacted copy without the removed slots."""
         gone = np.fromiter(self.gone, np.int64, len(self.gone))
         return Frozen(tuple(rest for run in self.runs if (rest := run.without(gone)) is not None), top=self.top)
 
     def find(self, value: Value) -> list[int]:
-        """The slots with a value, ascending."""
+        """Return the live slots that have ``value``, ascending."""
         found: list[int] = []
         for run in self.runs:
             found += run.find(value)
@@ -366,7 +365,7 @@ class Frozen(Struct, frozen=True):
         return sorted(found) if len(self.runs) > 1 else found
 
     def find_all(self, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
-        """(place of the value, slot) of each slot with one of these values, by place and slot."""
+        """Look up many values. Return the live matches as arrays (index in ``values``, slot), sorted by both."""
         found = [run.find_all(values) for run in self.runs]
         places = np.concatenate([_NONE, *(places for places, _ in found)])
         slots = np.concatenate([_NONE, *(slots for _, slots in found)])
@@ -379,11 +378,11 @@ class Frozen(Struct, frozen=True):
         return places, slots
 
     def span(self, low: RangeBound | None, high: RangeBound | None) -> IntArray:
-        """The slots with values between bounds, in any order."""
+        """Return the live slots with values between the bounds, in any order."""
         return self._joined([run.span(low, high) for run in self.runs])
 
     def prefix(self, prefix: str) -> IntArray:
-        """The slots whose string begins with ``prefix``, in any order."""
+        """Return the live slots whose string starts with ``prefix``, in any order."""
         return self._joined([run.prefix(prefix) for run in self.runs])
 
     def _joined(self, parts: list[IntArray]) -> IntArray:
@@ -392,7 +391,7 @@ class Frozen(Struct, frozen=True):
         return slots if left is None else slots.compress(left)
 
     def _left(self, slots: IntArray) -> BoolArray | None:
-        """Which of ``slots`` did not leave; None where none did."""
+        """Return a mask of the ``slots`` that are still live, or None if no filtering is needed."""
         if not self.gone or not len(slots):
             return None
         gone = self.gone.copy()  # the writer may be adding to it
@@ -403,7 +402,7 @@ class Frozen(Struct, frozen=True):
         return there.take(slots)
 
     def contents(self) -> dict[Any, list[int]]:
-        """Every value with its slots, ascending."""
+        """Return a mapping from each value to its live slots, ascending."""
         found: dict[Any, list[int]] = {}
         for run in self.runs:
             for value, slots in run.items():

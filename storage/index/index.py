@@ -1,8 +1,8 @@
-"""What every index does: take changes, answer as of a log position.
+"""The protocol that every index implements.
 
-An index follows the store: ``add`` for new elements in bulk, ``replace`` for one element whose values changed. Answers
-are candidates for the position asked, some of which may be newer; entries that a newer commit removed stay until
-``prune`` says that nobody can ask for them.
+The writer calls ``add`` for a batch of new elements and ``replace`` for an element whose values changed. A lookup
+returns candidates for a log position, which may include newer entries. Entries removed by later commits are kept until
+``prune`` reports that no snapshot can see them.
 """
 
 from __future__ import annotations
@@ -21,57 +21,57 @@ if TYPE_CHECKING:
 
 
 class Index(Protocol):
-    """One index. ``values`` are by key, in the definition's order; an element without any is not indexed."""
+    """A secondary index. ``values`` are in the definition's key order; elements without any are not indexed."""
 
     definition: IndexDefinition
 
     @property
     def state(self) -> IndexState:
-        """Whether it can be asked."""
+        """The build state: online, populating or failed."""
         ...
 
     @property
     def memory_bytes(self) -> int:
-        """About what it takes in memory, told without a look at each entry."""
+        """Estimated memory use in bytes, computed without visiting each entry."""
         ...
 
     @property
     def is_settled(self) -> bool:
-        """Whether there is nothing for ``settle`` to do."""
+        """Whether ``settle`` has nothing left to do."""
         ...
 
     def settle(self) -> None:
-        """Finish reading what a checkpoint kept, or filling from the columns, before the graph changes."""
+        """Finish any deferred loading or building. Must be called before the indexed data changes."""
         ...
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
-        """New elements, or existing ones that the index sees for the first time."""
+        """Add elements that are not in the index yet."""
         ...
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
-        """One element's values changed; None where it was, or is now, not in the index."""
+        """Update one element's entry. ``old`` or ``new`` is None if the element was or is not indexed."""
         ...
 
     def contents(self) -> dict[Any, Any]:
-        """What it holds, in a form that does not tell how it came there."""
+        """Return the entries in a canonical form that is independent of update history."""
         ...
 
     def verify(self, store: GraphStore) -> list[str]:
-        """What the index holds otherwise than one made of the store's columns would; called while nothing changes."""
+        """Return the differences from an index rebuilt from the columns. The store must not change meanwhile."""
         ...
 
     def prune(self, oldest: int | None) -> None:
-        """No snapshot is older than ``oldest``; None where there is no snapshot at all."""
+        """Drop entries that only snapshots before ``oldest`` need. None means that there are no snapshots."""
         ...
 
     def seal(self) -> None:
-        """A good moment for work that pays later: after bulk loads and before checkpoints."""
+        """Optimise the index for later lookups. Called after bulk loads and before checkpoints."""
         ...
 
     def dump(self, prefix: str, position: int | None = None) -> list[Section]:
-        """Derived data worth keeping; an index without any is rebuilt on load."""
+        """Return the sections to store in a checkpoint. An index that returns none is rebuilt on load."""
         ...
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
-        """Whether derived data was found; it is read when the index is first used."""
+        """Attach the index's checkpoint sections for lazy loading; return whether any were found."""
         ...

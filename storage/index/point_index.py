@@ -1,9 +1,9 @@
-"""The point index: which points may be near another, or in a box, by sort-tile packing (Leutenegger et al. 1997).
+"""The point index, for box and distance searches, based on sort-tile packing (Leutenegger et al. 1997).
 
-For each coordinate reference system the points are cut into strips of equal number by x, each strip sorted by y; a box
-is found by looking up its strips, and its part of each. Points that came since are looked through one by one until they
-are worth packing again, which the writer does. Heights are not packed: they only leave fewer of the candidates. On
-Earth, longitudes beyond 180 degrees are packed as what they mean, and a distance becomes one box, or two at the seam.
+For each coordinate reference system, the points are divided by x into equally populated strips, each sorted by y. A box
+search finds the overlapping strips and binary-searches each. Newer points are scanned linearly until there are enough
+for the writer to repack. Heights are not indexed; they are checked on the candidates. For WGS 84, longitudes are
+normalised to [-180, 180], and a distance becomes one bounding box, or two at the antimeridian.
 """
 
 from __future__ import annotations
@@ -27,32 +27,32 @@ from .condition import Condition, InBox, Near
 from .rebuilt import RebuiltIndex
 
 STRIP_SIDE = 64
-"""Points of a strip that a square query of that many points looks at: strips are about the square root in number."""
+"""Target points per square tile: n points are divided into sqrt(n / STRIP_SIDE) strips."""
 
 FRESH_POINTS_MIN = 256
-"""Points that are looked through one by one, at least."""
+"""Minimum number of unpacked points that may accumulate before repacking."""
 
 _EARTH = (WGS_84, WGS_84_3D)
 _EVERYWHERE = (-math.inf, math.inf)
 
 Box = tuple[float, float, float, float]
-"""(x from, x to, y from, y to), all included."""
+"""An inclusive bounding box: (min x, max x, min y, max y)."""
 
 
 class _Tiles(Struct, frozen=True):
-    """Points of one system, by strip and then by y."""
+    """The packed points of one coordinate reference system, sorted by strip and then by y."""
 
     x: FloatArray
     y: FloatArray
     slots: IntArray
     starts: list[int]
-    """Where each strip begins, and where the last one ends."""
+    """The start offset of each strip, followed by the total length."""
     lows: FloatArray
     """The least x of each strip."""
 
     @staticmethod
     def pack(x: FloatArray, y: FloatArray, slots: IntArray) -> _Tiles:
-        """Sorted by x into strips, by y inside."""
+        """Divide points into strips by x and sort each strip by y."""
         count = len(slots)
         strips = max(1, math.isqrt(count // STRIP_SIDE))
         by_x = np.argsort(x, kind="stable")
@@ -62,7 +62,7 @@ class _Tiles(Struct, frozen=True):
         return _Tiles(x.take(order), y.take(order), slots.take(order), starts, x.take(by_x.take(starts[:-1])))
 
     def find(self, box: Box) -> list[IntArray]:
-        """Slots in a box."""
+        """Return the slots of the points inside ``box``, as one array per strip."""
         left, right, bottom, top = box
         first = max(int(np.searchsorted(self.lows, left, "left")) - 1, 0)
         last = int(np.searchsorted(self.lows, right, "right"))
@@ -79,13 +79,13 @@ class _Tiles(Struct, frozen=True):
 
 
 class PointIndex(RebuiltIndex):
-    """One label, one key. One writer; any number of readers."""
+    """A spatial index on one label and one key. Supports one writer and concurrent readers."""
 
     def __init__(self, definition: IndexDefinition) -> None:
         super().__init__(definition)
         self._tiles: dict[int, _Tiles] = {}
         self._stale = BitMap()
-        """Slots whose packed point is no longer theirs."""
+        """Slots whose packed point has since been changed or removed."""
         self._fresh: dict[int, Point] = {}
         self._packed = 0
 
@@ -95,7 +95,7 @@ class PointIndex(RebuiltIndex):
 
     @property
     def memory_bytes(self) -> int:
-        """See ``index.Index``."""
+        """Estimated memory use in bytes."""
         tiles = sum(array_bytes(t.x, t.y, t.slots) for t in self._tiles.values())
         return super().memory_bytes + tiles + ENTRY_BYTES * len(self._fresh) + bitmap_bytes(self._stale)
 
@@ -136,7 +136,7 @@ class PointIndex(RebuiltIndex):
                 x, y = np.concatenate([known.x.compress(kept), x]), np.concatenate([known.y.compress(kept), y])
             if len(slots):
                 tiles[srid] = _Tiles.pack(x, y, slots)
-        # In this order: a reader takes the fresh points first, so that it misses none.
+        # Publish the tiles before clearing the fresh points. Readers read in the opposite order and so miss none.
         self._tiles = tiles
         self._fresh = {}
         self._stale = BitMap()
@@ -151,10 +151,10 @@ class PointIndex(RebuiltIndex):
         }
         return found | {slot: (point.srid, *_place(point)) for slot, point in self._fresh.items()}
 
-    # --- answers
+    # --- lookups
 
     def candidates(self, condition: Condition, position: int) -> IntArray:
-        """Slots among which are all whose points meet the condition, ascending."""
+        """Return a sorted superset of the slots that satisfy ``condition`` at ``position``."""
         self.settle()
         assert isinstance(condition, (Near, InBox))
         boxes = _boxes(condition)
@@ -170,7 +170,7 @@ class PointIndex(RebuiltIndex):
 
 
 def _place(point: Point) -> tuple[float, float]:
-    """Where a point is packed."""
+    """Return the (x, y) under which a point is indexed, with the longitude normalised."""
     x, y = point.coordinates[:2]
     return (_turned(x) if point.srid in _EARTH else x), y
 
@@ -180,14 +180,14 @@ def _turned(longitude: float) -> float:
 
 
 def _boxes(condition: Near | InBox) -> list[Box]:
-    """Boxes that hold all that a condition may mean."""
+    """Return bounding boxes that cover every point that can satisfy ``condition``."""
     if isinstance(condition, InBox):
         (left, bottom), (right, top) = condition.low.coordinates[:2], condition.high.coordinates[:2]
         if condition.low.srid in _EARTH and not (left >= -180.0 and right <= 180.0):
             left, right = _EVERYWHERE
         return [(left, right, bottom, top)]
     radius, center = condition.radius, condition.center
-    if not radius >= 0.0:  # NaN is no radius either
+    if not radius >= 0.0:  # also rejects NaN
         return []
     x, y = center.coordinates[:2]
     if center.srid not in _EARTH:
@@ -197,13 +197,13 @@ def _boxes(condition: Near | InBox) -> list[Box]:
 
 
 def _on_earth(longitude: float, latitude: float, radius: float, height: float | None) -> list[Box]:
-    """Boxes around all within ``radius`` metres; at a ``height`` a step is longer than on the ground, or shorter."""
+    """Return boxes that cover all points within ``radius`` metres, adjusting the sphere for ``height``."""
     sphere = EARTH_RADIUS_M if height is None else EARTH_RADIUS_M + height - radius / 2
     angle = radius / sphere * (1.0 + 1e-9) if sphere > 0 else math.inf
     rise = math.degrees(angle) + 1e-9
     bottom, top = latitude - rise, latitude + rise
     if bottom <= -90.0 or top >= 90.0:
-        return [(*_EVERYWHERE, bottom, top)]  # a pole is inside: every longitude is
+        return [(*_EVERYWHERE, bottom, top)]  # the circle contains a pole, so it covers all longitudes
     width = math.degrees(math.asin(min(1.0, math.sin(angle) / math.cos(math.radians(latitude))))) * (1.0 + 1e-9) + 1e-9
     left, right = longitude - width, longitude + width
     boxes = [(left, right, bottom, top)]

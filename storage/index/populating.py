@@ -1,8 +1,8 @@
-"""An index that is being built online: it takes in what commits change meanwhile, and answers nothing yet.
+"""A placeholder for an index that is being built online and cannot be queried yet.
 
-The index proper is filled from a snapshot, some elements at a time, on another thread; what the writer tells it in the
-meantime waits in a queue, and is told to the index in order once it has all of the snapshot. Then it takes the place of
-this one: readers that began before never see it.
+A background thread fills the real index from a snapshot in batches. Meanwhile the writer's changes are queued, and they
+are applied in order once the snapshot is indexed. The real index then replaces the placeholder; readers that started
+earlier never see it.
 """
 
 from __future__ import annotations
@@ -24,15 +24,15 @@ if TYPE_CHECKING:
     from ..store.snapshot import Snapshot
 
 ROWS: Final = 4_096
-"""Elements that are taken in at once: some milliseconds' work, after which others get their turn."""
+"""Elements indexed per step. A step takes a few milliseconds, after which other threads can run."""
 
 
 CHANGE_BYTES: Final = 400
-"""What a change takes that waits."""
+"""Estimated bytes per queued change."""
 
 
 class PopulatingIndex:
-    """Stands among the store's indexes for ``target`` until that is complete."""
+    """Represents ``target`` among the store's indexes until its build is complete."""
 
     def __init__(self, target: Index) -> None:
         self.target = target
@@ -45,75 +45,75 @@ class PopulatingIndex:
 
     @property
     def state(self) -> IndexState:
-        """``POPULATING``, with the share of the snapshot's elements that are in; ``FAILED`` where that is all."""
+        """``POPULATING`` with the percentage of elements indexed, or ``FAILED`` with the error."""
         percent = min(100.0 * self.done / self.total, 99.99) if self.total else 0.0
         return IndexState("FAILED" if self.failure else "POPULATING", percent, self.failure)
 
     @property
     def memory_bytes(self) -> int:
-        """See ``index.Index``."""
+        """Estimated bytes used by the target index and the queued changes."""
         return self.target.memory_bytes + CHANGE_BYTES * len(self._waiting)
 
-    # --- what the writer tells
+    # --- called by the writer
 
     @property
     def is_settled(self) -> bool:
-        """See ``settle``."""
+        """Always true: the placeholder has nothing to load."""
         return True
 
     def settle(self) -> None:
-        """Nothing is left for later."""
+        """Do nothing: the placeholder has nothing to load."""
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
-        """Kept for later."""
+        """Queue an insertion for the target index."""
         if not self.failure:
             self._waiting.append(lambda: self.target.add(slots, values, position))
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
-        """Kept for later."""
+        """Queue an update for the target index."""
         if not self.failure:
             self._waiting.append(lambda: self.target.replace(slot, old, new, position))
 
     def prune(self, oldest: int | None) -> None:
-        """What the target remembers of removals is for readers that come after it is complete."""
+        """Do nothing: the target is pruned only after it goes online."""
 
     def contents(self) -> dict[Any, Any]:
-        """Nothing that could be asked."""
+        """Return no entries, since the index is not online yet."""
         return {}
 
     def verify(self, store: GraphStore) -> list[str]:
-        """Nothing can be wrong yet."""
+        """Report no differences: an incomplete index cannot be verified."""
         return []
 
     def seal(self) -> None:
-        """Done when the target is complete."""
+        """Do nothing: the target is sealed when its build completes."""
 
     def dump(self, prefix: str, position: int | None = None) -> list[Section]:
-        """Nothing yet: who opens the checkpoint builds the index."""
+        """Return no sections. The index is rebuilt when the checkpoint is opened."""
         return []
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
-        """No checkpoint holds one."""
+        """Return False: checkpoints never contain a partly built index."""
         return False
 
-    # --- what the builder does
+    # --- called by the builder
 
     def fail(self, failure: str) -> None:
-        """Give up; what waits is for nobody."""
+        """Mark the build as failed and discard the queued changes."""
         self.failure = failure
         self._waiting.clear()
 
     def restart(self, target: Index) -> None:
-        """Begin again; called by the writer, with a snapshot of now to follow."""
+        """Restart with an empty ``target``, to be filled from a current snapshot. Requires the writer lock."""
         self.target = target
         self.done = 0
         self._waiting.clear()
 
     def fill(self, snapshot: Snapshot) -> Iterator[int]:
-        """Take in what a snapshot holds, and yield how many elements that were each time.
+        """Index a snapshot's elements in batches, yielding the size of each batch.
 
         Raises:
-            SnapshotTooOld: so much was changed meanwhile that the snapshot cannot be read to its end.
+            SnapshotTooOld: concurrent writes caused the snapshot to expire.
         """
         definition = self.definition
         if definition.element is Element.NODE:
@@ -132,7 +132,7 @@ class PopulatingIndex:
             yield len(part)
 
     def catch_up(self, changes_max: int | None = None) -> bool:
-        """Tell the target some of what waits; whether nothing waits any more."""
+        """Apply up to ``changes_max`` queued changes to the target; return whether the queue is empty."""
         told = 0
         while self._waiting and (changes_max is None or told < changes_max):
             self._waiting.popleft()()

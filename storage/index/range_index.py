@@ -1,12 +1,12 @@
-"""Range and unique indexes: frozen runs of what came in bulk, and for all else a dictionary and its sorted order.
+"""Range and unique indexes on one key: sorted runs for bulk data and a dictionary for everything else.
 
-Numbers, strings and dates that come together stand in sorted arrays (``frozen``). The dictionary maps the equivalence
-key of any other value to a slot, or to several; its sorted order is made when first asked for, and keys that came since
-are looked through one by one until they are worth sorting. What leaves a run is remembered beside it.
+Numbers, strings and dates added in bulk go into sorted arrays (``frozen``), with tombstones for removals. Other entries
+go into a dictionary from equivalence key to slots. Its keys are sorted on demand; newer keys are scanned linearly until
+there are enough to justify sorting again.
 
-Answers are candidates for the newest state: removed entries are remembered with their position for older readers, and a
-reader older than ``last_change`` checks what it gets against its own values. ``last_change`` is therefore raised before
-anything changes.
+The index reflects the latest state, and keeps removed entries with their log position for older readers. A reader whose
+snapshot precedes ``last_change`` must recheck the candidates against its own values, so the writer advances
+``last_change`` before it modifies anything.
 """
 
 from __future__ import annotations
@@ -31,38 +31,38 @@ from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN, Frozen, run_of
 from .rebuilt import REMOVAL_BYTES, RebuiltIndex
 
 FRESH_KEYS_MIN = 256
-"""Unsorted keys that are looked through one by one, at least."""
+"""Minimum number of unsorted keys that may accumulate before the dictionary is sorted again."""
 
 GROUP_ROWS_MIN = 64
-"""Rows from which on equal values are put together first, and then each of them is looked at once."""
+"""Minimum rows for which an insertion groups equal values first and handles each value once."""
 
 GONE_PART = 4
 GONE_MIN = 4_096
-"""What left the runs is taken out of them when it is a fourth of all and more than a thousand."""
+"""Runs are compacted once tombstones exceed (slots + GONE_MIN) / GONE_PART: a quarter of the slots plus 1,024."""
 
 _UNIQUE_KINDS = frozenset((int, str, *KINDS))
-"""Types of values that are their own keys, and whose equal values are alike: no NaN, no 1 = 1.0."""
+"""Types that are their own equivalence keys and have no special cases such as NaN or 1 = 1.0."""
 
 _OWN_KEYS = frozenset((int, str))
 """Types of values that are their own equivalence keys."""
 
 Held: TypeAlias = int | list[int]
 Row: TypeAlias = Sequence[Value] | None
-"""Values by key; None where an element is not in the index."""
+"""An element's values in key order, or None if it is not indexed."""
 
 
 class _Order(Struct, frozen=True):
-    """The first ``count`` keys that the index was given, sorted, by what can be compared with each other."""
+    """The first ``count`` inserted keys, sorted separately for numbers, strings and other types."""
 
     count: int
     numbers: list[Any]
     strings: list[str]
     others: list[tuple[Any, Any]]
-    """(order key, key)."""
+    """Sorted (order key, key) pairs."""
 
 
 class _Removal(Struct, frozen=True):
-    """An entry that ended at a log position."""
+    """An entry that was removed at a log position."""
 
     position: int
     key: Any
@@ -71,15 +71,18 @@ class _Removal(Struct, frozen=True):
 
 
 class _Entries(Struct):
-    """What the index holds beside its runs."""
+    """The entries that are not stored in runs."""
 
     held: dict[Any, Held] = field(default_factory=dict)
     values: dict[Any, Value] = field(default_factory=dict)
-    """The value of each key that is not itself the value."""
+    """The original value, for keys that differ from it."""
 
 
 class RangeIndex(RebuiltIndex):
-    """One label, one key. Null and NaN are not indexed: nothing equals them. One writer; any number of readers."""
+    """A range index on one label and one key. Supports one writer and concurrent readers.
+
+    Null and NaN are not indexed, because no value equals them.
+    """
 
     def __init__(self, definition: IndexDefinition) -> None:
         super().__init__(definition)
@@ -87,7 +90,7 @@ class RangeIndex(RebuiltIndex):
         self._entries = _Entries()
         self._removed: list[_Removal] = []
         self._keys: list[Any] = []
-        """Every key in the order in which it came; a key that went and came again is there twice."""
+        """All keys in insertion order. A key that was removed and reinserted appears twice."""
         self._order: _Order | None = None
         self._elements = 0
 
@@ -96,13 +99,13 @@ class RangeIndex(RebuiltIndex):
 
     @property
     def size(self) -> tuple[int, int]:
-        """(elements, distinct values); a value that both a run and the dictionary have counts twice."""
+        """The number of (elements, distinct values). A value in both a run and the dictionary counts twice."""
         self.settle()
         return self._elements, len(self._entries.held) + sum(run.distinct for run in self._frozen.runs)
 
     @property
     def memory_bytes(self) -> int:
-        """See ``index.Index``. Strings that are keys are the column's."""
+        """Estimated memory use in bytes, excluding strings, which are shared with the column."""
         runs, entries = self._frozen.runs, self._entries
         others = max(0, self._elements - sum(map(len, runs)))
         order = 0 if self._order is None else self._order.count
@@ -121,7 +124,7 @@ class RangeIndex(RebuiltIndex):
         self._add_some(slots, values)
 
     def _add_many(self, slots: IntArray, column: Column) -> None:
-        """Into runs what has a form for them."""
+        """Add a large batch, using runs for the types that support them."""
         if isinstance(column, ConstantColumn):
             if column.value is not None and column.value == column.value:
                 self._insert_all(column.value, slots.tolist())
@@ -134,14 +137,14 @@ class RangeIndex(RebuiltIndex):
                 by_type.setdefault(type(value), []).append(row)
             by_type.pop(type(None), None)
             for rows in by_type.values():
-                # Values of one type; were they not lifted, they would have no form.
+                # Runs need typed columns, so lift the values of each type separately.
                 alike = lift([column.items[row] for row in rows])
                 part = slots.take(np.array(rows, np.int64))
                 if len(rows) < FROZEN_ROWS_MIN or not self._freeze(part, alike):
                     self._add_some(part, [alike])
 
     def _freeze(self, slots: IntArray, column: Column) -> bool:
-        """Whether these values stand in a run now; null and NaN do nowhere."""
+        """Try to store the values, except null and NaN, as a new run; return whether that succeeded."""
         if int(slots.min()) < self._frozen.top or not (run := run_of(slots, column)):
             return False
         frozen = self._frozen.with_run(run)
@@ -162,17 +165,17 @@ class RangeIndex(RebuiltIndex):
                 self._insert(slot, value)
 
     def add_one(self, slot: int, value: Value) -> None:
-        """The same for one element."""
+        """Add one element, unless its value is null or NaN."""
         if value is not None and value == value:
             self._insert(slot, value)
 
     def _add_distinct(self, slots: list[int], values: Sequence[Value]) -> bool:
-        """Whether the values were taken as they are: the first, of one type, all different."""
+        """Fast path for filling an empty dictionary with distinct values of one type; return whether it applied."""
         fresh = len(slots) > 1 and not self._keys and slots[0] >= self._frozen.top
         if fresh and len(kinds := set(map(type, values))) == 1:
             if kinds <= _UNIQUE_KINDS:
                 held: dict[Any, Held] = dict(zip(values, slots, strict=True))
-                if len(held) == len(slots):  # all different: no need to look at them one by one
+                if len(held) == len(slots):  # all values are distinct
                     self._keys = list(values)
                     self._entries = _Entries(held)
                     self._elements += len(slots)
@@ -180,7 +183,7 @@ class RangeIndex(RebuiltIndex):
         return False
 
     def _insert_all(self, value: Value, slots: list[int]) -> None:
-        """Several ascending slots with one value."""
+        """Insert ascending ``slots`` that all have ``value``."""
         if slots[0] < self._frozen.top:
             slots = self._returned(value, slots)
             if not slots:
@@ -200,7 +203,7 @@ class RangeIndex(RebuiltIndex):
         entries.held[key] = merged if len(merged) > 1 else merged[0]
 
     def _returned(self, value: Value, slots: list[int]) -> list[int]:
-        """Let those of ``slots`` that stand in a run with the value be back where they were; returns the others."""
+        """Clear the tombstones of the ``slots`` that a run holds with ``value``; return the other slots."""
         frozen = self._frozen
         standing = {slot for run in frozen.runs for slot in run.find(value)}
         if standing.isdisjoint(slots):
@@ -214,7 +217,7 @@ class RangeIndex(RebuiltIndex):
         entries = self._entries
         key = value if value.__class__ is int or value.__class__ is str else equivalence_key(value)
         if slot < self._frozen.top and self._stands(slot, value):
-            if slot in self._frozen.gone:  # it comes back to where it was
+            if slot in self._frozen.gone:  # revive the entry in its run
                 self._elements += 1
                 self._frozen.gone.discard(slot)
             return
@@ -234,7 +237,7 @@ class RangeIndex(RebuiltIndex):
             entries.held[key] = sorted((held, slot))
 
     def _stands(self, slot: int, value: Value) -> bool:
-        """Whether a run has, or had, ``slot`` with this value."""
+        """Return whether a run holds ``slot`` with ``value``, ignoring tombstones."""
         return any(slot in run.find(value) for run in self._frozen.runs)
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
@@ -247,7 +250,7 @@ class RangeIndex(RebuiltIndex):
             self._insert(slot, after)
 
     def replace_all(self, changes: Sequence[tuple[int, Row, Row]], position: int) -> None:
-        """The same for many elements, each named once: (slot, old, new). Elements with one value go together."""
+        """Apply (slot, old, new) updates in bulk, grouped by value. Each slot may appear only once."""
         self.removals.last_change = position
         leaving: dict[Any, tuple[Value, list[int]]] = {}
         coming: dict[Any, tuple[Value, list[int]]] = {}
@@ -262,7 +265,7 @@ class RangeIndex(RebuiltIndex):
             self._insert_all(value, sorted(slots))
 
     def _remove_all(self, key: Any, value: Value, slots: list[int], position: int) -> None:
-        """Several slots lose one value."""
+        """Remove ``slots``, which all have ``value``."""
         self._removed.extend(_Removal(position, key, value, slot) for slot in slots)
         self._elements -= len(slots)
         entries, gone = self._entries, set(slots)
@@ -272,13 +275,13 @@ class RangeIndex(RebuiltIndex):
             if rest:
                 entries.held[key] = rest if len(rest) > 1 else rest[0]
             else:
-                del entries.held[key]  # its value stays in ``values``: a reader may be looking at the key
+                del entries.held[key]  # keep ``values[key]``, which a concurrent reader may still need
         if min(slots) < self._frozen.top:
             self._frozen.gone.update(slot for slot in slots if slot < self._frozen.top)
             self._settle_runs()
 
     def _settle_runs(self) -> None:
-        """Take what left the runs out of them, where it is much."""
+        """Compact the runs if they have too many tombstones."""
         if len(self._frozen.gone) * GONE_PART > self._frozen.top + GONE_MIN:
             self._frozen = self._frozen.settled()
 
@@ -292,9 +295,9 @@ class RangeIndex(RebuiltIndex):
             rest = [s for s in held if s != slot]
             entries.held[key] = rest if len(rest) > 1 else rest[0]
         elif held == slot:
-            del entries.held[key]  # its value stays in ``values``: a reader may be looking at the key
+            del entries.held[key]  # keep ``values[key]``, which a concurrent reader may still need
         if slot < self._frozen.top:
-            self._frozen.gone.add(slot)  # if it stands in a run at all: there is but one place for it
+            self._frozen.gone.add(slot)  # safe, since a slot occurs at most once in the runs
             self._settle_runs()
 
     def prune(self, oldest: int | None) -> None:
@@ -310,13 +313,13 @@ class RangeIndex(RebuiltIndex):
             found[key] = slots if len(slots) > 1 else slots[0]
         return found
 
-    # --- answers
+    # --- lookups
 
     def is_exact(self, condition: Condition) -> bool:
         return True
 
     def lacks(self, keys: Sequence[Any]) -> bool:
-        """Whether none of these equivalence keys is held."""
+        """Return whether the index contains none of the equivalence ``keys``."""
         self.settle()
         frozen = self._frozen
         if frozen.runs:
@@ -328,7 +331,7 @@ class RangeIndex(RebuiltIndex):
         return self._entries.held.keys().isdisjoint(keys)
 
     def candidates(self, condition: Condition, position: int) -> IntArray:
-        """Slots among which are all whose value meets the condition, ascending."""
+        """Return a sorted superset of the slots that satisfy ``condition`` at ``position``."""
         assert isinstance(condition, Keys)
         if condition.equal:
             return np.array(self.seek(condition.equal[0], position), np.int64)
@@ -337,7 +340,7 @@ class RangeIndex(RebuiltIndex):
         return self.range(condition.low, condition.high, position)
 
     def seek(self, value: Value, position: int) -> list[int]:
-        """Slots whose value is equivalent, ascending."""
+        """Return the candidate slots whose value equals ``value`` at ``position``, ascending."""
         if value is None or value != value or (value.__class__ is list and not is_equal_to_itself(value)):
             return []
         self.settle()
@@ -345,7 +348,7 @@ class RangeIndex(RebuiltIndex):
             key = equivalence_key(value)
             held = self._entries.held.get(key)
         except TypeError:
-            return []  # a value that cannot be stored is nowhere
+            return []  # an unstorable value cannot be in the index
         found = [] if held is None else held if isinstance(held, list) else [held]
         if self._frozen.runs and (frozen := self._frozen.find(value)):
             found = sorted({*found, *frozen}) if found else frozen
@@ -356,7 +359,7 @@ class RangeIndex(RebuiltIndex):
         return found
 
     def seek_all(self, values: Sequence[Value], position: int) -> tuple[IntArray, IntArray]:
-        """For each of many values what ``seek`` finds: (place of the value, slot), by place and slot."""
+        """Seek many values. Return the candidates as arrays (index in ``values``, slot), sorted by both."""
         self.settle()
         if self._frozen.runs and len(values) < TOGETHER_MIN:
             return self._seek_each(values, position)
@@ -371,19 +374,19 @@ class RangeIndex(RebuiltIndex):
                 places, slots = places.take(order), slots.take(order)
             else:
                 places, slots = in_runs, of_runs
-        # Looked at last: what a writer has taken out meanwhile is remembered as removed before it is gone.
+        # Check this last: the writer records a removal before making it, so none can be missed.
         if self.last_change > position and self._removed:
             return self._seek_each(values, position)
         return places, slots
 
     def _seek_each(self, values: Sequence[Value], position: int) -> tuple[IntArray, IntArray]:
-        """``seek_all``, one value after the other."""
+        """Implement ``seek_all`` with one ``seek`` per value."""
         hits = [self.seek(value, position) for value in values]
         owners = [i for i, slots in enumerate(hits) for _ in slots]
         return np.array(owners, np.int64), np.array([slot for slots in hits for slot in slots], np.int64)
 
     def _held_all(self, values: Sequence[Value]) -> tuple[list[int], list[int]]:
-        """(place of the value, slot) of all that the dictionary has, by place and slot."""
+        """Return the dictionary's matches as lists (index in ``values``, slot), sorted by both."""
         table = self._entries.held
         if not table:
             return [], []
@@ -405,14 +408,14 @@ class RangeIndex(RebuiltIndex):
         return owners, found
 
     def _held(self, value: Value) -> Held | None:
-        """What the dictionary has for a value."""
+        """Return the dictionary's slot or slots for ``value``, or None."""
         try:
             return self._entries.held.get(equivalence_key(value)) if is_equal_to_itself(value) else None
         except TypeError:
-            return None  # a value that cannot be stored is nowhere
+            return None  # an unstorable value cannot be in the index
 
     def range(self, low: RangeBound | None, high: RangeBound | None, position: int) -> IntArray:
-        """Slots with a value between the bounds and comparable with them, ascending."""
+        """Return the candidate slots whose value is comparable with the bounds and between them, ascending."""
         self.settle()
         order, fresh = self._sorted()
         bound = low or high
@@ -430,7 +433,7 @@ class RangeIndex(RebuiltIndex):
         return self._slots(keys, frozen, position, lambda value: between(value, low, high))
 
     def _others(self, order: _Order, low: RangeBound | None, high: RangeBound | None) -> list[Any]:
-        """Keys of other types whose order keys lie between the bounds': for points and lists more than are right."""
+        """Return the non-numeric, non-string keys that sort between the bounds; a superset for points and lists."""
         start, stop = 0, len(order.others)
         if low is not None:
             start = bisect.bisect_left(order.others, order_key(low.value), key=_first)
@@ -439,7 +442,7 @@ class RangeIndex(RebuiltIndex):
         return [key for _, key in order.others[start:stop]]
 
     def prefix(self, prefix: str, position: int) -> IntArray:
-        """Slots whose string starts with ``prefix``, ascending."""
+        """Return the candidate slots whose string starts with ``prefix``, ascending."""
         self.settle()
         order, fresh = self._sorted()
         strings = order.strings
@@ -452,7 +455,7 @@ class RangeIndex(RebuiltIndex):
         return self._slots(keys, frozen, position, lambda value: type(value) is str and value.startswith(prefix))
 
     def _slots(self, keys: Sequence[Any], frozen: IntArray, position: int, test: Callable[[Value], bool]) -> IntArray:
-        """The slots of keys of the dictionary, and those of runs, each once."""
+        """Return the sorted union of the slots of ``keys``, ``frozen`` and later removals that pass ``test``."""
         found: list[int] = []
         table = self._entries.held
         for key in keys:
@@ -467,7 +470,7 @@ class RangeIndex(RebuiltIndex):
         return self._entries.values.get(key, key)
 
     def _sorted(self) -> tuple[_Order, Sequence[Any]]:
-        """Sorted keys, and those that came since."""
+        """Return the sorted keys and the keys added since, re-sorting if there are too many of those."""
         order = self._order
         count = len(self._keys)
         if order is None or count - order.count > max(FRESH_KEYS_MIN, order.count // 8):
@@ -487,7 +490,7 @@ class RangeIndex(RebuiltIndex):
 
 
 def _grouped(slots: IntArray, column: Column) -> Iterator[tuple[Value, list[int]]] | None:
-    """The values of a typed column that are there, each with its slots, ascending; None for other columns."""
+    """Group ascending slots by value, skipping null and NaN. Return None unless numbers or encoded strings."""
     if isinstance(column, StringColumn):
         numbers, absent = column.codes, column.nulls()
     elif isinstance(column, TypedColumn) and column.kind in (Kind.INTEGER, Kind.FLOAT):
@@ -518,7 +521,7 @@ def _first(pair: tuple[Any, Any]) -> Any:
 
 
 def _slice(order: list[Any], low: RangeBound | None, high: RangeBound | None, kinds: tuple[type, ...]) -> list[Any]:
-    """The part of a sorted list between two bounds; nothing where a bound is of another type, or NaN."""
+    """Return the part of a sorted list between two bounds. NaN or a bound of another type matches nothing."""
     start, stop = 0, len(order)
     for bound in (low, high):
         if bound is not None and (type(bound.value) not in kinds or bound.value != bound.value):

@@ -1,4 +1,4 @@
-"""Indexes that checkpoints do not keep: they are filled again from the columns when they are first used."""
+"""The base class of indexes that are rebuilt from the columns on first use instead of being checkpointed."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
 
 PROBLEMS_MAX = 10
-"""Differences that are told of one index."""
+"""Maximum number of differences reported per index."""
 
 REMOVAL_BYTES = 150
-"""What an entry takes that left an index and that an older reader may still ask for."""
+"""Estimated bytes per removed entry that is kept for older readers."""
 
 Fill = Callable[[], tuple[IntArray, Sequence[Column]]]
-"""Gives the slots that an index covers, and their values by key."""
+"""A function that returns the slots an index covers and one column of values per key."""
 
 
 def differences(found: Mapping[Any, Any], expected: Mapping[Any, Any], name: str) -> list[str]:
-    """What stands in one of two indexes only, or otherwise; at most ``PROBLEMS_MAX`` of it."""
+    """Describe up to ``PROBLEMS_MAX`` differences between an index's actual and expected contents."""
     problems: list[str] = []
     for key in [*expected, *(key for key in found if key not in expected)]:
         has, wants = found.get(key), expected.get(key)
@@ -39,7 +39,7 @@ def differences(found: Mapping[Any, Any], expected: Mapping[Any, Any], name: str
 
 
 class RebuiltIndex:
-    """The common half of range, text and point indexes: filling later, removals, nothing in checkpoints."""
+    """Base class of range, text and point indexes, providing lazy building and tracking of removals."""
 
     def __init__(self, definition: IndexDefinition) -> None:
         self.definition = definition
@@ -49,7 +49,7 @@ class RebuiltIndex:
 
     @property
     def state(self) -> IndexState:
-        """It can be asked."""
+        """The build state, which is always online."""
         return ONLINE
 
     @property
@@ -59,20 +59,20 @@ class RebuiltIndex:
 
     @property
     def memory_bytes(self) -> int:
-        """See ``index.Index``."""
+        """Estimated bytes used by the removed entries. Subclasses add their own structures."""
         return REMOVAL_BYTES * len(self.removals)
 
     def fill_later(self, fill: Fill) -> None:
-        """Let the index be filled when it is first used."""
+        """Defer building the index until first use, when ``fill`` supplies the data."""
         self._fill = fill
 
     @property
     def is_settled(self) -> bool:
-        """Whether it is filled."""
+        """Whether the index has been built."""
         return self._fill is None
 
     def settle(self) -> None:
-        """Fill an index that was left for later; the writer does so before it changes what ``fill`` reads."""
+        """Run the deferred build, if any. The writer calls this before changing the indexed data."""
         if self._fill is None:
             return
         with self._filling:
@@ -81,40 +81,40 @@ class RebuiltIndex:
                 self._fill = None
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
-        """See ``index.Index``."""
+        """Add elements that are not in the index yet."""
         raise NotImplementedError
 
     def candidates(self, condition: Condition, position: int) -> IntArray:
-        """Slots among which are all that met the condition at a position, ascending, each once."""
+        """Return a sorted, duplicate-free superset of the slots that satisfy ``condition`` at ``position``."""
         raise NotImplementedError
 
     def is_exact(self, condition: Condition) -> bool:
-        """Whether all candidates for the newest state meet the condition: their values need not be read."""
+        """Return whether all candidates for the latest state satisfy ``condition``, so no recheck is needed."""
         return False
 
     def verify(self, store: GraphStore) -> list[str]:
-        """What the index holds otherwise than one made of the store's columns would; called while nothing changes."""
+        """Return the differences from an index rebuilt from the columns. The store must not change meanwhile."""
         self.settle()
         fresh = store.make_index(self.definition)
         store.fill_index(fresh, store.position)
         return differences(self.contents(), fresh.contents(), self.definition.name)
 
     def contents(self) -> dict[Any, Any]:
-        """What it holds, in a form that does not tell how it came there."""
+        """Return the entries in a canonical form that is independent of update history."""
         raise NotImplementedError
 
     def prune(self, oldest: int | None) -> None:
-        """See ``index.Index``."""
+        """Drop the removed entries that only snapshots before ``oldest`` need."""
         self.removals.prune(oldest)
 
     def seal(self) -> None:
-        """See ``index.Index``."""
+        """Do nothing: these indexes need no optimisation step."""
         return None
 
     def dump(self, prefix: str, position: int | None = None) -> list[Section]:
-        """Nothing: to fill it from the columns is as fast as to read a file."""
+        """Return no sections: rebuilding from the columns is as fast as reading a file."""
         return []
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
-        """Nothing is kept."""
+        """Return False: checkpoints hold no data for this index."""
         return False

@@ -1,4 +1,4 @@
-"""What left an index, for readers of older states: the slots, and the positions at which they left."""
+"""The slots removed from an index, kept with their log positions for readers of older snapshots."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ import bisect
 
 
 class Removals:
-    """(position, slot) pairs, oldest first. One writer; any number of readers.
+    """A list of (position, slot) removals, oldest first. Supports one writer and concurrent readers.
 
-    ``last_change`` is the position of the newest change other than the addition of new elements. It is raised before
-    anything changes: a reader older than it tests what it gets against its own values.
+    ``last_change`` is the position of the latest change other than adding new elements. The writer advances it before
+    modifying the index, and a reader with an older snapshot must recheck candidates against its own values.
     """
 
     def __init__(self) -> None:
@@ -17,20 +17,20 @@ class Removals:
         self._removed: list[tuple[int, int]] = []
 
     def note(self, slot: int, position: int) -> None:
-        """``slot`` is about to leave."""
+        """Record a removal. Call this before removing ``slot`` from the index."""
         self._removed.append((position, slot))
 
     def __len__(self) -> int:
         return len(self._removed)
 
     def since(self, position: int) -> list[int]:
-        """Slots that left after ``position``, or never did: candidates for a reader at it."""
+        """Return the slots removed or updated after ``position``, which remain candidates for a reader there."""
         removed = self._removed
         if self.last_change <= position or not removed:
             return []
         return [slot for _, slot in removed[bisect.bisect_right(removed, (position, 1 << 62)) :]]
 
     def prune(self, oldest: int | None) -> None:
-        """No reader is older than ``oldest``; None where there is no reader at all."""
+        """Drop the removals up to position ``oldest``, or all of them if it is None (no readers)."""
         if self._removed:
             self._removed = [] if oldest is None else [r for r in self._removed if r[0] > oldest]

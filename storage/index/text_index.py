@@ -1,8 +1,8 @@
-"""The text index: which strings may start with, end with or contain another, by trigrams (Zobel, Moffat 1998).
+"""A trigram index for STARTS WITH, ENDS WITH and CONTAINS (Zobel, Moffat 1998).
 
-A string stands in the posting of each of its trigrams; two marks before and after it make trigrams that only its ends
-have, so that a prefix or suffix of one letter has one, too. The postings of all trigrams of what is sought are
-intersected: candidates, of which the values decide. Shorter infixes take the union of all trigrams that they are in.
+Each trigram has a posting list of the slots whose string contains it. Strings are padded with two markers at each end,
+so even a one-character prefix or suffix has a trigram. A search intersects the posting lists of its trigrams, and the
+caller rechecks the candidates. A substring shorter than three characters uses the union of all trigrams containing it.
 """
 
 from __future__ import annotations
@@ -25,24 +25,27 @@ from .rebuilt import RebuiltIndex
 
 _START, _END = "\x02\x02", "\x03\x03"
 LETTERS_MAX = 500_000
-"""Letters whose trigrams are made at once."""
+"""Maximum characters per batch of trigram extraction."""
 
 POSTING_BYTES = 150
-"""What a trigram takes without its slots."""
+"""Estimated fixed bytes per posting list, excluding its slots."""
 
 _BITS = 21
-"""A code point has at most so many bits."""
+"""Bits per code point in a packed trigram."""
 
 
 class TextIndex(RebuiltIndex):
-    """One label, one key. One writer; any number of readers: a posting changes by whole calls, which nothing splits."""
+    """A trigram index on one label and one key.
+
+    It supports one writer and concurrent readers, because each posting list update is a single atomic bitmap call.
+    """
 
     def __init__(self, definition: IndexDefinition) -> None:
         super().__init__(definition)
         self._postings: dict[int, BitMap] = {}
         self._all = BitMap()
         self._entries = 0
-        """Slots in all postings together."""
+        """Total number of slots in all posting lists."""
 
     def __len__(self) -> int:
         self.settle()
@@ -50,7 +53,7 @@ class TextIndex(RebuiltIndex):
 
     @property
     def memory_bytes(self) -> int:
-        """See ``index.Index``. A slot takes two bytes of a bitmap, or less."""
+        """Estimated memory use in bytes, at two bytes per slot in a bitmap."""
         return super().memory_bytes + POSTING_BYTES * len(self._postings) + 2 * self._entries + bitmap_bytes(self._all)
 
     # --- changes
@@ -62,7 +65,7 @@ class TextIndex(RebuiltIndex):
         if owners is None:
             holders, counts = slots, np.ones(len(slots), np.int64)
         else:
-            # Few distinct strings, many holders: their slots string by string.
+            # Many slots may share a string, so group the slots by string.
             kept = np.flatnonzero(owners >= 0)
             owners = owners.take(kept)
             holders = slots.take(kept.take(np.argsort(owners, kind="stable")))
@@ -72,13 +75,13 @@ class TextIndex(RebuiltIndex):
         for first, last in _portions(strings):
             grams, numbers = trigrams(strings[first:last])
             numbers += first
-            # Each gram of a string goes to all that hold it.
+            # Pair each trigram of a string with every slot that has the string.
             repeats = counts.take(numbers)
             within = np.arange(int(repeats.sum())) - np.repeat(np.cumsum(repeats) - repeats, repeats)
             self._post(np.repeat(grams, repeats), holders.take(np.repeat(starts.take(numbers), repeats) + within))
 
     def _post(self, grams: IntArray, holders: IntArray) -> None:
-        """Trigrams, and who holds each."""
+        """Add each slot in ``holders`` to the posting list of the corresponding trigram."""
         order = np.argsort(grams, kind="stable")
         grams, holders = grams.take(order), holders.take(order)
         self._entries += len(holders)
@@ -113,10 +116,10 @@ class TextIndex(RebuiltIndex):
     def contents(self) -> dict[Any, Any]:
         return {gram: found.to_array().tolist() for gram, found in self._postings.items()} | {"all": list(self._all)}
 
-    # --- answers
+    # --- lookups
 
     def candidates(self, condition: Condition, position: int) -> IntArray:
-        """Slots among which are all whose strings meet the condition, ascending."""
+        """Return a sorted superset of the slots that satisfy ``condition`` at ``position``."""
         self.settle()
         assert isinstance(condition, TextMatch)
         found = self._found(condition)
@@ -143,9 +146,9 @@ class TextIndex(RebuiltIndex):
 
 
 def _strings(column: Column) -> tuple[list[str], IntArray | None]:
-    """The distinct strings of a column, and for each row the number of its string, -1 for none.
+    """Return a column's strings and each row's index into them, with -1 for rows that are not strings.
 
-    None in place of the numbers where each row has a string of its own.
+    The indices are None if row i simply has string i.
     """
     if isinstance(column, StringColumn):
         codes, numbers = np.unique(column.codes, return_inverse=True)
@@ -162,7 +165,7 @@ def _strings(column: Column) -> tuple[list[str], IntArray | None]:
 
 
 def _portions(strings: Sequence[str]) -> Iterator[tuple[int, int]]:
-    """Parts of a list of strings that have about so many letters that their trigrams take some megabytes."""
+    """Yield index ranges of about ``LETTERS_MAX`` characters, which bounds the memory used for trigrams."""
     ends = np.cumsum([len(s) for s in strings])
     first = 0
     while first < len(strings):
@@ -173,7 +176,7 @@ def _portions(strings: Sequence[str]) -> Iterator[tuple[int, int]]:
 
 
 def trigrams(strings: Sequence[str], marked: bool = True) -> tuple[IntArray, IntArray]:
-    """Trigrams as numbers, and the number of the string that each is of; each once for a string, in any order."""
+    """Return each string's distinct trigrams as parallel arrays (packed trigram, string index)."""
     if marked:
         strings = [f"{_START}{s}{_END}" for s in strings]
     data = "".join(strings).encode("utf-32-le", "surrogatepass")
@@ -195,7 +198,7 @@ def _grams_of(value: Value) -> set[int]:
 
 
 def _has(gram: int, part: list[int]) -> bool:
-    """Whether one or two letters stand side by side in a trigram."""
+    """Return whether a packed trigram contains the one or two consecutive code points in ``part``."""
     mask = (1 << _BITS) - 1
     letters = [gram >> 2 * _BITS, gram >> _BITS & mask, gram & mask]
     return any(letters[i : i + len(part)] == part for i in range(4 - len(part)))

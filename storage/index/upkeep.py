@@ -1,6 +1,6 @@
-"""Keeping indexes in step with the store while a changeset is applied: what each must be told of new and old elements.
+"""Index maintenance while a changeset is applied.
 
-The writer calls these between its own steps; every one of them looks only at the indexes that the change can concern.
+The writer calls these functions between its own steps. Each visits only the indexes that the change can affect.
 """
 
 from __future__ import annotations
@@ -26,17 +26,17 @@ if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
 
 TOGETHER_MIN: Final = 16
-"""Elements whose values are read as columns."""
+"""Minimum number of elements for which values are read and updated in bulk."""
 
 _NEWEST: Final = 1 << 62
-"""A position that no commit reaches: of a column, its values now."""
+"""A position beyond every commit, used to read a column's latest values."""
 
 Row = list[Value] | None
-"""What an index holds of an element, by key; None where it holds nothing."""
+"""An element's indexed values in key order, or None if it is not indexed."""
 
 
 def declare(store: GraphStore, definition: IndexDefinition, position: int) -> PopulatingIndex | None:
-    """A new index among the store's: complete, or where it is large and a builder is at hand, still to be built."""
+    """Add an index to the store. Return a placeholder if it needs a background build; otherwise build it now."""
     building = None
     if store.builder is not None and not definition.kind.is_constraint and definition.keys:
         if store.builder.takes(len(store.covered_slots(definition))):
@@ -49,7 +49,7 @@ def declare(store: GraphStore, definition: IndexDefinition, position: int) -> Po
 
 
 def touches(changeset: Changeset, definition: IndexDefinition) -> bool:
-    """Whether an index may have to change with a changeset."""
+    """Return whether a changeset may affect the index with this definition."""
     labels = definition.labels
     if any(c.element is definition.element and c.key in definition.keys for c in changeset.properties):
         return True
@@ -71,7 +71,7 @@ def created(
     properties: Mapping[str, Column],
     position: int,
 ) -> None:
-    """New elements at consecutive slots with the same labels, or of one type."""
+    """Index ``count`` new elements at consecutive slots that share the same labels or type."""
     for index in store.indexes.values():
         definition = index.definition
         if definition.element is not element or properties.keys().isdisjoint(definition.keys):
@@ -87,7 +87,7 @@ def created(
 
 
 def concerned(store: GraphStore, element: Element, *, key: str | None = None, label: str | None = None) -> list[Index]:
-    """The indexes that a property key or a label concerns; those of the element where neither is given."""
+    """Return the indexes on this kind of element, optionally only those that cover ``key`` or ``label``."""
     if not store.indexes:
         return []
     return [
@@ -101,7 +101,7 @@ def concerned(store: GraphStore, element: Element, *, key: str | None = None, la
 
 
 def row_of(store: GraphStore, definition: IndexDefinition, slot: int) -> Row:
-    """What an index holds of an element now."""
+    """Return an element's current values for an index, or None if the index does not cover it."""
     if definition.element is Element.NODE:
         covered = any(slot in store.labels.get(label, ()) for label in definition.labels)
     else:
@@ -115,7 +115,7 @@ def row_of(store: GraphStore, definition: IndexDefinition, slot: int) -> Row:
 
 
 def rows_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> list[Row]:
-    """What an index holds of each of these elements now."""
+    """Return each element's current values for an index, with None for those it does not cover."""
     if len(slots) < TOGETHER_MIN:
         return [row_of(store, definition, slot) for slot in slots.tolist()]
     covered = np.zeros(len(slots), np.bool_)
@@ -136,14 +136,14 @@ def rows_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> 
 def replaced(
     store: GraphStore, indexes: Sequence[Index], slots: IntArray, before: Sequence[Sequence[Row]], position: int
 ) -> None:
-    """Elements changed: ``before`` is what each of ``indexes`` held of them."""
+    """Update ``indexes`` for changed elements; ``before`` holds their previous values for each index."""
     for index, held in zip(indexes, before, strict=True):
         rows = zip(slots.tolist(), held, rows_of(store, index.definition, slots), strict=True)
         _replace(index, [change for change in rows if _differ(change[1], change[2])], position)
 
 
 def _replace(index: Index, changes: Sequence[tuple[int, Row, Row]], position: int) -> None:
-    """(slot, old, new) of elements that changed, each named once."""
+    """Apply (slot, old, new) updates to an index. Each slot may appear only once."""
     if isinstance(index, RangeIndex) and len(changes) >= TOGETHER_MIN:
         index.replace_all(changes, position)
         return
@@ -152,7 +152,7 @@ def _replace(index: Index, changes: Sequence[tuple[int, Row, Row]], position: in
 
 
 def left(store: GraphStore, element: Element, slots: IntArray, position: int) -> None:
-    """Elements are about to be deleted."""
+    """Remove elements from all indexes. Call this before deleting them from the store."""
     for index in concerned(store, element):
         mine = covered_of(store, index.definition, slots)
         rows = zip(mine.tolist(), rows_of(store, index.definition, mine), strict=True)
@@ -160,7 +160,7 @@ def left(store: GraphStore, element: Element, slots: IntArray, position: int) ->
 
 
 def covered_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> IntArray:
-    """Those of ``slots`` that may be in an index, by their type; labels are looked at one by one."""
+    """Filter relationship slots by the index's types. Node slots are returned as is and checked later."""
     if definition.element is Element.NODE:
         return slots
     codes = [store.type_codes[t] for t in definition.labels if t in store.type_codes]
@@ -168,7 +168,7 @@ def covered_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) 
 
 
 def _differ(old: Row, new: Row) -> bool:
-    """Whether an index tells the two apart; Python's own equality takes ``True`` for ``1``."""
+    """Return whether two rows have different index keys. Python's ``==`` would equate ``True`` and ``1``."""
     if old is None or new is None:
         return old is not new
     if all(map(operator.is_, old, new)):

@@ -1,7 +1,7 @@
-"""The segments behind the newest: made small once they are full, and removed when nobody reads them any more.
+"""Compression and removal of full log segments.
 
-A compressed segment has zstd in the place of its records, under the same name; offsets, checksums and chains are what
-they were. Each record is verified before the only copy of it is replaced.
+A compressed segment keeps its name and holds a zstd frame in place of its records. Offsets, checksums and chains are
+unchanged. Every record is verified before its only copy is replaced.
 """
 
 from __future__ import annotations
@@ -19,35 +19,35 @@ from .record import decode
 from .segment import SegmentHeader, compress, decode_header, segment_name, segment_numbers
 
 RECORDS_AT_ONCE: Final = 64
-"""Verified between two pauses: others get the interpreter in them."""
+"""Records verified between pauses that let other threads acquire the GIL."""
 
 
 class Archive:
-    """The log's full segments in one directory. Used by one thread at a time, but for the counts."""
+    """The full segments of a log directory. Used by one thread at a time, but any thread may read the counters."""
 
     def __init__(self, vfs: Vfs, directory: str, rest: Callable[[], None] = lambda: None) -> None:
-        """``rest`` lets other threads go on for a moment."""
+        """Open the archive in ``directory``. ``rest`` is called periodically to yield to other threads."""
         self._vfs = vfs
         self._directory = directory
         self._rest = rest
         self._lock = threading.Lock()
-        """Held while a segment is replaced or removed: one that was removed must not come back."""
+        """Held while a segment is replaced or removed, so that compression cannot recreate a removed one."""
         self.oldest = min(segment_numbers(vfs.list(directory)), default=1)
         """Number of the oldest segment that is kept."""
         self._packed = self.oldest - 1
-        """Segments up to here are compressed, or cannot be."""
+        """All segments up to this number are compressed or too damaged to compress."""
         self._sizes: dict[int, int] = {}
 
     @property
     def compressed_bytes(self) -> int:
-        """Bytes on the disk of the segments that are known to be compressed."""
+        """Total size on disk of the segments known to be compressed."""
         return sum(list(self._sizes.values()))
 
     def pack_next(self, newest: int) -> bool:
-        """Compress the oldest segment that is not, if it is older than ``newest``: whether there was one to look at.
+        """Compress the next unprocessed segment older than ``newest``; return False if there is none.
 
         Raises:
-            StorageError: no room, or the disk fails; the segment is as it was.
+            StorageError: the disk is full or failed; the segment is unchanged.
         """
         with self._lock:
             number = max(self._packed + 1, self.oldest)
@@ -60,9 +60,9 @@ class Archive:
             return True
 
     def _pack(self, number: int) -> int | None:
-        """The size of the segment, compressed now or before; None where it is damaged, and stays as it is.
+        """Compress a segment if needed and return its size. Leave a damaged one alone and return None.
 
-        Whoever has it open or mapped keeps what was there before; a crash leaves the one or the other.
+        The file is replaced atomically, and existing descriptors and mappings keep the old contents.
         """
         path = f"{self._directory}/{segment_name(number)}"
         following = f"{self._directory}/{segment_name(number + 1)}"
@@ -81,7 +81,7 @@ class Archive:
         return len(packed)
 
     def _verified_end(self, data: memoryview, header: SegmentHeader, last: int) -> int | None:
-        """Where the record with sequence ``last`` ends; None where the records do not lead there."""
+        """Verify the records up to sequence number ``last``; return their end offset, or None on damage."""
         offset, crc = header.size, header.previous
         for sequence in range(header.sequence + 1, last + 1):
             record = decode(data, offset, header.seed, verify=True)
@@ -93,20 +93,20 @@ class Archive:
         return offset
 
     def forget(self, floors: Mapping[int, int]) -> None:
-        """Remove the segments that lie before an entry of each group, its floor: 0 for groups without one.
+        """Remove the segments that end before every group's index in ``floors``, which defaults to 0.
 
         Raises:
             StorageError: a segment cannot be removed.
         """
         with self._lock:
             for (header, _), (after, _) in pairwise(segments(self._vfs, self._directory)):
-                # Strictly: a checkpoint may stand at a segment's very end.
+                # Only segments that end strictly earlier go: a checkpoint may point to a segment's very end.
                 if any(state.index >= floors.get(state.group, 0) for state in after.groups):
                     return
                 self._remove(header.number)
 
     def drop_before(self, number: int) -> None:
-        """Remove the segments before that one, whatever is in them.
+        """Unconditionally remove all segments before segment ``number``.
 
         Raises:
             StorageError: a segment cannot be removed.
@@ -118,7 +118,7 @@ class Archive:
                 self._remove(old)
 
     def _remove(self, number: int) -> None:
-        """Remove the oldest segment, durably: what is left has no gap."""
+        """Remove the oldest segment and sync the directory, so that a crash cannot leave a gap."""
         self._vfs.remove(f"{self._directory}/{segment_name(number)}")
         self._vfs.sync_directory(self._directory)
         self.oldest = number + 1

@@ -1,12 +1,13 @@
-"""What a commit waits for, and so what a crash of the machine can take from whom.
+"""Durability modes: what a commit waits for, and what a machine crash can lose.
 
-- ``strict``: a commit that returned is on the disk. It loses nothing that was acknowledged. Writers who are on their
-  way together share a sync; one alone waits for nobody.
-- ``group``: it loses nothing either, but each sync is put off by a millisecond, also for those whom nobody sees coming
-  yet: fewer syncs, a slower single client.
-- ``relaxed``: a commit returns at once; the disk follows within about a tenth of a second, when a segment is full, and
-  when the database is closed. It loses the last commits, never one before one that it keeps. A process that dies alone
-  loses nothing in any of the three.
+- ``strict``: a commit returns once it is on disk, so no acknowledged commit is lost. Concurrent writers share a sync; a
+  single writer syncs immediately.
+- ``group``: equally safe, but each sync is delayed by a millisecond to let late committers join. This gives fewer syncs
+  but slows down a single client.
+- ``relaxed``: a commit returns immediately. The log is synced within about 0.1 s, when a segment fills, and on close. A
+  crash can lose the latest commits, but those that survive are always a prefix.
+
+A crash of only the process loses nothing in any mode.
 """
 
 from __future__ import annotations
@@ -18,14 +19,10 @@ from memoradb.core.errors import ConfigurationError
 DURABILITIES: Final = ("strict", "group", "relaxed")
 
 GROUP_WAIT_SECONDS: Final = 0.001
-"""How long ``group`` waits for others before it syncs."""
+"""Seconds that ``group`` durability waits for more committers before each sync."""
 
 
 def check_durability(durability: str) -> None:
-    """Refuse what is no durability.
-
-    Raises:
-        ConfigurationError: it is none.
-    """
+    """Raise ConfigurationError unless ``durability`` is a known mode."""
     if durability not in DURABILITIES:
         raise ConfigurationError(f"durability is one of {', '.join(DURABILITIES)}, not {durability!r}.")

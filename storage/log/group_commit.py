@@ -1,12 +1,13 @@
-"""Group commit: many wait for the disk, one syncs for all.
+"""Group commit: one thread syncs the log on behalf of all waiting committers.
 
-The first who waits *leads*: it syncs for everything that was appended by then and the others sleep, each on a lock of
-its own. When the sync is over those whose records are durable wake up, and one of the rest leads the next: a commit
-costs one wake-up at most, and one client alone none.
+The first waiter becomes the *leader* and syncs everything appended so far, while the others sleep on their own locks.
+After the sync, the waiters whose records are durable wake up, and one of the rest leads the next sync. A commit thus
+costs at most one wake-up, and none for a single client.
 
-Where a sync takes no longer than a commit, nobody would come in time to share it. So a leader first waits until as
-many have come as are still on their way: half of the writers are at the disk then, and the other half has the
-processor. ``COMPANY_MAX`` are always enough, it waits ``COMPANY_SECONDS`` at most, and one client alone for nobody.
+If a sync is as fast as a commit, no other committer arrives in time to share it. The leader therefore waits until the
+group is as large as the number of writers that have yet to append, so that half of the writers use the disk while the
+other half use the CPU. It waits for at most ``COMPANY_MAX`` commits or ``COMPANY_SECONDS``; a single client never
+waits.
 """
 
 from __future__ import annotations
@@ -16,10 +17,10 @@ from collections.abc import Callable
 from typing import Final
 
 COMPANY_MAX: Final = 24
-"""Commits that share a sync are enough: what it takes of the processor counts no more among so many."""
+"""Group size at which a leader stops waiting. The CPU cost of a sync per commit is negligible by then."""
 
 COMPANY_SECONDS: Final = 0.01
-"""How long a leader waits for those on their way at most: one of them may take long, or give up."""
+"""Maximum seconds that a leader waits for other writers, which may be slow or may abort."""
 
 
 def _locked() -> threading.Lock:
@@ -29,7 +30,7 @@ def _locked() -> threading.Lock:
 
 
 class _Waiter:
-    """One who sleeps until its record is durable, or until it is its turn to sync."""
+    """A committer that sleeps until its record is durable or it becomes the leader."""
 
     __slots__ = ("leads", "lock", "sequence")
 
@@ -40,42 +41,42 @@ class _Waiter:
 
 
 class GroupCommit:
-    """``durable`` is a sequence; ``sync`` makes all that is appended durable and returns up to where."""
+    """Batches the syncs of concurrent committers. ``durable`` is the highest durable sequence number."""
 
     def __init__(self, durable: int, sync: Callable[[], int], pause: Callable[[], None] | None = None) -> None:
-        """``pause`` is what a leader does before each sync, for the sake of those whom nobody sees coming."""
+        """``sync`` flushes the log and returns the durable sequence number; ``pause`` runs before each sync."""
         self.durable = durable
         self.coming: Callable[[], int] = lambda: 0
-        """How many are on their way to append something."""
+        """Returns the number of writers that are about to append."""
         self._sync = sync
         self._pause = pause
         self._lock = threading.Lock()
         self._waiters: list[_Waiter] = []
         self._led = False
         self._gathering = False
-        """Whether the leader waits for others: to be set back, and ``_enough`` released, by who sees enough of them."""
+        """Whether the leader is waiting. The thread that completes the group clears it and releases ``_enough``."""
         self._enough = _locked()
 
     def advance(self, sequence: int) -> None:
-        """Something else made everything up to ``sequence`` durable."""
+        """Record that a sync outside group commit made everything up to ``sequence`` durable."""
         with self._lock:
             self.durable = max(self.durable, sequence)
 
     @property
     def waiting(self) -> int:
-        """How many sleep."""
+        """The number of sleeping committers."""
         return len(self._waiters)
 
     @property
     def is_lone(self) -> bool:
-        """Whether one is on its way and nobody else is about: it will be the next to sync, for itself."""
+        """Whether there is exactly one writer and no leader, so that the writer will sync alone."""
         return not self._led and self.coming() == 1
 
     def wait(self, sequence: int) -> None:
-        """Return once ``sequence`` is durable.
+        """Block until ``sequence`` is durable.
 
         Raises:
-            StorageError: what ``sync`` raises, in every thread that waits.
+            StorageError: the sync failed; raised in every waiting thread.
         """
         while self.durable < sequence:
             waiter: _Waiter | None = None
@@ -102,7 +103,7 @@ class GroupCommit:
                     self._lead()
 
     def _give_up(self, waiter: _Waiter) -> None:
-        """It was interrupted: somebody else must lead, should it be its turn."""
+        """Remove an interrupted waiter, passing on leadership if it had just become the leader."""
         with self._lock:
             if waiter in self._waiters:
                 self._waiters.remove(waiter)
@@ -113,7 +114,7 @@ class GroupCommit:
         return 1 + len(self._waiters) >= min(self.coming(), COMPANY_MAX)
 
     def _gather(self) -> None:
-        """Wait for company, where there is some to wait for."""
+        """Wait for more committers to join the group, if any are expected."""
         if self._pause is not None:
             self._pause()
         with self._lock:
@@ -125,20 +126,20 @@ class GroupCommit:
             if self._gathering:
                 self._gathering = False
             else:
-                self._enough.acquire(blocking=False)  # released after the time was up
+                self._enough.acquire(blocking=False)  # consume a release that came after the timeout
 
     def _lead(self) -> None:
-        """Sync once, and let the others know."""
+        """Gather a group, sync once and wake the waiters."""
         durable = 0
         try:
             self._gather()
             durable = self._sync()
         finally:
-            # After a failure nothing more is durable: the others find out for themselves, one after another.
+            # After a failure, each waiter becomes the leader in turn and gets the error from its own sync.
             self._hand_over(durable)
 
     def _hand_over(self, durable: int) -> None:
-        """Wake those whose records are durable, and one of the others to lead."""
+        """Wake the waiters whose records are durable, and make one of the rest the next leader."""
         with self._lock:
             self.durable = durable = max(self.durable, durable)
             waiters = self._waiters

@@ -1,9 +1,8 @@
-"""The logs that share a stream: where each stands, what of it is committed, and its audit chain.
+"""The state of each consensus group's log in a shared stream: last entry, commit index and audit chain.
 
-The audit is a BLAKE2b chain over a group's committed entries: (audit before, index, term, kind, time, transaction,
-digest of the payload). Two logs with the same audit at the same index hold the same history, and nothing in it can be
-changed, added or left out without changing every audit after it. The value of an entry that is not committed yet is
-known too, but nobody is told: a cut takes it back.
+The audit hash is a BLAKE2b chain over a group's entries: (previous hash, index, term, kind, time, transaction, payload
+digest). Two logs with the same hash at the same index have the same history, and changing, adding or removing an entry
+changes all later hashes. The hash of an uncommitted entry is computed but not published, since it may be truncated.
 """
 
 from __future__ import annotations
@@ -18,26 +17,26 @@ from msgspec import Struct
 
 AUDIT_BYTES: Final = 32
 AUDIT_START: Final = bytes(AUDIT_BYTES)
-"""The audit of an empty log."""
+"""The audit hash of an empty log."""
 _AUDITED: Final = struct.Struct("<QQBQQ16s")
 
 GROUP_MAX: Final = (1 << 16) - 1
 HARD_STATE_BYTES_MAX: Final = (1 << 16) - 1
-"""It stands in every segment's header."""
+"""Maximum bytes of a group's hard state, which is copied into every segment header."""
 
 Entry = tuple[int, int, int, int, bytes]
-"""Of one entry: index, term, transaction, time in microseconds, audit up to it."""
+"""A log entry's (index, term, transaction, time in microseconds, audit hash)."""
 
 
 def next_audit(before: bytes, index: int, term: int, kind: int, time_us: int, transaction: int, hashed: bytes) -> bytes:
-    """The audit up to an entry, from that of the entry before."""
+    """Compute an entry's audit hash from the hash of the previous entry."""
     return blake2b(
         before + _AUDITED.pack(index, term, kind, time_us, transaction, hashed), digest_size=AUDIT_BYTES
     ).digest()
 
 
 class GroupState(Struct, frozen=True):
-    """Where a group's log stands at some place in the stream."""
+    """The state of a group's log at some point in the stream."""
 
     group: int
     index: int = 0
@@ -45,19 +44,19 @@ class GroupState(Struct, frozen=True):
     transaction: int = 0
     time_us: int = 0
     audit: bytes = AUDIT_START
-    """Up to ``index``."""
+    """The audit hash of the entry at ``index``."""
     committed: int = 0
-    """Index that was known to be committed then."""
+    """The highest index known to be committed at that point."""
     hard_state: bytes = b""
 
 
 def states_of(logs: Mapping[int, GroupLog]) -> tuple[GroupState, ...]:
-    """Where those groups stand that have begun, by number."""
+    """Return the states of the groups that have an entry or a hard state, ordered by group number."""
     return tuple(log.state for _, log in sorted(logs.items()) if log.index or log.hard_state)
 
 
 class GroupLog:
-    """A group's log as reader and writer follow it."""
+    """The mutable state of a group's log, updated as records are read or written."""
 
     __slots__ = (
         "_base",
@@ -87,23 +86,23 @@ class GroupLog:
         self.hard_state = state.hard_state
         self.cuts = 0
         self.lead = 0
-        """How far the sequence of an entry is ahead of its index at most."""
+        """Upper bound on how far an entry's sequence number exceeds its index."""
         self.restarted = 0
-        """Index after which it went on from a checkpoint that came from elsewhere; 0: it never did."""
+        """Index of the last checkpoint installed from another member, or 0 if there was none."""
         self._base: Entry | None = None
-        """The newest committed entry; None where the stream was entered after it."""
+        """The latest committed entry, or None if reading started after it."""
         self._pending: deque[Entry] = deque([(state.index, state.term, state.transaction, state.time_us, state.audit)])
-        """Entries that may still be cut off, oldest first."""
+        """Uncommitted entries, which may still be truncated, oldest first."""
         self.commit(state.committed)
 
     def append(self, index: int, term: int, kind: int, time_us: int, transaction: int, hashed: bytes) -> None:
-        """One more entry."""
+        """Record a new entry and extend the audit chain."""
         audit = next_audit(self.audit, index, term, kind, time_us, transaction, hashed)
         self.index, self.term, self.transaction, self.time_us, self.audit = index, term, transaction, time_us, audit
         self._pending.append((index, term, transaction, time_us, audit))
 
     def commit(self, index: int) -> None:
-        """What is up to ``index`` stays."""
+        """Mark the entries up to ``index`` as committed."""
         if index > self.committed:
             self.committed = index
         pending = self._pending
@@ -111,13 +110,13 @@ class GroupLog:
             self._base = pending.popleft()
 
     def entry(self, index: int) -> Entry | None:
-        """The entry at ``index``, if it is the newest committed one or a later one."""
+        """Return the entry at ``index`` if it is the latest committed one or uncommitted, otherwise None."""
         if self._base is not None and self._base[0] == index:
             return self._base
         return next((entry for entry in self._pending if entry[0] == index), None)
 
     def cut(self, entry: Entry) -> None:
-        """Let the log end at ``entry``."""
+        """Truncate the log so that ``entry`` is its last entry."""
         self.index, self.term, self.transaction, self.time_us, self.audit = entry
         self.durable = min(self.durable, self.index)
         self.cuts += 1
@@ -125,7 +124,7 @@ class GroupLog:
             self._pending.pop()
 
     def restart(self, entry: Entry) -> None:
-        """Let the log go on after ``entry``, for which a checkpoint stands: nothing before it counts any more."""
+        """Discard all entries and continue after ``entry``, which an installed checkpoint covers."""
         self.index, self.term, self.transaction, self.time_us, self.audit = entry
         self.restarted = self.committed = self.index
         self.cuts += 1
@@ -134,7 +133,7 @@ class GroupLog:
 
     @property
     def state(self) -> GroupState:
-        """Where it stands."""
+        """The current state as an immutable value."""
         return GroupState(
             self.group,
             self.index,
@@ -147,7 +146,7 @@ class GroupLog:
         )
 
     def state_at(self, index: int) -> GroupState:
-        """Where it stood at ``index``, or at the newest committed entry, if that is a later one."""
+        """Return the state at ``index`` or at the latest committed entry, whichever is later."""
         entry = self.entry(index) or self._base
         assert entry is not None and entry[0] >= index, f"nothing is known of entry {index}"
         index, term, transaction, time_us, audit = entry
@@ -155,7 +154,7 @@ class GroupLog:
 
     @property
     def committed_state(self) -> GroupState | None:
-        """Where its newest committed entry stands; None where the stream was entered after that."""
+        """The state at the latest committed entry, or None if reading started after it."""
         if self._base is None:
             return None
         index, term, transaction, time_us, audit = self._base

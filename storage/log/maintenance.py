@@ -1,6 +1,6 @@
-"""What is done beside the commits.
+"""Background maintenance of the log.
 
-The superblock after a moment of idleness, syncs with relaxed durability, log segments set aside and compressed.
+It writes the superblock when idle, syncs under relaxed durability, and preallocates and compresses segments.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ from memoradb.core.errors import StorageError
 from .writer import LogWriter
 
 IDLE_NS: Final = 100_000_000
-"""Without a commit for so long a database is idle. With relaxed durability a crash loses about as much."""
+"""Nanoseconds without a commit after which the log is idle. Also about what a crash loses in relaxed mode."""
 
 SEGMENTS_WAITING_MAX: Final = 4
-"""Full segments that may wait for an idle moment to be compressed."""
+"""Maximum number of full segments whose compression is deferred until the log is idle."""
 
 
 class IdleWatch:
-    """Watches the commits of one log. ``rest`` does what is due; a thread calls it where ``start`` was called."""
+    """Schedules the maintenance of one log. ``rest`` does the work; ``start`` runs it in a background thread."""
 
     def __init__(self, writer: LogWriter, clock: Clock) -> None:
         self._writer = writer
@@ -32,27 +32,27 @@ class IdleWatch:
         self._last_ns = clock.monotonic_ns()
         self._thread: threading.Thread | None = None
         self.failures = 0
-        """How often there was no room, or another error, that nobody needs to hear of."""
+        """Number of maintenance errors, such as a full disk, that were not reported to a client."""
 
     def touch(self) -> None:
-        """A commit happened."""
+        """Record a commit, which restarts the idle timer."""
         self._last_ns = self._clock.monotonic_ns()
         if not self._touched.is_set():
             self._touched.set()
 
     def wake(self) -> None:
-        """There is something to do that should not wait for idleness."""
+        """Request maintenance without waiting for the log to become idle."""
         self._due.set()
         self._touched.set()
 
     def rest(self, patient: bool = False) -> bool:
-        """Do what is due; after a moment without commits record in a superblock what is durable: whether it was so.
+        """Run due maintenance and, if the log is idle, update the superblock. Return whether it was idle.
 
-        ``patient``: while there are commits, full segments are not compressed before there are many of them. Whoever
-        works beside a writer costs it time, and after a burst there is all the time in the world.
+        With ``patient``, a busy log may accumulate several full segments before they are compressed, because background
+        work slows the writer and can usually wait until a burst ends.
 
         Raises:
-            ReadOnlyDatabase: the log could not be synced, and takes no more.
+            ReadOnlyDatabase: a sync failed, and the log accepts no more writes.
         """
         writer = self._writer
         idle = self._clock.monotonic_ns() - self._last_ns >= IDLE_NS
@@ -63,13 +63,13 @@ class IdleWatch:
         except StorageError:
             if writer.is_failed:
                 raise
-            self.failures += 1  # it is tried again, by whoever needs it at the latest
+            self.failures += 1  # retried later, at the latest when a commit needs the segment
         if idle:
             writer.mark()
         return idle
 
     def start(self) -> None:
-        """Let a thread rest now and then, until ``stop``."""
+        """Start a background thread that calls ``rest`` until ``stop``."""
         self._thread = threading.Thread(target=self._run, name="memoradb-idle", daemon=True)
         self._writer.on_due = self.wake
         self._thread.start()
@@ -86,14 +86,14 @@ class IdleWatch:
                 idle = self.rest(patient=True)
             except StorageError:
                 if self._writer.is_failed:
-                    return  # the writer remembers it, and tells whoever commits next
+                    return  # the writer reports the failure to the next committer
                 self.failures += 1
                 idle = False
             if not idle:
                 self._touched.set()
 
     def stop(self) -> None:
-        """End the thread."""
+        """Stop the background thread and wait for it to exit."""
         self._writer.on_due = None
         self._stopping = True
         self.wake()

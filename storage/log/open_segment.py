@@ -1,4 +1,4 @@
-"""The segment that is being written: where in it the next record goes, and how the next one is begun."""
+"""The active log segment: its write offset, and rollover to the next segment."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from .supply import SegmentSupply
 
 
 class OpenSegment:
-    """The newest segment of a log. All but ``prepare`` is called by who holds the log's lock."""
+    """The segment being appended to. All methods except ``prepare`` require the log's lock."""
 
     __slots__ = ("_database", "_retired", "_supply", "due_at", "end", "file", "header", "offset", "seed")
 
     def __init__(
         self, vfs: Vfs, directory: str, database: str, reader: LogReader, sync: Callable[[File], None]
     ) -> None:
-        """Go on where ``reader`` found the end of the log; the torn tail is wiped.
+        """Resume at the end of the log that ``reader`` found, zeroing any torn tail.
 
         ``sync`` makes a file durable.
         """
@@ -37,18 +37,18 @@ class OpenSegment:
         else:
             self._set(reader.end.header, file, reader.end.size)
             if reader.end.header.compressed:
-                self.end = 0  # the next record begins a new one
+                self.end = 0  # force the next record into a new segment
 
     def _set(self, header: SegmentHeader, file: File, offset: int) -> None:
         self.header, self.file, self.seed = header, file, header.seed
         self.offset, self.end = offset, header.bytes
         self.due_at = header.bytes // 2
-        """Where the next segment should be set aside."""
+        """Offset at which the next segment should be preallocated."""
 
     def _begin(
         self, number: int, size: int, needed: int, sequence: int, crc: int, states: tuple[GroupState, ...]
     ) -> None:
-        """Begin segment ``number``; DiskFull where there is no room, and nothing has changed."""
+        """Start segment ``number``. If the disk is full, raise DiskFull without changing anything."""
         header = SegmentHeader(number, self._database, sequence, crc, 0, states)
         size = max(min(size, SEGMENT_BYTES), padded(header.size + needed))
         blank = self._supply.take(number, size)
@@ -61,40 +61,40 @@ class OpenSegment:
         self._set(header, blank.file, header.size)
 
     def follow(self, needed: int, sequence: int, crc: int, states: tuple[GroupState, ...]) -> None:
-        """Go on in the next segment, with room for ``needed`` bytes; this one is durable as a whole.
+        """Roll over to the next segment. The current one must be fully durable.
 
         Args:
-            needed: bytes of the next record.
-            sequence: of the newest record.
-            crc: its checksum.
-            states: where the groups stand.
+            needed: size of the next record in bytes.
+            sequence: sequence number of the last record.
+            crc: checksum of the last record.
+            states: the group states to store in the new header.
 
         Raises:
-            DiskFull: no room; nothing has changed.
+            DiskFull: there is no space; nothing has changed.
         """
         full = self.file
         self._begin(self.header.number + 1, self.header.bytes * 2, needed, sequence, crc, states)
         self._retired.append(full)
 
     def prepare(self) -> None:
-        """Set the next segment aside where this one is half full.
+        """Preallocate the next segment if this one is more than half full.
 
         Raises:
-            StorageError: no room, or the disk fails; nothing is left of it.
+            StorageError: the disk is full or failed; the partial file is removed.
         """
         if self.offset > self.header.bytes // 2 and not self._supply.is_ready:
             self._supply.prepare(self.header.number + 1, min(self.header.bytes * 2, SEGMENT_BYTES))
 
     def retired(self) -> list[File]:
-        """The files of full segments, to be closed by one who syncs: a committer may be syncing one right now."""
+        """Hand the files of full segments to the syncing thread to close. Closing earlier could race a sync."""
         files, self._retired = self._retired, []
         return files
 
     def give_back(self) -> None:
-        """Remove the segment that was set aside and never begun."""
+        """Remove the unused preallocated segment."""
         self._supply.close()
 
     def close(self) -> None:
-        """Close the files."""
+        """Close the active file and all retired ones."""
         for file in (*self.retired(), self.file):
             file.close()

@@ -1,4 +1,4 @@
-"""Places in the log: what a checkpoint remembers, and where segments begin."""
+"""Positions in the log from which reading can start, such as a checkpoint or the start of a segment."""
 
 from __future__ import annotations
 
@@ -14,44 +14,44 @@ from .segment import SegmentHeader, decode_header, segment_name, segment_numbers
 
 
 class LogPlace(Struct, frozen=True):
-    """A place between two records: what a checkpoint remembers, so that reading can begin there.
+    """A position between two records, with the state needed to resume reading there.
 
-    ``index``, ``transaction``, ``time_us`` and ``audit`` are those of group 0.
+    ``index``, ``transaction``, ``time_us`` and ``audit`` refer to group 0.
     """
 
     segment: int
-    """Its number."""
+    """The segment number."""
     offset_bytes: int
-    """Where in it the next record begins; 0 stands for its first record."""
+    """Offset of the next record in the segment; 0 means its first record."""
     sequence: int
-    """Of the record before the place."""
+    """Sequence number of the preceding record."""
     crc: int
-    """Its checksum."""
+    """Checksum of the preceding record."""
     groups: tuple[GroupState, ...] = ()
-    """Where each group's log stands."""
+    """The state of each group's log at this position."""
 
     def group(self, number: int) -> GroupState:
-        """Where that group's log stands."""
+        """Return the state of group ``number`` at this position."""
         return next((state for state in self.groups if state.group == number), GroupState(number))
 
     @property
     def index(self) -> int:
-        """The newest entry before the place."""
+        """Index of the last entry before this position."""
         return self.group(0).index
 
     @property
     def transaction(self) -> int:
-        """Number of the newest transaction up to there."""
+        """Number of the last transaction before this position."""
         return self.group(0).transaction
 
     @property
     def time_us(self) -> int:
-        """When the newest entry was appended: microseconds since 1970."""
+        """Append time of the last entry, in microseconds since 1970."""
         return self.group(0).time_us
 
     @property
     def audit(self) -> bytes:
-        """The audit chain up to there."""
+        """The audit hash at this position."""
         return self.group(0).audit
 
 
@@ -60,10 +60,10 @@ START: Final = LogPlace(1, 0, 0, 0)
 
 
 def segments(vfs: Vfs, directory: str) -> list[tuple[SegmentHeader, str]]:
-    """Headers and paths of the newest segments that follow each other without a gap and were begun, oldest first.
+    """Return (header, path) for the latest gap-free series of started segments, oldest first.
 
     Raises:
-        CorruptionError, ForeignDirectory: a header but the newest is damaged, or of another program or version.
+        CorruptionError, ForeignDirectory: a header before the newest valid one is damaged or has another format.
     """
     found: list[tuple[SegmentHeader, str]] = []
     numbers = segment_numbers(vfs.list(directory))
@@ -80,5 +80,5 @@ def segments(vfs: Vfs, directory: str) -> list[tuple[SegmentHeader, str]]:
 
 
 def place_of(header: SegmentHeader) -> LogPlace:
-    """The place where a segment's records begin."""
+    """Return the position just before a segment's first record."""
     return LogPlace(header.number, header.size, header.sequence, header.previous, header.groups)

@@ -1,6 +1,6 @@
-"""Reading the log back: records in order, the torn tail told from corruption. It changes nothing on the disk.
+"""Sequential, read-only access to the log, which distinguishes a torn tail from corruption.
 
-``stream`` gives every record as it was written; ``records`` one group's log as it came to be, without what was cut off.
+``stream`` yields every physical record. ``records`` yields one group's entries without those that were truncated.
 """
 
 from __future__ import annotations
@@ -22,20 +22,20 @@ from .torn_tail import claims_durable, written_end
 
 
 class SegmentEnd(Struct, frozen=True):
-    """The newest segment and where its good part ends, to go on writing there."""
+    """The last segment read and the end of its valid records, where writing resumes."""
 
     path: str
     header: SegmentHeader
     size: int
     """Offset after the last good record."""
     written: int
-    """Offset after the last byte that is not zero: beyond ``size`` where a crash left something."""
+    """Offset after the last non-zero byte. It exceeds ``size`` if a crash left a torn tail."""
     length: int
-    """Bytes of the file."""
+    """File size in bytes."""
 
 
 class LogReader:
-    """One pass over a log, from its start or from a place in it."""
+    """A single pass over a log, from its start or from a given position."""
 
     def __init__(
         self,
@@ -47,15 +47,15 @@ class LogReader:
         *,
         verify: bool = False,
     ) -> None:
-        """Read nothing yet.
+        """Set up the reader without reading anything.
 
         Args:
-            vfs: the disk.
-            directory: of the segments.
-            database: the database's uuid.
-            superblock: what must be there.
-            start: where to begin.
-            verify: check every payload's digest, and not its checksum alone.
+            vfs: the file system.
+            directory: the directory of the segments.
+            database: the database's UUID.
+            superblock: states how much of the log must be intact.
+            start: the position to start from.
+            verify: check each payload's digest as well as its checksum.
         """
         self._vfs = vfs
         self._directory = directory
@@ -65,33 +65,31 @@ class LogReader:
         self._verify = verify
         self._stated = {state.group: state for state in self.superblock.groups}
         self._found: dict[int, tuple[bytes, str, int]] = {}
-        """By group the audit, path and offset of the entry that the superblock tells of; the last one that was not cut
-        off counts.
-        """
+        """Per group, the (audit hash, path, offset) of the last entry read at the superblock's index."""
         self.groups: dict[int, GroupLog] = {state.group: GroupLog(state) for state in start.groups}
         self.sequence = start.sequence
         self.crc = start.crc
         self.claimed = 0
-        """Sequence that the newest record calls durable: what is after it may be visible and yet not durable."""
+        """The durable sequence number stored in the last record. Later records may be visible but not durable."""
         self.end: SegmentEnd | None = None
         self.torn_bytes = 0
         self.unbegun: list[str] = []
-        """Segments that were prepared, and nothing was ever acknowledged that stands in them."""
+        """Paths of preallocated segments that contain no acknowledged record."""
 
     @property
     def durable(self) -> int:
-        """Sequence that the superblock calls durable: nothing up to it may be missing."""
+        """The superblock's durable sequence number. No record up to it may be missing."""
         return self.superblock.durable
 
     @property
     def place(self) -> LogPlace:
-        """Where the pass stands: after it, the end of the log."""
+        """The reader's current position, which is the end of the log after a complete pass."""
         if self.end is None:
             return self._start
         return LogPlace(self.end.header.number, self.end.size, self.sequence, self.crc, states_of(self.groups))
 
     def group(self, number: int = 0) -> GroupLog:
-        """Where that group's log stands."""
+        """Return the state of group ``number`` as read so far."""
         log = self.groups.get(number)
         if log is None:
             log = self.groups[number] = GroupLog(GroupState(number))
@@ -100,19 +98,19 @@ class LogReader:
     # --- records
 
     def records(self, group: int = 0, upto: int | None = None) -> Iterator[Record]:
-        """A group's entries after the start, by index, without those that were cut off.
+        """Yield a group's entries in index order, omitting truncated ones.
 
-        An entry is given once it is known to be committed; those that the log does not know of come at the end. Then
-        ``group(n).committed`` tells them apart: a sequencer that commits what is durable has committed them all.
+        An entry is yielded once the log shows that it is committed. The remaining entries follow at the end, and
+        ``group(n).committed`` distinguishes them. Under a local sequencer, all durable entries count as committed.
 
         Args:
-            group: its number.
-            upto: end with this index, which the caller knows to be committed and durable: reading beside a writer is
-                safe up to there. What follows is read until the log itself says so: an entry may have been cut off, and
-                another one have taken its place.
+            group: the group number.
+            upto: the last index to yield, which the caller knows to be committed and durable. Reading up to it is safe
+                during concurrent writes. The reader continues until the log confirms the commit, because an entry may
+                have been truncated and replaced.
 
         Raises:
-            CorruptionError, ForeignDirectory: as ``stream``.
+            CorruptionError, ForeignDirectory: see ``stream``.
         """
         log = self.group(group)
         if upto is not None and log.index >= upto:
@@ -135,11 +133,11 @@ class LogReader:
                     yield open_entries.popleft()
         except CorruptionError:
             if upto is None or log.index < upto:
-                raise  # else it is what a writer is writing right now
+                raise  # otherwise the bad record is a concurrent write in progress
         yield from (record for record in open_entries if upto is None or record.index <= upto)
 
     def offset_of(self, index: int, group: int = 0) -> tuple[str, int]:
-        """File and offset of an entry, found by reading again: for messages."""
+        """Return an entry's file and offset for an error message, by rereading the log."""
         again = LogReader(self._vfs, self._directory, self._database, start=self._start)
         found = (self._directory, 0)
         for record in again.stream(group):
@@ -148,11 +146,11 @@ class LogReader:
         return found
 
     def stream(self, group: int = 0, upto: int | None = None) -> Iterator[Record]:
-        """All records after the start in the order of their sequence; ends early as ``records`` does.
+        """Yield all records in sequence order, stopping early once ``group`` is committed up to ``upto``.
 
         Raises:
-            CorruptionError: a bad record at or below the durable position; names file and offset.
-            ForeignDirectory: a segment of another database.
+            CorruptionError: a durable record is damaged; the error names file and offset.
+            ForeignDirectory: a segment belongs to another database.
         """
         first = segment_name(self._start.segment)
         numbers = [n for n in segment_numbers(self._vfs.list(self._directory)) if n >= self._start.segment]
@@ -177,7 +175,7 @@ class LogReader:
         self._check_end(f"{self._directory}/{first}")
 
     def _header(self, number: int, path: str, data: memoryview) -> SegmentHeader | None:
-        """A segment's header, or None where it was never begun."""
+        """Return a segment's validated header, or None if the segment was never started."""
         try:
             header = decode_header(data, path)
             if header.database != self._database:
@@ -185,7 +183,7 @@ class LogReader:
             if header.number != number:
                 raise CorruptionError(f"{path} holds segment {header.number}.", file=path)
         except (CorruptionError, ForeignDirectory) as error:
-            # Header and first records become durable together: without any of them the segment was never begun.
+            # A header is synced with the first records. If none of them was durable, the segment never started.
             missing = self.sequence + 1
             begun = number == self._start.segment and self._start.sequence > 0
             seed = segment_seed(self._database, number)
@@ -194,7 +192,7 @@ class LogReader:
             if begun or self._was_durable(number, data, 0, seed, missing):
                 if isinstance(error, CorruptionError):
                     raise
-                # Not even the first bytes are a segment's, in a directory that is known to be ours.
+                # The directory is known to be ours, so a wrong magic number means corruption.
                 raise CorruptionError(f"{path} has a damaged header.", file=path) from error
             self.unbegun.append(path)
             self.torn_bytes += written_end(data, 0)
@@ -202,7 +200,7 @@ class LogReader:
         return header
 
     def _check_begin(self, path: str, header: SegmentHeader) -> None:
-        """Segments follow each other."""
+        """Check that a segment continues exactly where the previous one ended."""
         if header.sequence != self.sequence or header.previous != self.crc:
             raise CorruptionError(
                 f"{path} goes on from record {header.sequence}, which is not how the log before it ends "
@@ -244,7 +242,7 @@ class LogReader:
             self.torn_bytes += written - offset
 
     def _follow(self, record: Record, path: str, offset: int) -> None:
-        """Let the group's log go on by a record."""
+        """Validate a record against its group's state and apply it to that state."""
         log = self.groups.get(record.group)
         if log is None:
             log = self.group(record.group)
@@ -269,12 +267,12 @@ class LogReader:
             log.commit(record.committed)
 
     def _was_durable(self, number: int, data: memoryview, offset: int, seed: int, missing: int) -> bool:
-        """Whether anything proves that a record which cannot be read at ``offset`` had been durable."""
-        # A segment is begun only when the one before it is durable as a whole.
+        """Return whether there is evidence that the unreadable record at ``offset`` had been durable."""
+        # A segment is started only after the previous one is fully durable.
         return missing <= self.durable or self._is_begun(number + 1) or claims_durable(data, offset, seed, missing)
 
     def _is_begun(self, number: int) -> bool:
-        """Whether the segment of that number has a header."""
+        """Return whether segment ``number`` has a valid header."""
         path = f"{self._directory}/{segment_name(number)}"
         if not self._vfs.exists(path):
             return False
@@ -307,5 +305,5 @@ def _broken(path: str, offset: int, what: str) -> CorruptionError:
 
 
 def _is_foreign(error: Exception) -> bool:
-    """Whether a header was whole, and of another database or version."""
+    """Return whether an error reports an intact header of another database or format version."""
     return isinstance(error, ForeignDirectory) and error.hint is not None

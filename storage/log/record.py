@@ -1,24 +1,24 @@
-"""The log's record: a header that proves itself and its payload, and says what is durable and what is committed.
+"""The log record format: a checksummed header followed by the payload.
 
-    crc32c  4   over the rest of the header but the flags, seeded by database and segment
-    flags   1   1: the payload was erased; zeros stand in its place, and its checksum is that of what was there
-    kind    1   changeset | empty | membership | hard state | cut | checkpoint
-    group   2   which consensus group's log this record belongs to: 0 where there is one
-    length  4   bytes of payload
-    payload 4   crc32c of the payload
-    sequence 8  position in the stream that all groups share, one more than that of the record before
-    index   8   position in the group's log
-    term    8   leader's term, 0 with the local sequencer
-    time    8   microseconds since 1970 of the append, never less than in the group's record before
-    transaction 8  number of the group's newest transaction, counted apart from the index
-    durable 8   sequence that was durable when this record was written
-    committed 8  index of the group that was committed when this record was written
-    digest 16   BLAKE2b-128 of the payload
-    previous 4  crc32c of the record before in the stream
+    crc32c       4  over the header after the flags, seeded by database and segment
+    flags        1  1: the payload was erased (zeroed); its checksum is still that of the original
+    kind         1  changeset | empty | membership | hard state | cut | checkpoint
+    group        2  the consensus group that owns the record; 0 if there is only one
+    length       4  payload size in bytes
+    payload      4  crc32c of the payload
+    sequence     8  consecutive position in the stream that all groups share
+    index        8  position in the group's log
+    term         8  the leader's term; 0 with the local sequencer
+    time         8  append time in microseconds since 1970; never decreases within a group
+    transaction  8  the group's latest transaction number, counted separately from the index
+    durable      8  the durable sequence number when this record was written
+    committed    8  the group's commit index when this record was written
+    digest      16  BLAKE2b-128 of the payload
+    previous     4  crc32c of the previous record in the stream
 
-Padded with zeros to 8 bytes. Checksum, chain and audit cover the payload's digest, not the payload: it can be erased
-and all of them still hold. A record that fails its checksum below a sequence that a later one calls durable is
-corruption; above it, it is a torn tail that nobody was told of.
+Records are zero-padded to a multiple of 8 bytes. The header checksum, checksum chain and audit chain cover the
+payload's digest rather than the payload, so they stay valid if it is erased. An invalid record is corruption if a later
+record shows that it was durable; otherwise it is an unacknowledged torn tail.
 """
 
 from __future__ import annotations
@@ -39,34 +39,32 @@ _BODY_AT: Final = 5
 HEADER_BYTES: Final = _BODY_AT + _BODY.size
 ALIGNMENT: Final = 8
 SEQUENCE_WORD: Final = 2
-"""Which 8-byte word of a record is its sequence."""
+"""Index of the 8-byte word of a record that holds its sequence number."""
 DURABLE_WORD: Final = 7
 ERASED: Final = 1
 
 
 class RecordKind(IntEnum):
-    """What a record is. Changesets, empty ones and memberships are entries of their group's log and take an index."""
+    """The record types. Only CHANGESET, EMPTY and MEMBERSHIP are log entries and consume an index."""
 
     CHANGESET = 1
     EMPTY = 2
     MEMBERSHIP = 3
     HARD_STATE = 4
-    """What a group must remember across restarts (term, vote): the newest counts."""
+    """A group's persistent Raft state (term and vote). The latest record wins."""
     CUT = 5
-    """The group's log ends at ``index``: what it had after that is void. Other fields are those of that entry, the
-    payload is its audit."""
+    """Truncates the group's log after ``index``. The fields describe that entry; the payload is its audit hash."""
     CHECKPOINT = 6
-    """The group's log goes on after ``index``, and a checkpoint that came from elsewhere stands for all before it: what
-    the log had is void. Other fields are those of that entry, the payload is its audit."""
+    """Replaces the group's log with another member's checkpoint at ``index``. Fields and payload are as for CUT."""
 
 
 ENTRIES: Final = frozenset((RecordKind.CHANGESET, RecordKind.EMPTY, RecordKind.MEMBERSHIP))
 KINDS: Final[dict[int, RecordKind]] = {int(kind): kind for kind in RecordKind}
-"""By number."""
+"""Record kinds keyed by their stored number."""
 
 
 class Record(msgspec.Struct, frozen=True, gc=False):
-    """One record; ``crc`` is its own checksum, ``previous`` that of the one before it in the stream."""
+    """A decoded record. ``crc`` is its own checksum and ``previous`` that of the preceding record."""
 
     kind: RecordKind
     index: int
@@ -85,12 +83,12 @@ class Record(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def size(self) -> int:
-        """Bytes in the file, padding included."""
+        """The encoded size in bytes, including padding."""
         return padded(HEADER_BYTES + len(self.payload))
 
     @property
     def is_entry(self) -> bool:
-        """Whether it is an entry of its group's log."""
+        """Whether the record is an entry of its group's log rather than a control record."""
         return self.kind in ENTRIES
 
 
@@ -98,7 +96,7 @@ _PADDING: Final = tuple(bytes(-rest % ALIGNMENT) for rest in range(ALIGNMENT))
 
 
 def padded(size: int) -> int:
-    """``size`` up to the next multiple of 8."""
+    """Round ``size`` up to a multiple of 8."""
     return -(-size // ALIGNMENT) * ALIGNMENT
 
 
@@ -117,7 +115,7 @@ def encode(
     committed: int,
     previous: int,
 ) -> tuple[bytes, int]:
-    """The bytes of the record with these fields, see ``Record``, and its checksum; ``seed`` is the segment's."""
+    """Encode a record with the segment's checksum ``seed``; return its bytes and its checksum."""
     length = len(payload)
     body = _BODY.pack(
         kind,
@@ -140,18 +138,18 @@ def encode(
 
 
 def payload_digest(payload: bytes) -> bytes:
-    """What a record's header holds of its payload."""
+    """Return the BLAKE2b-128 digest that a record header stores for ``payload``."""
     return blake2b(payload, digest_size=16).digest()
 
 
 def decode(data: memoryview, offset: int, seed: int, *, verify: bool = False) -> Record | None:
-    """The record at ``offset``, or None where there is no valid one. Lengths are checked before they are believed.
+    """Decode the record at ``offset``, or return None if it is invalid. Lengths are checked before use.
 
     Args:
         data: a whole segment.
-        offset: where the record begins.
-        seed: of the segment.
-        verify: check the payload's digest, too, and not its checksum alone.
+        offset: the start of the record.
+        seed: the segment's checksum seed.
+        verify: check the payload's digest as well as its checksum.
     """
     after = offset + HEADER_BYTES
     if after > len(data):
@@ -173,7 +171,7 @@ def decode(data: memoryview, offset: int, seed: int, *, verify: bool = False) ->
         previous,
     ) = fields
     known = KINDS.get(kind)
-    # The padding counts: a record without it would put the next one where nobody looks for it.
+    # The padding must be present too, or the next record would be written at an offset that readers skip.
     if known is None or length > RECORD_BYTES_MAX or after + length + -(HEADER_BYTES + length) % ALIGNMENT > len(data):
         return None
     crc = int.from_bytes(data[offset : offset + 4], "little")

@@ -1,4 +1,4 @@
-"""Going on where a reader found the end of the log: what a crash left after it is wiped, what is before it is kept."""
+"""Preparing a recovered log for new writes: zero the torn tail and make the valid records durable."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ _LENGTH_AT: Final = 8
 
 
 def resume(vfs: Vfs, directory: str, reader: LogReader, sync: Callable[[File], None]) -> File | None:
-    """The newest segment's file; None where there is no segment. All that was read is durable on return.
+    """Make everything that was read durable, and return the last segment's file, or None if there is none.
 
     Args:
-        vfs: the disk.
-        directory: of the segments.
-        reader: one that has read to the end.
+        vfs: the file system.
+        directory: the directory of the segments.
+        reader: a reader that has reached the end of the log.
         sync: makes a file durable.
     """
     for path in reader.unbegun:
@@ -42,8 +42,8 @@ def resume(vfs: Vfs, directory: str, reader: LogReader, sync: Callable[[File], N
             is_whole = False
     if is_whole and reader.sequence <= reader.durable:
         return file
-    # What was read may be visible and yet not durable: the process died, not the machine. Where it died of a failed
-    # sync the pages are marked clean and no sync writes them: only writing them again makes them dirty.
+    # After a process crash, records may be visible but not durable. After a failed sync their pages are even marked
+    # clean, so rewrite them to make the next sync flush them.
     if not end.header.compressed:
         data = vfs.map(end.path)
         start = record_end(data, end.header, max(reader.durable, reader.claimed))
@@ -53,7 +53,7 @@ def resume(vfs: Vfs, directory: str, reader: LogReader, sync: Callable[[File], N
 
 
 def record_end(data: memoryview, header: SegmentHeader, last: int) -> int:
-    """Where the record with sequence ``last`` ends; 0 where it lies before the segment. All up to it are whole."""
+    """Return the end offset of record ``last``, or 0 if it precedes the segment. Assumes valid records."""
     offset = header.size
     if last <= header.sequence:
         return 0

@@ -1,11 +1,11 @@
-"""Log segments: files of records, numbered from 1, of a size that was set aside beforehand.
+"""Log segments: preallocated files of records, numbered from 1. The header is:
 
-    magic 8 | version 4 | flags 4 | number 8 | database uuid 16 | sequence before 8 | checksum before 4 | bytes 8
-    groups 4 | where each group stands (see ``_GROUP``), its hard state | crc32c 4
+    magic 8 | version 4 | flags 4 | number 8 | database uuid 16 | previous sequence 8 | previous checksum 4 | bytes 8
+    group count 4 | each group's state (see ``_GROUP``) and hard state | crc32c 4
 
-``bytes`` is the segment's size with zeros after its last record. Flag 1: what follows the header is one zstd frame; it
-holds the bytes that stood there, so that offsets, checksums and chains are what they were. A header says where every
-group stands, so that reading can begin at any segment. A segment that was prepared and never begun has zeros here.
+``bytes`` is the preallocated size, including the zeros after the last record. Flag 1 means that the records are
+compressed into one zstd frame; offsets, checksums and chains refer to the uncompressed bytes. The group states let a
+reader start at any segment. A preallocated segment that was never started has zeros in place of the header.
 """
 
 from __future__ import annotations
@@ -41,63 +41,63 @@ _NAME: Final = re.compile(r"wal-(\d{8,})\.log")
 
 
 class SegmentHeader(Struct, frozen=True, dict=True):
-    """What a segment says of itself."""
+    """The decoded header of a log segment."""
 
     number: int
     database: str
     sequence: int
-    """That of the record before its first."""
+    """Sequence number of the last record before this segment."""
     previous: int
-    """That record's checksum."""
+    """Checksum of the last record before this segment."""
     bytes: int
     groups: tuple[GroupState, ...] = ()
     compressed: bool = False
 
     @cached_property
     def seed(self) -> int:
-        """Seeds the records' checksums."""
+        """The seed of the record checksums in this segment."""
         return segment_seed(self.database, self.number)
 
     @property
     def size(self) -> int:
-        """Bytes of the header itself: where the records begin."""
+        """The header's size in bytes, which is the offset of the first record."""
         table = sum(_GROUP.size + len(state.hard_state) for state in self.groups)
         return padded(_HEADER.size + table + _CRC.size)
 
 
 HEADER_BYTES: Final = padded(_HEADER.size + _CRC.size)
-"""Of the first segment's header, where no group has begun."""
+"""Size in bytes of a header without group states, as in the first segment."""
 
 
 def segment_seed(database: str, number: int) -> int:
-    """Seeds the checksums in a segment: a record of another database or segment never validates there."""
+    """Return a segment's checksum seed, which makes records of other databases or segments fail validation."""
     return crc32c(uuids.UUID(database).bytes + struct.pack("<Q", number))
 
 
 def segment_name(number: int) -> str:
-    """``wal-00000001.log``."""
+    """Return a segment's file name, such as ``wal-00000001.log``."""
     return f"wal-{number:08d}.log"
 
 
 def segment_number(name: str) -> int | None:
-    """The number of the segment with that file name; None for any other name."""
+    """Return the number in a segment's file name, or None for any other name."""
     match = _NAME.fullmatch(name)
     return int(match.group(1)) if match and segment_name(int(match.group(1))) == name else None
 
 
 def is_segment(name: str) -> bool:
-    """Whether a file name is a segment's, or what a crash leaves of one that was about to be replaced."""
+    """Return whether ``name`` is a segment or the temporary file of an interrupted replacement."""
     return segment_number(name.removesuffix(".tmp")) is not None
 
 
 def segment_numbers(names: Iterable[str]) -> list[int]:
-    """The numbers of the segments among the file names, ascending."""
+    """Return the numbers of the segments among ``names``, in ascending order."""
     found = map(segment_number, names)
     return sorted(number for number in found if number is not None)
 
 
 def encode_header(header: SegmentHeader) -> bytes:
-    """The header's bytes."""
+    """Encode a segment header, including its checksum and padding."""
     raw = _HEADER.pack(
         MAGIC,
         VERSION,
@@ -116,10 +116,10 @@ def encode_header(header: SegmentHeader) -> bytes:
 
 
 def decode_header(data: memoryview, path: str) -> SegmentHeader:
-    """The header at the start of a segment.
+    """Decode the header at the start of a segment.
 
     Raises:
-        ForeignDirectory: another program's file, or another format.
+        ForeignDirectory: the file is not a log segment or has another format version.
         CorruptionError: the header fails its checksum.
     """
     if len(data) < HEADER_BYTES:
@@ -135,10 +135,10 @@ def decode_header(data: memoryview, path: str) -> SegmentHeader:
             at += _GROUP.size + held
             state = bytes(data[at - held : at])
             groups.append(GroupState(group, index, term, transaction, time_us, audit, committed, state))
-        # With our version: what is right but for that is no other version's, but damaged there.
+        # Checksum with our own version number, so that a damaged version field is not mistaken for another format.
         is_whole = _CRC.unpack_from(data, at) == (crc32c(_BEGIN + data[len(_BEGIN) : at]),)
     except struct.error:
-        is_whole = False  # so many groups do not fit
+        is_whole = False  # the group table runs past the end of the file
     if not is_whole and version != VERSION and 0 < version < 1_000:
         raise other_format(path, version, VERSION)
     if not is_whole or version != VERSION or flags > COMPRESSED:
@@ -149,16 +149,16 @@ def decode_header(data: memoryview, path: str) -> SegmentHeader:
 
 
 def compress(data: memoryview, header: SegmentHeader, end: int) -> bytes:
-    """A sealed segment whose last record ends at ``end``, made small."""
+    """Return the compressed form of a sealed segment whose last record ends at ``end``."""
     packed = zstandard.ZstdCompressor(level=COMPRESSION_LEVEL, write_checksum=True, write_content_size=True)
     return encode_header(replace(header, compressed=True)) + packed.compress(data[header.size : end])
 
 
 def decompress(data: memoryview, header: SegmentHeader, path: str) -> memoryview:
-    """A segment's bytes as they were before it was compressed, without the zeros at its end.
+    """Return a segment's uncompressed bytes. The trailing zeros of a compressed segment are not restored.
 
     Raises:
-        CorruptionError: it is not what was written.
+        CorruptionError: the compressed data is damaged.
     """
     if not header.compressed:
         return data

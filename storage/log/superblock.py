@@ -1,12 +1,12 @@
-"""The superblock: what is known to be durable and committed, in two files of its own that are written in turn.
+"""The superblock: a record of how much of the log is durable and committed, written alternately to two files.
 
-Written when the database is closed, when it has been idle for a moment, and at checkpoints. A log that ends, or cannot
-be read, at or below the durable sequence is damaged; above it the end is a torn tail. What this cannot tell apart is
-the last batch before a crash: nothing after it says that it was durable. The newer of the two files that can be read
-counts; only where both are damaged nobody knows what must be there.
+It is written on close, after a short idle period, and at checkpoints. A log that ends or is unreadable at or below the
+durable sequence number is corrupt; above it, the damage is a torn tail. Damage to the last batch before a crash always
+looks like a torn tail, because nothing later records that it was durable. The newer readable file is used, so the
+information is lost only if both are damaged.
 
-A log that a group of machines shares can go on without what is damaged, since the others have it. The superblock then
-says that the log was longer, until it is whole again: who has forgotten something must not vote on what was agreed.
+A replicated log can continue without its damaged part, since other members have a copy. The superblock then records the
+loss until the log is complete again, because a member that has lost entries must not vote.
 """
 
 from __future__ import annotations
@@ -29,17 +29,17 @@ NAMES: Final = ("superblock-0.json", "superblock-1.json")
 
 
 class Superblock(Struct, frozen=True):
-    """``groups`` is where the newest committed entry of each stands."""
+    """The contents of a superblock file. ``groups`` holds each group's state at its latest committed entry."""
 
     generation: int = 0
-    """How many there were before it, and 1."""
+    """A counter that is 1 for the first superblock and increases with each write."""
     durable: int = 0
-    """A sequence: everything up to it was durable."""
+    """The sequence number up to which the log was durable."""
     groups: tuple[GroupState, ...] = ()
     losses: int = 0
-    """How often something was lost that had been durable, and the log went on without it: see ``mend``."""
+    """Increases each time the log continues after losing durable data; see ``opening.replicated.mend``."""
     doubts: bool = False
-    """What was lost last may be missing still."""
+    """Whether entries from the latest loss may still be missing."""
     format: int = FORMAT
     crc32c: int = 0
 
@@ -49,18 +49,18 @@ def _checksum(fields: dict[str, Any]) -> int:
 
 
 def write_superblock(vfs: Vfs, directory: str, block: Superblock) -> None:
-    """Replace the older of the two files in ``directory``; durable on return."""
+    """Durably write ``block`` over the older of the two superblock files."""
     fields: dict[str, Any] = msgspec.to_builtins(block)
     fields["crc32c"] = _checksum(fields)
     vfs.write_atomically(f"{directory}/{NAMES[block.generation % 2]}", msgspec.json.encode(fields))
 
 
 def read_superblock(vfs: Vfs, directory: str) -> Superblock:
-    """The newest that can be read, an empty one where none was ever written.
+    """Return the newest readable superblock, or an empty one if none was ever written.
 
     Raises:
-        CorruptionError: there were some, and none can be read.
-        ForeignDirectory: another version wrote it.
+        CorruptionError: superblock files exist but none is readable.
+        ForeignDirectory: a file has another format version.
     """
     good, bad = read_superblocks(vfs, directory)
     if bad and not good:
@@ -69,7 +69,7 @@ def read_superblock(vfs: Vfs, directory: str) -> Superblock:
 
 
 def read_superblocks(vfs: Vfs, directory: str) -> tuple[list[Superblock], list[CorruptionError]]:
-    """Those that can be read, and what is wrong with the others."""
+    """Return the readable superblocks and the errors for the damaged ones."""
     good: list[Superblock] = []
     bad: list[CorruptionError] = []
     for name in NAMES:
@@ -84,12 +84,12 @@ def read_superblocks(vfs: Vfs, directory: str) -> tuple[list[Superblock], list[C
 
 
 def replace_damaged(vfs: Vfs, directory: str, known: Superblock) -> Superblock:
-    """Write ``known``, the newest, again where one of the two cannot be read; returns the newest.
+    """If one superblock file is damaged, rewrite it from ``known``. Return the newest superblock.
 
-    The next damage may be of the other one, and nothing has to be written before.
+    This restores redundancy now, because the other file could be damaged before the next regular write.
 
     Raises:
-        StorageError: the disk fails.
+        StorageError: the write failed.
     """
     if not read_superblocks(vfs, directory)[1]:
         return known

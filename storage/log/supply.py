@@ -1,7 +1,7 @@
-"""Segments ahead of need: the next one is set aside while the newest fills, so that nobody waits for its zeros.
+"""Preallocation of the next log segment while the current one fills, so that commits do not wait for it.
 
-A segment's bytes are written as zeros and synced before its first record: writing into it changes neither its length
-nor where it lies on the disk, so that a sync has only the records to write, and a full disk is noticed here, not there.
+A segment is zero-filled and synced before its first record. Appending then changes neither its length nor its block
+allocation, so a sync only flushes records, and a full disk is detected here rather than during a write.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from .segment import segment_name
 
 
 class Blank(Struct, frozen=True):
-    """A segment of zeros, durable."""
+    """A preallocated, zero-filled and durable segment file."""
 
     number: int
     path: str
@@ -27,7 +27,7 @@ class Blank(Struct, frozen=True):
 
 
 class SegmentSupply:
-    """Makes blank segments in a directory."""
+    """Preallocates the segment files of a log directory."""
 
     def __init__(self, vfs: Vfs, directory: str, sync: Callable[[File], None], taken: int) -> None:
         """``sync`` makes a file durable; segments up to number ``taken`` are in use."""
@@ -40,21 +40,21 @@ class SegmentSupply:
 
     @property
     def is_ready(self) -> bool:
-        """Whether one was set aside."""
+        """Whether a preallocated segment is available."""
         return self._blank is not None
 
     def prepare(self, number: int, size: int) -> None:
-        """Set segment ``number`` aside, unless there is one.
+        """Preallocate segment ``number`` unless one is already available.
 
         Raises:
-            StorageError: no room, or the disk fails; nothing is left of it.
+            StorageError: the disk is full or failed; the partial file is removed.
         """
         with self._lock:
-            if self._blank is None and number > self._taken:  # else the log has begun it meanwhile
+            if self._blank is None and number > self._taken:  # the log may have started it in the meantime
                 self._blank = self._make(number, size)
 
     def take(self, number: int, size: int) -> Blank:
-        """Segment ``number`` with at least ``size`` bytes: the one that was set aside, or made now."""
+        """Return blank segment ``number`` with at least ``size`` bytes, creating it if none is ready."""
         with self._lock:
             blank, self._blank = self._blank, None
             self._taken = max(self._taken, number)
@@ -66,7 +66,7 @@ class SegmentSupply:
 
     def _make(self, number: int, size: int) -> Blank:
         path = f"{self._directory}/{segment_name(number)}"
-        self._vfs.remove(path)  # what a failure may have left there
+        self._vfs.remove(path)  # left over from an earlier failure, if it exists
         file = self._vfs.open(path, create=True)
         try:
             file.preallocate(size)
@@ -79,14 +79,14 @@ class SegmentSupply:
 
     def _discard(self, path: str, file: File) -> None:
         file.close()
-        self._vfs.remove(path)  # a crash may bring it back: whoever opens the log removes it again
+        self._vfs.remove(path)  # not synced: if a crash restores the file, recovery removes it again
 
     def discard(self, blank: Blank) -> None:
-        """Remove a segment that was taken and could not be begun."""
+        """Remove a segment that was taken but could not be started."""
         self._discard(blank.path, blank.file)
 
     def close(self) -> None:
-        """Remove the segment that was set aside and never begun."""
+        """Remove the unused preallocated segment, if any."""
         with self._lock:
             blank, self._blank = self._blank, None
             if blank is not None:

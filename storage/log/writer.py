@@ -1,8 +1,8 @@
-"""Appending to the log, making it durable, and cutting off what was never committed.
+"""The log writer: appends records, makes them durable, and truncates uncommitted entries.
 
-Committers append under one lock and then wait for durability, without it: see ``group_commit``. A sync that fails stops
-the writer for good: after it nobody can know what is on the disk (Linux marks pages clean after a failed fsync;
-Rebello et al. 2020).
+Committers append under a lock and wait for durability outside it; see ``group_commit``. A failed sync stops the writer
+permanently, because the disk's contents are then unknown (Linux marks pages clean after a failed fsync; Rebello et al.
+2020).
 """
 
 from __future__ import annotations
@@ -27,17 +27,17 @@ from .record import ALIGNMENT, ENTRIES, HEADER_BYTES, RecordKind, encode, payloa
 from .superblock import NAMES, Superblock, replace_damaged, write_superblock
 
 REST_SECONDS: Final = 0.0005
-"""How long work in the background rests now and then, so that committers do not wait for the interpreter."""
+"""Seconds that background work sleeps between steps, so that committers can acquire the GIL."""
 
 _CHANGESET: Final = RecordKind.CHANGESET
 _HARD_STATE: Final = RecordKind.HARD_STATE
 
 
 class LogWriter:
-    """The log's one writer.
+    """The single writer of a log, which tracks the appended and the durable position.
 
-    It knows what is appended and what is durable. What is committed it decides itself for a local sequencer, which
-    commits what is durable (with relaxed durability, what is appended); another one tells it by ``commit``.
+    With a local sequencer, entries are committed once they are durable (with relaxed durability, once appended). A
+    replicated sequencer reports the commit index through ``commit`` instead.
     """
 
     def __init__(
@@ -51,17 +51,17 @@ class LogWriter:
         pause: Callable[[float], None] = time.sleep,
         commits_durable: bool = True,
     ) -> None:
-        """Go on where ``reader`` found the end; the torn tail is wiped.
+        """Resume at the end of the log that ``reader`` found, zeroing any torn tail.
 
         Args:
-            vfs: the disk.
-            directory: of the segments.
-            database: the database's uuid.
-            reader: one that has read to the end.
+            vfs: the file system.
+            directory: the directory of the segments.
+            database: the database's UUID.
+            reader: a reader that has reached the end of the log.
             durability: ``strict``, ``group`` or ``relaxed``.
-            superblock: directory of the superblocks; None keeps none.
-            pause: waits so many seconds: for company in ``group``, and between pieces of work in the background.
-            commits_durable: what is durable is committed.
+            superblock: the directory of the superblock files, or None to write none.
+            pause: sleeps for a number of seconds; used for the ``group`` delay and between background steps.
+            commits_durable: treat durable entries as committed.
         """
         check_durability(durability)
         self._vfs = vfs
@@ -80,10 +80,10 @@ class LogWriter:
         self._generation = known.generation
         self._marked = known.durable
         self.losses, self.doubts = known.losses, known.doubts
-        """See ``Superblock``."""
+        """The record of lost entries; see ``Superblock``."""
         self._floors: dict[int, int] = {}
         self.on_due: Callable[[], None] | None = None
-        """Called when there is something to do in the background: see ``tend``."""
+        """Callback that signals that ``tend`` has work to do."""
         self.syncs = 0
         self.bytes = 0
         self._groups = reader.groups
@@ -96,14 +96,14 @@ class LogWriter:
             if commits_durable:
                 log.commit(log.index)
         self.archive = Archive(vfs, directory, lambda: pause(REST_SECONDS))
-        """The full segments."""
+        """Compresses and removes full segments."""
         company = (lambda: pause(GROUP_WAIT_SECONDS)) if durability == "group" else None
         self._commit_group = GroupCommit(self._sequence, self._sync, company)
 
     # --- segments
 
     def _roll(self, needed: int) -> None:
-        """Go on in the next segment; this one is durable as a whole before that one is begun."""
+        """Sync the current segment completely, then start the next one."""
         self._sync_file(self._segment.file)
         for log in self._groups.values():
             log.durable = log.index
@@ -113,13 +113,13 @@ class LogWriter:
             self.on_due()
 
     def tend(self, waiting_max: int = 0) -> None:
-        """What can be done beside the committers: set the next segment aside, compress those that are full.
+        """Do background work: preallocate the next segment and compress full ones.
 
         Args:
-            waiting_max: full segments that are left as they are for now, the newest ones.
+            waiting_max: the number of most recent full segments to leave uncompressed.
 
         Raises:
-            StorageError: the disk has no room or fails; the log is no worse for it.
+            StorageError: the disk is full or failed; the log remains intact.
         """
         if self._failed is None:
             self._segment.prepare()
@@ -127,10 +127,9 @@ class LogWriter:
             pass
 
     def forget(self, before_index: int, group: int = 0) -> None:
-        """Remove the segments in which no group has an entry from ``before_index`` on.
+        """Release a group's entries before ``before_index`` and remove the segments that no group needs.
 
-        The caller reads a checkpoint of that index or a later one, and the log after it. With several groups in the
-        stream each must have forgotten.
+        The caller must have a checkpoint at that index or later.
 
         Raises:
             StorageError: a segment cannot be removed.
@@ -151,18 +150,18 @@ class LogWriter:
         group: int = 0,
         time_us: int = 0,
     ) -> int:
-        """Write one record; returns the index of the group's newest entry. Not durable yet.
+        """Append a record without waiting for durability, and return the group's last index.
 
         Args:
-            payload: its content.
-            kind: a ``RecordKind``: an entry's, or a hard state, which takes no index.
-            term: leader's term.
-            group: whose log.
-            time_us: microseconds since 1970; one that is less than that of the entry before is raised to it.
+            payload: the record's contents.
+            kind: the ``RecordKind`` of an entry, or ``HARD_STATE``, which consumes no index.
+            term: the leader's term.
+            group: the consensus group.
+            time_us: microseconds since 1970; raised to the previous entry's time if it is earlier.
 
         Raises:
             ReadOnlyDatabase: the writer has stopped.
-            DiskFull: no room; the record is not there.
+            DiskFull: there is no space; the record was not written.
         """
         most = HARD_STATE_BYTES_MAX if kind == _HARD_STATE else RECORD_BYTES_MAX
         if len(payload) > most:
@@ -195,7 +194,7 @@ class LogWriter:
         time_us: int,
         transaction: int,
     ) -> None:
-        """Put a record at the end of the stream, or leave no trace of it."""
+        """Write a record at the end of the stream. On failure, erase any part that was written."""
         if self._failed is not None:
             self._check()
         size = -(-(HEADER_BYTES + len(payload)) // ALIGNMENT) * ALIGNMENT
@@ -229,14 +228,14 @@ class LogWriter:
         segment.offset = offset + size
         self.bytes += size
         if self._is_prompt and self._commit_group.is_lone:
-            # Nobody will come to share the sync: the disk need not wait for it.
+            # No other committer will share the sync, so start writeback now.
             segment.file.start_writing(offset, size)
         if segment.offset > segment.due_at and self.on_due is not None:
             segment.due_at = segment.end
             self.on_due()
 
     def _take_back(self, offset: int, size: int) -> None:
-        """Wipe a half-written record; where even that fails, stop."""
+        """Zero a partly written record; stop the writer if that fails too."""
         try:
             self._segment.file.write_at(offset, bytes(size))
         except StorageError as error:
@@ -251,21 +250,21 @@ class LogWriter:
         return log
 
     def group(self, number: int = 0) -> GroupLog:
-        """Where that group's log stands; only to be read."""
+        """Return the state of group ``number``. The caller must not modify it."""
         return self._own if number == 0 else self._log(number)
 
     @property
     def appended(self) -> int:
-        """Sequence of the newest record."""
+        """Sequence number of the last appended record."""
         return self._sequence
 
     @property
     def durable(self) -> int:
-        """Sequence of the newest record that is durable."""
+        """Sequence number of the last durable record."""
         return self._commit_group.durable
 
     def expect(self, coming: Callable[[], int]) -> None:
-        """Learn how to ask how many committers are on their way to append, the one who is just appending included."""
+        """Set the callback that counts the writers about to append, including one that is appending now."""
         self._commit_group.coming = coming
 
     @property
@@ -275,16 +274,16 @@ class LogWriter:
 
     @property
     def committed(self) -> int:
-        """Index of group 0 that is committed, where the writer decides that."""
+        """The commit index of group 0. Meaningful only with a local sequencer."""
         return self._own.index if self._durability == "relaxed" else self._own.durable
 
     # --- durability
 
     def wait(self, index: int, group: int = 0) -> None:
-        """Return once the group's ``index`` is durable, or at once where durability is relaxed.
+        """Block until the group's entry ``index`` is durable. With relaxed durability, return immediately.
 
         Raises:
-            ReadOnlyDatabase: it could not be made durable.
+            ReadOnlyDatabase: the sync failed.
         """
         if self._durability == "relaxed":
             self._check()
@@ -292,12 +291,12 @@ class LogWriter:
             self._commit_group.wait(index + self.group(group).lead)
 
     def sync(self) -> None:
-        """Make all that is appended durable."""
+        """Make all appended records durable."""
         self._check()
         self._commit_group.wait(self._sequence)
 
     def _sync(self) -> int:
-        """Sync what is appended now; called by one thread at a time."""
+        """Sync the appended records and return the durable sequence number. Group commit leader only."""
         with self._lock:
             self._check()
             target, file = self._sequence, self._segment.file
@@ -331,7 +330,7 @@ class LogWriter:
             )
 
     def mark(self) -> None:
-        """Record in a superblock what is durable and committed, if it is not there yet."""
+        """Write a superblock if the durable position has changed since the last one."""
         if self._superblock is None:
             return
         with self._mark_lock:
@@ -345,37 +344,37 @@ class LogWriter:
                     if state is not None and state.index <= log.durable and (state.index or state.hard_state):
                         states.append(state)
             if durable != self._marked:
-                for _ in range(1 if self._generation else len(NAMES)):  # one alone might be damaged
+                for _ in range(1 if self._generation else len(NAMES)):  # write both files the first time
                     block = Superblock(self._generation + 1, durable, tuple(states), self.losses, self.doubts)
                     write_superblock(self._vfs, self._superblock, block)
                     self._generation = block.generation
                 self._marked = durable
 
     def trust(self) -> None:
-        """What was lost is here again.
+        """Record in the superblock that the lost entries have been recovered.
 
         Raises:
-            StorageError: that cannot be written down.
+            StorageError: the superblock cannot be written.
         """
         self.doubts = False
         self._marked = -1
         self.mark()
 
-    # --- committing and cutting
+    # --- commit and truncation
 
     def commit(self, index: int, group: int = 0) -> None:
-        """A sequencer says that the group's log is committed up to ``index``: it can be cut no more."""
+        """Advance a group's commit index. Entries up to ``index`` can no longer be truncated."""
         with self._lock:
             self._log(group).commit(index)
 
     def cut(self, index: int, group: int = 0) -> None:
-        """Let the group's log end at ``index``: what it has after that is an uncommitted suffix that is void now.
+        """Truncate the uncommitted entries after ``index`` from a group's log.
 
-        Fenced by what is committed. A record says so, since other groups' records stand between those of the suffix:
-        the cut is as durable as the record, and a crash before that leaves a log that is merely longer.
+        This appends a CUT record instead of shortening the file, because other groups' records are interleaved. If a
+        crash occurs before that record is durable, the log simply keeps the entries.
 
         Raises:
-            ConfigurationError: ``index`` is below what is committed or above the end.
+            ConfigurationError: ``index`` is below the commit index or beyond the last entry.
             ReadOnlyDatabase: the writer has stopped.
         """
         with self._lock:
@@ -397,20 +396,20 @@ class LogWriter:
                 log.cut(entry)
 
     def begin_segment(self) -> LogPlace:
-        """Go on in a new segment; everything before it is durable, and so is its header.
+        """Start a new segment and return its position. Its header and all earlier records are durable.
 
         Raises:
             ReadOnlyDatabase: the writer has stopped.
-            DiskFull: no room; nothing has changed.
+            DiskFull: there is no space; nothing has changed.
         """
         with self._lock:
             self._check()
             self._roll(0)
-            self._sync_file(self._segment.file)  # a checkpoint will say that the log goes on there
+            self._sync_file(self._segment.file)  # a checkpoint is about to refer to this segment
         return self.place
 
     def restart(self, state: GroupState) -> None:
-        """Let a group's log go on after ``state``: a checkpoint that is durable here stands for everything before it.
+        """Restart a group's log after ``state``. A durable local checkpoint must cover everything up to it.
 
         Raises:
             ReadOnlyDatabase: the writer has stopped.
@@ -424,11 +423,11 @@ class LogWriter:
             self._write(kind, log, state.audit, hashed, state.index, state.term, state.time_us, state.transaction)
             log.restart(entry)
 
-    # --- the end
+    # --- status and shutdown
 
     @property
     def place(self) -> LogPlace:
-        """The end of the log, as a checkpoint remembers it."""
+        """The end of the log, in the form that a checkpoint stores."""
         with self._lock:
             if self._commits_durable:
                 self._own.commit(self.committed)
@@ -436,13 +435,13 @@ class LogWriter:
             return LogPlace(segment.header.number, segment.offset, self._sequence, self._crc, states_of(self._groups))
 
     def place_at(self, position: int) -> tuple[LogPlace, GroupState | None]:
-        """Where reading must begin to find all that follows a position of group 0.
+        """Return where replay must start to read every entry of group 0 after ``position``.
 
-        And where its log stood at that position, if it is not the place: where others decide what is committed, reading
-        begins with a segment.
+        For a local log this is the end of the log, and the second result is None. For a replicated log it is the start
+        of a segment, and the second result is the group's state at ``position``.
 
         Args:
-            position: of the newest changeset before the end, or before the newest committed entry.
+            position: index of the last changeset in the log, or of the last committed one if replicated.
         """
         place = self.place
         if self._commits_durable:
@@ -456,21 +455,21 @@ class LogWriter:
 
     @property
     def segments(self) -> int:
-        """How many segments are kept, the one that is written included."""
+        """The number of retained segments, including the active one."""
         return self._segment.header.number - self.archive.oldest + 1
 
     @property
     def is_relaxed(self) -> bool:
-        """Whether a commit does not wait for durability."""
+        """Whether commits return without waiting for durability."""
         return self._durability == "relaxed"
 
     @property
     def is_failed(self) -> bool:
-        """Whether the writer has stopped for good."""
+        """Whether an I/O error has stopped the writer permanently."""
         return self._failed is not None
 
     def close(self) -> None:
-        """Sync, record that in a superblock, close. After a failure only close."""
+        """Sync, write a superblock and close the files. A failed writer only closes the files."""
         try:
             if self._failed is None:
                 self.sync()

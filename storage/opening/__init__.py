@@ -1,1 +1,8 @@
-"""Opening, recovering, checking and salvaging a data directory."""
+"""Opening, recovering, checking and salvaging a data directory.
+
+Start with ``directory`` (layout, identity and locking) and ``recovery`` (load a checkpoint, then replay the log).
+
+- ``replicated`` recovers a cluster member's directory, repairs it, and installs checkpoints from other members.
+- ``check`` verifies all files, and uses ``integrity`` to verify the graph's in-memory structures.
+- ``salvage`` copies the intact part of a damaged database to a new directory.
+"""

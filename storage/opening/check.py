@@ -1,10 +1,13 @@
-"""``memoradb check``: is everything on disk what it should be?
+"""``memoradb check``: read-only verification of a data directory.
 
-The superblocks; every record of the log, its payload's digest, and the audit chain over them; every file of every
-checkpoint against its hash; the graph that each checkpoint holds against the one that the log gives at its position;
-the newest graph against itself (see ``integrity``); and that opening, which takes the shorter way, comes to the same.
-Read-only: a damaged database is reported, never mended. After damage in the log the records behind it are looked at,
-too, so that all of the damage is named, but nothing is built on them.
+It verifies:
+
+- the superblocks, and every log record with its payload digest and the audit chain;
+- every checkpoint file against its hash, and each checkpoint's graph against a replay of the log;
+- the internal consistency of the latest graph (see ``integrity``);
+- that normal recovery, which starts at the newest checkpoint, produces the same graph.
+
+Damage is reported, never repaired. Segments after a damaged one are scanned for further damage but not applied.
 """
 
 from __future__ import annotations
@@ -38,7 +41,7 @@ from .recovery import recover
 
 
 class Problem(Struct, frozen=True):
-    """One thing that is wrong."""
+    """One problem found by a check, with its location."""
 
     file: str
     offset_bytes: int
@@ -46,35 +49,35 @@ class Problem(Struct, frozen=True):
 
 
 class Report(Struct):
-    """What was found."""
+    """The result of checking a data directory."""
 
     path: str
     records: int = 0
-    """Of the log that was read."""
+    """Number of log entries read."""
     transactions: int = 0
-    """Number of the newest one."""
+    """Number of the latest transaction."""
     checkpoints: int = 0
-    """Whole ones."""
+    """Number of intact checkpoints."""
     files: int = 0
-    """Data files of all checkpoints."""
+    """Number of data files, summed over all checkpoints."""
     indexes: int = 0
     nodes: int = 0
     relationships: int = 0
     torn_bytes: int = 0
     state_hash: str = ""
     audit: str = ""
-    """The chain over all committed records, in hexadecimal digits."""
+    """The audit hash over all committed entries, in hexadecimal."""
     is_locked: bool = True
-    """Whether nobody can have written meanwhile."""
+    """Whether the directory was locked against writers during the check."""
     problems: list[Problem] = field(default_factory=list)
 
     @property
     def ok(self) -> bool:
-        """Whether nothing is wrong."""
+        """Whether no problem was found."""
         return not self.problems
 
     def to_dict(self) -> dict[str, object]:
-        """For programs."""
+        """Return the report as a JSON-serialisable dictionary."""
         problems = [{"file": p.file, "offset_bytes": p.offset_bytes, "message": p.message} for p in self.problems]
         return {
             "path": self.path,
@@ -94,7 +97,7 @@ class Report(Struct):
         }
 
     def text(self) -> str:
-        """For people."""
+        """Format the report for a terminal."""
         count = len(self.problems)
         lines = [
             f"{self.path}: {'no problem found' if self.ok else f'{count} problems' if count > 1 else '1 problem'}",
@@ -110,7 +113,7 @@ class Report(Struct):
         return "\n".join(lines)
 
     def add(self, error: MemoraDBError) -> None:
-        """What an error says."""
+        """Record an error as a problem."""
         if isinstance(error, CorruptionError):
             self.problems.append(Problem(error.file, error.offset_bytes, error.message))
         else:
@@ -118,12 +121,12 @@ class Report(Struct):
 
 
 def check(path: str, vfs: Vfs | None = None) -> Report:
-    """Verify the database at ``path``; it must not be open elsewhere. Where it cannot be locked the report says so.
+    """Verify the closed database at ``path``. The report notes if the directory could not be locked.
 
     Raises:
-        DatabaseLocked: it is open.
-        ForeignDirectory: it is no database.
-        CorruptionError: not even its identity can be read.
+        DatabaseLocked: the database is open.
+        ForeignDirectory: the directory is not a database.
+        CorruptionError: the identity file is damaged.
     """
     vfs = vfs or RealVfs()
     uuid, lock = read_directory(vfs, path)
@@ -137,7 +140,7 @@ def check(path: str, vfs: Vfs | None = None) -> Report:
 
 
 class _Check:
-    """One pass over a database."""
+    """The state of one verification pass over a database."""
 
     def __init__(self, vfs: Vfs, path: str, uuid: str) -> None:
         self._vfs = vfs
@@ -163,7 +166,7 @@ class _Check:
     # --- checkpoints
 
     def _checkpoints(self) -> list[Manifest]:
-        """The whole ones, by position."""
+        """Verify all checkpoints and return the intact ones, ordered by position."""
         found: list[Manifest] = []
         for number in manifest_numbers(self._vfs, self._path):
             try:
@@ -183,7 +186,7 @@ class _Check:
         return sorted(found, key=lambda manifest: manifest.position)
 
     def _start(self, manifests: list[Manifest]) -> tuple[GraphStore | None, LogPlace]:
-        """Where reading the log begins: at its beginning, or at the oldest checkpoint where that is gone."""
+        """Choose where replay starts: the start of the log or, if that is gone, the oldest usable checkpoint."""
         first = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
         if first == 1:
             return GraphStore(self._uuid), START
@@ -207,7 +210,7 @@ class _Check:
         return f"{self._path}/metadata/{manifest_name(manifest.number)}"
 
     def _compare(self, store: GraphStore, audit: bytes, manifest: Manifest) -> None:
-        """A checkpoint against the graph that the log gives at its position."""
+        """Compare a checkpoint with the graph and audit hash that replay produced at its position."""
         file = self._manifest(manifest)
         state = store.state_hash().hex()
         loaded = self._load(manifest)
@@ -226,14 +229,14 @@ class _Check:
     def _replay(
         self, store: GraphStore, place: LogPlace, superblock: Superblock, manifests: Mapping[int, Manifest]
     ) -> bool:
-        """Apply the log to ``store``; whether all of it can be read."""
+        """Apply the log to ``store``, comparing checkpoints on the way. Return whether it was all readable."""
         report, directory = self._report, f"{self._path}/log"
         reader = LogReader(self._vfs, directory, self._uuid, superblock, place, verify=True)
         if store.position in manifests:
             self._compare(store, place.audit, manifests[store.position])
         whole = True
         try:
-            # The stream checks every record, the entries are those that stay.
+            # The reader verifies every record but yields only the entries that were not truncated.
             for record in reader.records():
                 report.records += 1
                 if record.kind is RecordKind.CHANGESET:
@@ -255,7 +258,7 @@ class _Check:
         return whole
 
     def _after_damage(self, reader: LogReader) -> None:
-        """Look at the segments behind the one that is damaged, each from its header on."""
+        """Scan the segments after a damaged one for further damage, restarting at each header."""
         directory = f"{self._path}/log"
         damaged = reader.end.header.number if reader.end is not None else 0
         behind = [n for n in segment_numbers(self._vfs.list(directory)) if n > damaged]
@@ -285,7 +288,7 @@ class _Check:
             report.problems.append(Problem(self._path, 0, sentence))
 
     def _check_opening(self, store: GraphStore) -> None:
-        """Opening takes the shorter way, by the newest checkpoint: it must come to the same graph."""
+        """Check that normal recovery from the newest checkpoint produces the same graph as full replay."""
         try:
             opened, _, checkpoint = recover(self._vfs, self._path, self._uuid)
             if opened.state_hash() != store.state_hash():

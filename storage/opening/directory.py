@@ -1,12 +1,15 @@
-"""A data directory: whose it is, what belongs in it, and the lock on it.
+"""The layout, identity and locking of a data directory.
 
-    memoradb.json    format and uuid          superblock-0.json, superblock-1.json    what is durable
-    lock             who has it open          log/             the log's segments
-    metadata/        checkpoints              nodes/ edges/ vectors/ text/            their data
-    costs.json       what operators cost here, if that was measured
+    memoradb.json                           format version and UUID
+    lock                                    the process that has the database open
+    superblock-0.json, superblock-1.json    the durable position of the log
+    log/                                    log segments
+    metadata/                               checkpoint manifests
+    nodes/ edges/ vectors/ text/            checkpoint data files
+    costs.json                              operator costs, if calibrated
 
-What MemoraDB did not write is never touched: a directory with anything else in it, but for what systems leave
-everywhere, is refused.
+MemoraDB never modifies files that it did not write. It refuses a directory with any other contents, except for hidden
+files and those that operating systems create.
 """
 
 from __future__ import annotations
@@ -33,7 +36,7 @@ IDENTITY: Final = "memoradb.json"
 OWN_NAMES: Final = frozenset((IDENTITY, "lock", "costs.json", *SUPERBLOCKS, "log", "metadata", *FOLDERS))
 
 UNLOCKED: Final = "read without a lock, since nothing can be written there: it must not be open elsewhere"
-"""What reports say where ``lock_to_read`` gave none."""
+"""The notice in a report when ``lock_to_read`` could not take the lock."""
 
 _DENIALS: Final = frozenset((errno.EACCES, errno.EPERM, errno.EROFS))
 
@@ -42,7 +45,7 @@ class _Identity(msgspec.Struct, frozen=True):
     format: int
     uuid: str
     crc32c: int | None = None
-    """Of both; older programs did not write it."""
+    """Checksum of the format and UUID; absent in files written by older versions."""
 
     @property
     def checksum(self) -> int:
@@ -50,15 +53,15 @@ class _Identity(msgspec.Struct, frozen=True):
 
 
 def _is_denied(error: StorageError) -> bool:
-    """Whether the system does not allow it, or the disk is mounted for reading alone."""
+    """Return whether an error was caused by missing permissions or a read-only mount."""
     cause = error.__cause__
-    # Not of a lock that another process has: Windows calls that a denial, too.
+    # Exclude subclasses such as DatabaseLocked: Windows also reports a held lock as access denied.
     return type(error) is StorageError and isinstance(cause, OSError) and cause.errno in _DENIALS
 
 
 @contextmanager
 def _denials_told() -> Iterator[None]:
-    """What is not allowed is no damage."""
+    """Report permission errors with their own code and hint, rather than as storage damage."""
     try:
         yield
     except StorageError as error:
@@ -82,22 +85,22 @@ def open_directory(
     note: str = "",
     lock: Lock | None = None,
 ) -> tuple[str, Lock]:
-    """The database's uuid and the lock on its directory; a new database is made where there is none.
+    """Lock a data directory, initialising it if needed, and return the database's UUID and the lock.
 
     Args:
-        vfs: the disk.
+        vfs: the file system.
         path: the data directory.
-        create: make a database where there is none.
-        new_uuid: names a new database.
-        known: the uuid that it must have, where others know it: a damaged identity is written anew.
-        note: what others read who find the directory locked; see ``core.lock_file``.
-        lock: the lock, if it was taken before.
+        create: create the database if it does not exist.
+        new_uuid: generates the UUID of a new database.
+        known: the expected UUID, if known; a damaged identity file is rewritten with it.
+        note: text for other processes that find the directory locked; see ``core.lock_file``.
+        lock: the lock, if the caller already holds it.
 
     Raises:
-        DatabaseLocked: another process has it open.
-        ForeignDirectory: it holds something else, or was written by another version; nothing was touched.
-        CorruptionError: its identity cannot be read.
-        StorageError: this user may not write there.
+        DatabaseLocked: another process has the database open.
+        ForeignDirectory: the directory has other contents or another format version; nothing was changed.
+        CorruptionError: the identity file is damaged.
+        StorageError: this user lacks write permission.
     """
     if vfs.exists(f"{path}/{IDENTITY}"):
         _check_identity(vfs, path, known)
@@ -108,11 +111,11 @@ def open_directory(
         vfs.make_directory(path)
     lock = lock or vfs.lock(f"{path}/lock", note)
     try:
-        # Only now: two processes may have found the directory empty.
+        # Check again under the lock: two processes may both have found the directory empty.
         if not vfs.exists(f"{path}/{IDENTITY}"):
             _write_identity(vfs, path, new_uuid())
         if not any(vfs.exists(f"{path}/{name}") for name in SUPERBLOCKS):
-            # Whoever made it may have died of a failing sync: what is visible here may not be durable yet.
+            # The creating process may have died of a failed sync, leaving files visible but not durable.
             vfs.sync_directory(path)
         _refuse_strangers(vfs, path)
         return read_identity(vfs, path), lock
@@ -123,7 +126,7 @@ def open_directory(
 
 @_denials_told()
 def read_directory(vfs: Vfs, path: str) -> tuple[str, Lock | None]:
-    """As ``open_directory`` for who only reads there; without a lock where none can be had: see ``lock_to_read``."""
+    """Open an existing directory for reading. Return its UUID and the result of ``lock_to_read``."""
     if not vfs.exists(f"{path}/{IDENTITY}"):
         _refuse_others(vfs, path)
         raise _no_database(path)
@@ -133,10 +136,10 @@ def read_directory(vfs: Vfs, path: str) -> tuple[str, Lock | None]:
 
 
 def lock_to_read(vfs: Vfs, path: str) -> Lock | None:
-    """The lock on a directory; None where its file cannot be written, as on a disk that is mounted for reading alone.
+    """Lock a directory, or return None if the lock file is not writable, as on a read-only mount.
 
     Raises:
-        DatabaseLocked: another process has it open.
+        DatabaseLocked: another process has the database open.
     """
     try:
         return vfs.lock(f"{path}/lock")
@@ -147,12 +150,12 @@ def lock_to_read(vfs: Vfs, path: str) -> Lock | None:
 
 
 def refuse_inside(path: str, target: str, vfs: Vfs | None = None, named: str | None = None) -> None:
-    """Let nobody write a file of his own into a data directory: it would not open any more.
+    """Reject an output path inside a data directory, where a stray file would prevent opening.
 
-    ``named`` is what the user calls the directory.
+    ``named`` is the directory's name as the user gave it, for the error message.
 
     Raises:
-        ForeignDirectory: ``target`` lies inside ``path``, or is that directory.
+        ForeignDirectory: ``target`` is ``path`` or lies inside it.
     """
     vfs = vfs or RealVfs()
     if f"{vfs.resolve(target)}/".startswith(f"{vfs.resolve(path)}/"):
@@ -182,7 +185,7 @@ def _check_identity(vfs: Vfs, path: str, known: str | None) -> None:
 
 
 def read_identity(vfs: Vfs, path: str) -> str:
-    """The uuid of the database at ``path``."""
+    """Read and validate the identity file at ``path``, and return the database's UUID."""
     identity = f"{path}/{IDENTITY}"
     try:
         found = msgspec.json.decode(vfs.read(identity), type=_Identity)
@@ -200,14 +203,14 @@ _SYSTEMS: Final = frozenset(("lost+found", "Thumbs.db", "desktop.ini", "System V
 
 
 def _is_systems(name: str) -> bool:
-    """Whether systems leave a file of that name anywhere: where a volume is mounted, where a folder was looked at."""
+    """Return whether ``name`` is a hidden file or one that operating systems create, such as ``lost+found``."""
     return name in _SYSTEMS or name.startswith(".")
 
 
 def _refuse_others(vfs: Vfs, path: str) -> None:
-    """Without an identity the directory must be empty, but for what a crash leaves while one is made."""
+    """Require a directory without an identity file to be empty, apart from an interrupted initialisation."""
     strange = [n for n in vfs.list(path) if n not in ("lock", f"{IDENTITY}.tmp") and not _is_systems(n)]
-    if strange and not vfs.exists(f"{path}/{IDENTITY}"):  # else another process has made a database meanwhile
+    if strange and not vfs.exists(f"{path}/{IDENTITY}"):  # another process may have just created the database
         raise ForeignDirectory(
             f"{path} is not a MemoraDB database: it holds `{strange[0]}` and no {IDENTITY}.",
             hint="Give an empty directory, or one that MemoraDB made.",

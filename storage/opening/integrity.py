@@ -1,7 +1,7 @@
-"""A store held against itself: labels, counts, both directions of the adjacency, indexes against their columns.
+"""Consistency checks of a store's labels, counts, adjacency and indexes.
 
-What can be derived is derived again, from the tables of elements and the columns of properties, and compared with what
-is kept beside them. A fault here is a bug or bad memory, for files are known by their checksums.
+Derived structures are recomputed from the element tables and property columns and compared with the stored ones. Files
+are protected by checksums, so a mismatch indicates a bug or faulty memory.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from ..view import Element
 
 
 def inconsistencies(store: GraphStore) -> Iterator[str]:
-    """A sentence for each thing that does not agree with the rest; nothing may change the store meanwhile."""
+    """Yield a message for each inconsistency. The store must not change during the check."""
     yield from _elements(store)
     yield from _counts(store)
     yield from _adjacency(store)
@@ -35,7 +35,7 @@ def inconsistencies(store: GraphStore) -> Iterator[str]:
 
 
 def _elements(store: GraphStore) -> Iterator[str]:
-    """Ids and slots lead to each other; deleted elements are nowhere; ends of relationships exist."""
+    """Check the mapping between ids and slots, and that labels and relationships refer to live nodes."""
     for element in Element:
         table = store.table(element)
         kind = element.name.lower()
@@ -64,7 +64,7 @@ def _elements(store: GraphStore) -> Iterator[str]:
 
 
 def _counts(store: GraphStore) -> Iterator[str]:
-    """What statistics say, counted anew."""
+    """Recount nodes and relationships and compare the counts with the statistics."""
     table = store.relationships
     alive = np.flatnonzero(~mask_of(table.dead, table.count))
     codes = table.type_code[: table.count].take(alive)
@@ -83,7 +83,7 @@ def _counts(store: GraphStore) -> Iterator[str]:
 
 
 def _adjacency(store: GraphStore) -> Iterator[str]:
-    """Following relationships, forwards and backwards, gives those of the table."""
+    """Check that the adjacency matches the relationship table in both directions."""
     table = store.relationships
     codes = table.type_code[: table.count]
     every_node = np.arange(store.nodes.count, dtype=np.int64)
@@ -106,7 +106,7 @@ def _adjacency(store: GraphStore) -> Iterator[str]:
 
 
 def _index(store: GraphStore, index: Index) -> Iterator[str]:
-    """What an index holds, against one that is filled from the columns now."""
+    """Compare an index with a new one built from the columns."""
     index.settle()
     slots, values = store.indexed_values(index.definition)
     fresh = store.make_index(index.definition)
@@ -137,7 +137,7 @@ def _id(store: GraphStore, slot: int) -> int:
 
 
 def _size(index: Index) -> int:
-    """How many elements, where an index can tell."""
+    """Return the number of elements in an index, or 0 if it does not report a size."""
     size = getattr(index, "size", None)
     if isinstance(size, tuple):
         return int(size[0])
@@ -145,7 +145,7 @@ def _size(index: Index) -> int:
 
 
 def _sought(index: RangeIndex | CompositeIndex, slots: IntArray, values: list[Column], position: int) -> Iterator[str]:
-    """Each element is found by its own values."""
+    """Check that seeking each element's values finds that element."""
     for slot, *row in zip(slots.tolist(), *(column.values() for column in values), strict=True):
         if not all(map(is_equal_to_itself, row)):
             continue

@@ -1,4 +1,4 @@
-"""Opening a database: the newest checkpoint that is whole, and the log after it."""
+"""Recovery on open: load the newest intact checkpoint and replay the log after it."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from ..store.replay import Replay, Unreadable
 
 
 def recover(vfs: Vfs, path: str, uuid: str) -> tuple[GraphStore, LogReader, int]:
-    """The store as of the end of the log, a reader that stands there, and the position of the checkpoint used.
+    """Return the recovered store, a reader at the end of the log, and the position of the checkpoint used.
 
-    Changes nothing on the disk.
+    Nothing on disk is modified.
 
     Raises:
-        CorruptionError: something that was durable cannot be read.
-        ForeignDirectory: a part belongs to another database, or another version wrote it.
+        CorruptionError: durable data cannot be read.
+        ForeignDirectory: a file belongs to another database or has another format version.
     """
     store, place = _checkpointed(vfs, path, uuid)
     checkpoint = store.position
@@ -32,10 +32,10 @@ def recover(vfs: Vfs, path: str, uuid: str) -> tuple[GraphStore, LogReader, int]
 
 
 def replay(store: GraphStore, reader: LogReader, where: str) -> int:
-    """Apply what ``reader`` has to ``store``; returns how many records there were.
+    """Apply the changesets from ``reader`` to ``store``, and return the number of entries read.
 
     Raises:
-        CorruptionError: a record cannot be read, or a changeset not be understood.
+        CorruptionError: a record cannot be read or a changeset cannot be decoded.
     """
     count = 0
     replayed = Replay(store)
@@ -56,9 +56,9 @@ def replay(store: GraphStore, reader: LogReader, where: str) -> int:
 
 
 def _checkpointed(vfs: Vfs, path: str, uuid: str) -> tuple[GraphStore, LogPlace]:
-    """The newest checkpoint whose files are there; without any, an empty store and the beginning of the log.
+    """Open the newest usable checkpoint, or return an empty store and the start of the log.
 
-    A damaged one is passed over: an older one, or the log from its beginning, tells the same.
+    Damaged checkpoints are skipped, since replay from an earlier point gives the same result.
     """
     for number in reversed(manifest_numbers(vfs, path)):
         try:

@@ -1,8 +1,8 @@
-"""A data directory whose log is ordered by a group of machines.
+"""Recovery and repair of a data directory whose log is replicated.
 
-Not all of such a log is committed: only what is goes into the store, and the rest is given to whoever orders the log.
-What is damaged here others have: the log goes on without it (``mend``), and they send it again. And a member that is
-far behind is given another's checkpoint (``adopt``).
+Only committed entries are applied to the store; the rest are handed to the consensus layer. A damaged part of the log
+is dropped (``mend``), and other members send it again. A member that is far behind installs another member's checkpoint
+(``adopt``).
 """
 
 from __future__ import annotations
@@ -39,43 +39,43 @@ from ..store.graph_store import GraphStore
 from ..store.replay import Replay, Unreadable
 
 KEPT: Final = 1_024
-"""Newest entries that are given to whoever orders the log, committed or not."""
+"""Number of most recent entries, committed or not, that recovery hands to the consensus layer."""
 
 
 class Recovered(Struct):
-    """What a directory holds."""
+    """The state recovered from a replica's data directory."""
 
     store: GraphStore
-    """As of the newest entry that is known to be committed."""
+    """The graph as of the last entry known to be committed."""
     writer: LogWriter
     checkpoint: Manifest | None
-    """What the store was made from."""
+    """The checkpoint that the store was loaded from, if any."""
     base: GroupState
-    """Where the log stood then."""
+    """The log state at that checkpoint."""
     entries: Sequence[Record]
-    """The newest entries after that, without a gap; some of them may not be committed."""
+    """The most recent consecutive entries after the checkpoint. Some may be uncommitted."""
     committed: int
-    """Index up to which they are known to be."""
+    """The highest index known to be committed."""
     memberships: Sequence[Record]
-    """Committed changes of who shares the log, after the checkpoint."""
+    """Committed membership changes after the checkpoint."""
 
     hard_states: Sequence[bytes]
-    """What whoever orders the log must remember, as log and superblock have it: the newer one counts."""
+    """The Raft hard states found in the log and the superblocks. The caller uses the newest."""
 
 
 def recover(vfs: Vfs, path: str, uuid: str, durability: str = "strict", *, loss: int = 1) -> Recovered:
-    """Open log and store. What is damaged is left out, and the superblock says so.
+    """Open the log and the store. Damaged data is dropped, and the loss is recorded in the superblock.
 
     Args:
-        vfs: the disk.
+        vfs: the file system.
         path: the data directory.
-        uuid: the graph's.
-        durability: of the log.
-        loss: a number larger than at any loss before, should there be one: the time does.
+        uuid: the database's UUID.
+        durability: the log's durability mode.
+        loss: the number to record for a loss. It must exceed all earlier ones, as a timestamp does.
 
     Raises:
-        ForeignDirectory: something belongs to another database, or another version wrote it.
-        StorageError: the disk fails.
+        ForeignDirectory: a file belongs to another database or has another format version.
+        StorageError: a disk operation failed.
     """
     vfs.make_directory(f"{path}/log")
     try:
@@ -112,7 +112,7 @@ def _recover(vfs: Vfs, path: str, uuid: str, durability: str) -> Recovered:
         raise CorruptionError(f"Entry {error.position_in_log} of {path} cannot be understood.") from error
     writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path, commits_durable=False)
     if log.index < base.index or (checkpoint is not None and checkpoint.is_foreign and log.restarted < base.index):
-        # The log lost what the checkpoint has, or a crash came before it could say that it goes on from there.
+        # The log lost entries that the checkpoint covers, or a crash preceded the CHECKPOINT record.
         writer.restart(base)
     if checkpoint is not None and checkpoint.is_foreign:
         writer.archive.drop_before(checkpoint.place.segment)
@@ -123,7 +123,7 @@ def _recover(vfs: Vfs, path: str, uuid: str, durability: str) -> Recovered:
 
 
 def _checkpointed(vfs: Vfs, path: str, uuid: str) -> tuple[Manifest | None, GraphStore, LogPlace]:
-    """The newest checkpoint that is whole; without any an empty store and the beginning of the log."""
+    """Open the newest usable checkpoint, or return an empty store and the start of the log."""
     for manifest in newest_manifests(vfs, path):
         try:
             return manifest, open_store(vfs, path, manifest), manifest.place
@@ -136,13 +136,13 @@ def _checkpointed(vfs: Vfs, path: str, uuid: str) -> tuple[Manifest | None, Grap
 
 
 def mend(vfs: Vfs, path: str, uuid: str, loss: int) -> None:
-    """Let checkpoint and log end before what is damaged, and remember that there was more.
+    """Drop damaged checkpoints, truncate the log before its first damage, and record the loss.
 
-    First the superblock says that something is lost, then it is removed: whoever finds the directory in between finds
-    damage again, or a log that is known to be too short.
+    The superblock records the loss before anything is removed. After a crash in between, recovery therefore finds
+    either the same damage or a log that is known to be incomplete.
 
     Raises:
-        CorruptionError: neither log nor superblock can be trusted: nobody knows what this member had promised.
+        CorruptionError: the superblocks are damaged too, so this member's term and vote are unknown.
     """
     known = read_superblock(vfs, path)
     whole = next((m for m in newest_manifests(vfs, path) if not verify_checkpoint(vfs, path, m)), None)
@@ -152,19 +152,19 @@ def mend(vfs: Vfs, path: str, uuid: str, loss: int) -> None:
         for _ in reader.stream():
             pass
     except CorruptionError:
-        pass  # it stands where that begins
+        pass  # the reader has stopped at the start of the damage
     end = reader.end
     if whole is None and reader.group().restarted:
-        end = None  # the log goes on from a checkpoint that is lost
+        end = None  # the log continues from a checkpoint that is lost
     lasting = reader.sequence if end is not None else 0
     losses = max(loss, known.losses + 1)
-    # What must be remembered stands in log and superblock, and either may be the newer one: each gets a copy.
+    # Either the log or the superblock may have the newer hard state, so save one in each superblock file.
     for generation, groups in enumerate((known.groups, states_of(reader.groups)), known.generation + 1):
         kept = tuple(GroupState(state.group, hard_state=state.hard_state) for state in groups or known.groups)
         write_superblock(vfs, path, Superblock(generation, lasting, kept, losses, True))
     collect(vfs, path, set() if whole is None else {whole.number})
     numbers = segment_numbers(vfs.list(f"{path}/log"))
-    for number in reversed(numbers):  # from the end: what is left has no gap
+    for number in reversed(numbers):  # newest first, so that a crash leaves no gap
         if end is None or number > end.header.number:
             vfs.remove(f"{path}/log/{segment_name(number)}")
             vfs.sync_directory(f"{path}/log")
@@ -183,30 +183,30 @@ def _wipe(vfs: Vfs, path: str, start: int, end: int) -> None:
 
 
 def _begin_anew(vfs: Vfs, path: str, whole: Manifest) -> None:
-    """Nothing is left of the log: it begins again after the checkpoint, as if that came from elsewhere."""
+    """Restart a completely lost log after a checkpoint, treating that as another member's checkpoint."""
     at = whole.at or whole.place.group(0)
     number = whole.number + 1
     write_manifest(vfs, path, msgspec.structs.replace(whole, number=number, place=START, at=at, is_foreign=True))
     collect(vfs, path, {number})
 
 
-# --- a checkpoint from elsewhere
+# --- checkpoints from other members
 
 
 def missing_files(vfs: Vfs, path: str, manifest: Manifest) -> list[str]:
-    """The data files of another member's checkpoint that are not here, or are damaged.
+    """Return the data files of another member's checkpoint that are missing or damaged locally.
 
-    Names hold the hash of the content: what an earlier checkpoint has may be what this one needs.
+    File names contain the content hash, so files of earlier checkpoints can be reused.
     """
     return [file.path for file in manifest.files if not holds(vfs, f"{path}/{file.path}", file.hash)]
 
 
 def adopt(vfs: Vfs, path: str, manifest: Manifest, writer: LogWriter) -> Manifest:
-    """Let another member's checkpoint, whose files are here, stand for everything. Durable on return.
+    """Durably replace the local state with another member's checkpoint, whose files must be present.
 
     Raises:
-        CorruptionError: a file is not what the manifest says.
-        StorageError: the disk fails: the old state counts, or the new one.
+        CorruptionError: a file does not match the manifest.
+        StorageError: a disk operation failed; recovery will find either the old or the new state.
     """
     at = manifest.at or manifest.place.group(0)
     number = max(manifest_numbers(vfs, path), default=0) + 1
@@ -224,10 +224,10 @@ def adopt(vfs: Vfs, path: str, manifest: Manifest, writer: LogWriter) -> Manifes
 
 
 def state_at(vfs: Vfs, path: str, uuid: str, position: int) -> GraphStore:
-    """The graph anew, from a checkpoint and the log up to a position that is committed.
+    """Rebuild the graph at a committed position from a checkpoint and the log.
 
     Raises:
-        CorruptionError: it cannot be made from what is here.
+        CorruptionError: the local files are insufficient or damaged.
     """
     records = LogRecords(vfs, path, uuid)
     store = records.base(position)
@@ -239,10 +239,10 @@ def state_at(vfs: Vfs, path: str, uuid: str, position: int) -> GraphStore:
 
 
 def read_entries(vfs: Vfs, path: str, uuid: str, first: int, last: int) -> Iterator[Record]:
-    """Committed entries of the log, from ``first`` to ``last``: all kinds of them.
+    """Yield the committed entries of all kinds from index ``first`` to ``last``, inclusive.
 
     Raises:
-        CorruptionError: one cannot be read.
+        CorruptionError: an entry cannot be read.
     """
     place = START
     for header, _ in reversed(segments(vfs, f"{path}/log")):

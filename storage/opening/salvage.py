@@ -1,11 +1,12 @@
-"""``memoradb check --salvage``: what can be proven good of a damaged database, in a directory of its own.
+"""``memoradb check --salvage``: copy the verifiable part of a damaged database to a new directory.
 
-The source is read and never written. A state can be proven by a whole checkpoint, or the beginning of the log, and an
-unbroken chain of records from there. Of all such beginnings the one that leads furthest is taken, and among equals the
-oldest, which keeps the most history; checkpoints on the way come along. Everything is copied as it is, so that
-identities, transaction numbers and times stay; only where the log before a checkpoint is lost or damaged in the very
-segment that goes on after it, the records are put in a new one. Records behind the damage are whole by themselves,
-perhaps, but build on what is missing: they are counted, and not taken.
+The source is never modified. A state is verifiable if an unbroken chain of records leads to it from an intact
+checkpoint or the start of the log. Salvage picks the starting point that reaches furthest, preferring the oldest to
+keep the most history, and includes the checkpoints along the way.
+
+Files are copied verbatim, which preserves ids, transaction numbers and times. Records are rewritten into a new segment
+only if the log before the starting checkpoint is lost or damaged within the segment that continues after it. Intact
+records after the damage depend on missing ones, so they are counted but not copied.
 """
 
 from __future__ import annotations
@@ -45,37 +46,37 @@ _PIECE_BYTES = 1 << 20
 
 
 class Salvaged(Struct):
-    """What was copied, and what was not."""
+    """The result of a salvage: what was copied and what was lost."""
 
     source: str
     target: str
     position: int = 0
-    """Newest position that was saved."""
+    """The last log position that was copied."""
     transaction: int = 0
-    """Its transaction."""
+    """Number of the last transaction that was copied."""
     horizon: int = 0
     """Oldest position that can be read in the copy."""
     checkpoints: int = 0
     nodes: int = 0
     relationships: int = 0
     lost_known: int | None = None
-    """Records that were durable and are lost, where the superblock tells."""
+    """Number of durable records that were lost, or None without a readable superblock."""
     behind: int = 0
-    """Records that are whole and stand behind the damage: they were not taken."""
+    """Number of intact records after the damage, which were not copied."""
     behind_transactions: tuple[int, int] | None = None
-    """First and last transaction of these."""
+    """The first and last transaction among the records after the damage."""
     is_locked: bool = True
-    """Whether nobody can have written to the source meanwhile."""
+    """Whether the source was locked against writers during the copy."""
     damage: list[str] = field(default_factory=list)
-    """What cannot be read, file by file."""
+    """One message for each piece of damage found."""
 
     @property
     def ok(self) -> bool:
-        """Whether nothing that is known of was lost of the newest state."""
+        """Whether the copy has the latest state, as far as can be determined."""
         return self.behind == 0 and not self.lost_known
 
     def to_dict(self) -> dict[str, object]:
-        """For programs."""
+        """Return the result as a JSON-serialisable dictionary."""
         return {
             "source": self.source,
             "target": self.target,
@@ -94,7 +95,7 @@ class Salvaged(Struct):
         }
 
     def text(self) -> str:
-        """For people."""
+        """Format the result for a terminal."""
         lines = [
             f"{self.target}: {self.nodes:,} nodes and {self.relationships:,} relationships of {self.source}, "
             f"as of transaction {self.transaction:,}",
@@ -116,15 +117,15 @@ class Salvaged(Struct):
 
 
 def salvage(source: str, target: str, vfs: Vfs | None = None) -> Salvaged:
-    """Copy what is good of the database at ``source`` to ``target``, which must be empty or not there.
+    """Copy the intact part of the database at ``source`` to ``target``, which must be empty or absent.
 
-    Where it fails the target is as it was. Where the source cannot be locked the answer says so.
+    On failure the partial copy is removed. The result notes if the source could not be locked.
 
     Raises:
         DatabaseLocked: the source is open.
-        ForeignDirectory: the source is no database, or the target holds something or lies in the source.
-        CorruptionError: nothing can be proven.
-        DiskFull: no room for the copy.
+        ForeignDirectory: the source is not a database, or the target is not empty or lies inside the source.
+        CorruptionError: no state can be verified.
+        DiskFull: there is no space for the copy.
     """
     vfs = vfs or RealVfs()
     source, target = source.rstrip("/") or "/", target.rstrip("/") or "/"
@@ -148,9 +149,9 @@ def salvage(source: str, target: str, vfs: Vfs | None = None) -> Salvaged:
 
 
 def _remove_copy(vfs: Vfs, target: str, is_new: bool) -> None:
-    """Take back what a copy that failed has written."""
+    """Remove the files and directories of a failed copy."""
     folders = [f"{target}/{name}" for name in ("log", "metadata", *FOLDERS)]
-    with suppress(StorageError):  # the error before this one is the one to tell
+    with suppress(StorageError):  # report the original error instead
         for folder in (*folders, target):
             for name in vfs.list(folder):
                 if f"{folder}/{name}" not in folders:
@@ -160,25 +161,25 @@ def _remove_copy(vfs: Vfs, target: str, is_new: bool) -> None:
 
 
 class _Run(Struct, frozen=True):
-    """A beginning, and how far the log leads from there."""
+    """A starting point, with a reader that has followed the log from there as far as possible."""
 
     base: Manifest | None
-    """None: the beginning of the log."""
+    """The starting checkpoint, or None for the start of the log."""
     reader: LogReader
 
     @property
     def first(self) -> int:
-        """The position where it begins."""
+        """The log position of the starting point."""
         return 0 if self.base is None else self.base.position
 
     @property
     def last(self) -> int:
-        """The newest position that it leads to."""
+        """The last log position reachable from the starting point."""
         return self.reader.group().index
 
 
 class _Salvage:
-    """One copy."""
+    """The state of one salvage operation."""
 
     def __init__(self, vfs: Vfs, source: str, target: str) -> None:
         self._vfs = vfs
@@ -186,7 +187,7 @@ class _Salvage:
         self._target = target
         self._found = Salvaged(source, target)
         self._superblock: Superblock | None = None
-        """What was durable; None where nothing tells."""
+        """The newest readable superblock, if any."""
 
     def run(self) -> Salvaged:
         found = self._found
@@ -212,7 +213,7 @@ class _Salvage:
         self._count_behind(uuid, reader)
         return found
 
-    # --- what is whole
+    # --- finding intact data
 
     def _read_superblock(self) -> None:
         blocks, damaged = read_superblocks(self._vfs, self._source)
@@ -221,7 +222,7 @@ class _Salvage:
         self._superblock = max(blocks, key=lambda block: block.generation, default=None)
 
     def _identity(self) -> str:
-        """The database's uuid: where its own file is damaged, what the rest of the directory says."""
+        """Return the database's UUID from the identity file or, if that is damaged, a manifest or segment."""
         try:
             return read_identity(self._vfs, self._source)
         except StorageError as error:
@@ -244,7 +245,7 @@ class _Salvage:
                 continue  # reported with the log
 
     def _whole_checkpoints(self, uuid: str) -> list[Manifest]:
-        """By position; those whose every file is what its manifest says."""
+        """Return the checkpoints whose files all match their manifest, ordered by position."""
         found: list[Manifest] = []
         for number in manifest_numbers(self._vfs, self._source):
             try:
@@ -260,7 +261,7 @@ class _Salvage:
         return sorted(found, key=lambda manifest: manifest.position)
 
     def _furthest(self, uuid: str, manifests: list[Manifest]) -> _Run | None:
-        """The beginning that leads furthest, the oldest of those; None where there is no beginning."""
+        """Return the starting point that reaches furthest, preferring the oldest; None if there is none."""
         segments = segment_numbers(self._vfs.list(f"{self._source}/log"))
         first = min(segments, default=1)
         best: _Run | None = None
@@ -270,7 +271,8 @@ class _Salvage:
             place = START if base is None else base.place
             run = _Run(base, self._follow(uuid, place))
             if run.last < run.first:
-                # Reading begins before a checkpoint where others order the log, and this one does not lead up to it.
+                # A replicated log is read from before the checkpoint. This one ends too early, so use only the
+                # checkpoint.
                 assert base is not None and base.at is not None
                 place = replace(place, groups=(base.at,))
                 run = _Run(base, LogReader(self._vfs, f"{self._source}/log", uuid, start=place))
@@ -279,7 +281,7 @@ class _Salvage:
         return best
 
     def _follow(self, uuid: str, place: LogPlace) -> LogReader:
-        """Read from a place on for as long as records follow each other."""
+        """Read from ``place`` up to the end of the log or the first damage, and return the reader."""
         reader = LogReader(self._vfs, f"{self._source}/log", uuid, self._superblock, place, verify=True)
         try:
             for _ in reader.records():
@@ -289,7 +291,7 @@ class _Salvage:
         return reader
 
     def _reaches(self, run: _Run, manifest: Manifest) -> bool:
-        """Whether a checkpoint lies on the way."""
+        """Return whether a checkpoint lies within the range that ``run`` covers."""
         return run.first <= manifest.position and manifest.place.sequence <= run.reader.sequence
 
     def _damaged(self, error: MemoraDBError) -> None:
@@ -310,7 +312,7 @@ class _Salvage:
             self._copy_file(path if vfs.exists(f"{self._source}/{path}") else path + PACKED)
         base, end = run.base, run.reader.end
         if base is not None and (end is None or base.place.segment == START.segment):
-            # A log with a first segment is taken to be whole from the beginning: this one is not.
+            # A log that has segment 1 is assumed to be complete. This one is not, so write a new segment.
             kept = self._write_log(run.reader.place if end is None else base.place, run.reader.sequence, uuid, kept)
         elif end is not None:
             self._copy_log(START if base is None else base.place, end)
@@ -320,16 +322,16 @@ class _Salvage:
         for log in reader.groups.values():
             log.commit(log.index)
         write_superblock(vfs, target, Superblock(1, reader.sequence, states_of(reader.groups)))
-        # Last: without it the directory is no database.
+        # Write the identity last, so that an incomplete copy is not recognised as a database.
         vfs.write_atomically(f"{target}/{IDENTITY}", msgspec.json.encode({"format": FORMAT, "uuid": uuid}))
 
     def _copy_file(self, path: str, size: int | None = None, length: int = 0) -> None:
-        """A file, or its first ``size`` bytes and zeros up to ``length``."""
+        """Copy a file, or only its first ``size`` bytes padded with zeros to ``length``."""
         data = self._vfs.map(f"{self._source}/{path}")[:size]
         self._vfs.write_parts(f"{self._target}/{path}", _pieces(data, length))
 
     def _copy_log(self, start: LogPlace, end: SegmentEnd) -> None:
-        """The segments from the first that is needed to the last good record."""
+        """Copy the segments from ``start`` up to the last valid record."""
         for number in range(start.segment, end.header.number):
             self._copy_file(f"log/{segment_name(number)}")
         name = f"log/{segment_name(end.header.number)}"
@@ -339,10 +341,10 @@ class _Salvage:
             self._copy_file(name, end.size, end.header.bytes)
 
     def _write_log(self, place: LogPlace, last: int, uuid: str, kept: list[Manifest]) -> list[Manifest]:
-        """The records after ``place`` up to the sequence ``last``, in a segment of their own.
+        """Rewrite the records after ``place``, up to sequence number ``last``, into a new segment.
 
         Returns:
-            The checkpoints with their places in it.
+            The manifests in ``kept``, updated to point into the new segment.
         """
         header = SegmentHeader(place.segment + 1, uuid, place.sequence, place.crc, 0, place.groups)
         groups = {manifest.place.sequence: manifest.place.groups for manifest in kept}
@@ -367,7 +369,7 @@ class _Salvage:
         self._vfs.sync_directory(f"{self._target}/log")
         return [replace(manifest, place=places[manifest.place.sequence]) for manifest in kept]
 
-    # --- what is lost
+    # --- counting losses
 
     def _count_behind(self, uuid: str, reader: LogReader) -> None:
         last = reader.end.header.number if reader.end is not None else 0
@@ -392,7 +394,7 @@ class _Salvage:
 
 
 def _pieces(data: memoryview, length: int) -> Iterator[bytes]:
-    """``data`` in parts, and zeros after it up to ``length``."""
+    """Yield ``data`` in chunks, followed by zeros up to ``length``."""
     for start in range(0, len(data), _PIECE_BYTES):
         yield bytes(data[start : start + _PIECE_BYTES])
     for start in range(len(data), length, _PIECE_BYTES):

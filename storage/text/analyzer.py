@@ -1,8 +1,8 @@
-"""Text to terms: words, folded and stemmed.
+"""Text analysis: tokenising, case folding and stemming.
 
-A word is a run of letters, digits and marks; identifiers are also split at underscores and capitals, so that
-``parse_date`` and ``parseDate`` are found by *parse* and by *date*. Folding is Unicode's compatibility normal form and
-case folding; stemming is Snowball's.
+A word is a run of letters, digits and marks. Identifiers are also split at underscores and capitals, so that
+``parse_date`` and ``parseDate`` match both *parse* and *date*. Words are NFKC-normalised and case-folded, and the
+English analyzer stems them with Snowball.
 """
 
 from __future__ import annotations
@@ -35,11 +35,11 @@ _SPECIMEN = (
     "agreed, hopping, hoping, feudalism, communism, arsenal, generic, university's parse_date parseISODate utf8 42nd "
     "\u00c4rger stra\u00dfe \u0130stanbul \u2167 \ufb01nal e\u0301clair \u03a3\u03af\u03c3\u03c5\u03c6\u03bf\u03c2"
 )
-"""Words that tell one release of a stemmer from another."""
+"""Sample text whose terms reveal differences between stemmer releases."""
 
 
 class _Stemmers(threading.local):
-    """Snowball stemmers keep state: one a thread."""
+    """Per-thread stemmers, because Snowball stemmers are stateful."""
 
     def __init__(self) -> None:
         import snowballstemmer
@@ -69,12 +69,12 @@ def _words(text: str) -> list[str]:
 
 
 def _is_compound(word: str) -> bool:
-    """Whether a word may be an identifier: not letters alone, or capitals after the first one."""
+    """Return whether a word may be an identifier: it has a non-letter, or a capital after its first letter."""
     return not word.isalpha() or word[1:] != word[1:].lower()
 
 
 def _at_capitals(run: str) -> list[str]:
-    """A run of letters, cut before a capital that begins a word.
+    """Split a run of letters at camel-case word boundaries.
 
     >>> _at_capitals("parseISODate"), _at_capitals("naïve")
     (['parse', 'ISO', 'Date'], ['naïve'])
@@ -88,18 +88,18 @@ def _at_capitals(run: str) -> list[str]:
 
 
 def origin_of_words(name: str) -> str:
-    """Equal where an analyzer makes the same words: releases of Snowball's stemmer and of Unicode differ in them.
+    """Return a fingerprint of an analyzer's output, which depends on the Snowball and Unicode versions.
 
-    An index that has another origin may lack the words that a query asks for.
+    An index built with a different fingerprint may lack the terms that a query produces.
     """
     return f"{unicodedata.unidata_version} {digest(encode(analyzer(name)(_SPECIMEN)))[:8].hex()}"
 
 
 def analyzer(name: str) -> Callable[[str], list[str]]:
-    """The function that turns text into terms.
+    """Return the named analyzer, a function from text to terms.
 
     Raises:
-        ArgumentError: no analyzer has that name.
+        ArgumentError: the name is unknown.
     """
     match name:
         case "english":

@@ -1,8 +1,8 @@
-"""Full-text search: BM25F over postings (Robertson and Zaragoza 2009).
+"""The full-text index, ranked by BM25F (Robertson and Zaragoza 2009).
 
-Each document is a row with a life span, as in the vector index; a posting is (row, weighted term frequency). Term
-frequencies of the fields are added with their weights, normalised by each field's length, before the saturation, as
-BM25F says. Postings of a term are appended to lists and turned into arrays when searched; ties go to the lower slot.
+As in the vector index, each document version is a row that is visible between two log positions. Following BM25F, term
+frequencies are normalised by field length and summed over the fields before saturation. New postings are appended to
+lists and converted to arrays when searched. Ties go to the lower slot.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ ALIVE = np.iinfo(np.int64).max
 
 
 class FulltextIndex:
-    """One or more labels, one or more keys; each key is a field."""
+    """A full-text index on one or more labels. Each indexed property key is a field."""
 
     def __init__(self, definition: IndexDefinition) -> None:
         self.definition = definition
@@ -51,21 +51,21 @@ class FulltextIndex:
         self._lengths: list[IntArray] = [np.zeros(0, np.int64) for _ in self._fields]
         self._row: dict[int, int] = {}
         self._pending: Section | None = None
-        """What a checkpoint kept, until it is used."""
+        """The checkpoint section that is still to be loaded."""
         self._origin: Section | None = None
-        """The same, until anything changes."""
+        """The checkpoint section, kept until the index changes so that the next checkpoint can reuse it."""
         self._fill: Fill | None = None
-        """What to fill it with when it is first used, where no checkpoint kept the words that are made now."""
+        """Supplies the data for a rebuild on first use, if no checkpoint matches the current analyzer."""
         self._settling = threading.Lock()
 
     @property
     def state(self) -> IndexState:
-        """It can be asked."""
+        """The build state, which is always online."""
         return ONLINE
 
     @property
     def memory_bytes(self) -> int:
-        """See ``index.Index``."""
+        """Estimated memory use in bytes."""
         rows = array_bytes(self._slots, self._born, self._died, *self._lengths)
         return rows + ENTRY_BYTES * len(self._row) + sum(postings.memory_bytes for postings in self._postings)
 
@@ -114,11 +114,11 @@ class FulltextIndex:
         return None
 
     def contents(self) -> dict[Any, Any]:
-        """By slot, where each word stands."""
+        """Return the term positions of every live document, keyed by slot."""
         return dict(self.documents(ALIVE - 1))
 
     def verify(self, store: GraphStore) -> list[str]:
-        """See ``index.Index``."""
+        """Return the differences from an index rebuilt from the store's columns."""
         fresh = store.make_index(self.definition)
         store.fill_index(fresh, store.position)
         return differences(self.contents(), fresh.contents(), self.definition.name)
@@ -126,10 +126,10 @@ class FulltextIndex:
     # --- search
 
     def search(self, query: str, k: int | None, position: int, candidates: BitMap | None = None) -> Scored:
-        """Visible documents that match, best first.
+        """Return the top ``k`` matching documents that are visible at ``position``, best first.
 
         Raises:
-            ArgumentError: the query does not follow ``query_syntax``.
+            ArgumentError: the query is malformed; see ``query_syntax``.
         """
         self.settle()
         count = self.count
@@ -141,7 +141,7 @@ class FulltextIndex:
         matches, scores = _Search(self, visible).run(parsed)
         matches &= visible
         if candidates is not None:
-            # After scoring: how rare a word is depends on all documents, not on those that a filter leaves.
+            # Filter after scoring, because inverse document frequency must be based on all documents.
             matches &= np.isin(slots, np.asarray(candidates.to_array(), np.int64))
         rows = np.flatnonzero(matches)
         found, found_scores = slots.take(rows), scores.take(rows)
@@ -151,7 +151,7 @@ class FulltextIndex:
         return Scored(found.take(order), found_scores.take(order))
 
     def documents(self, position: int) -> dict[int, list[dict[str, tuple[int, ...]]]]:
-        """By slot, for all that are visible: where each word stands, by field. For checks: it reads all of it."""
+        """Return each visible document's term positions by slot and field. Scans the whole index; for checks."""
         self.settle()
         rows = np.flatnonzero((self._born[: self.count] <= position) & (self._died[: self.count] > position)).tolist()
         slots = self._slots
@@ -167,7 +167,7 @@ class FulltextIndex:
         return found
 
     def field_number(self, name: str | None) -> list[int]:
-        """The fields that a term is looked for in."""
+        """Return the numbers of the fields to search: the named one, or all if ``name`` is None."""
         if name is None:
             return list(range(len(self._fields)))
         return [i for i, f in enumerate(self._fields) if f == name]
@@ -175,12 +175,12 @@ class FulltextIndex:
     # --- checkpoints
 
     def dump(self, prefix: str, position: int | None = None) -> list[Section]:
-        """Rows, lengths and postings as of a position, the newest if None: opening need not read all texts again."""
+        """Return the index at ``position`` (default: latest) as a section, so opening need not analyse again."""
         origin = self._origin
         if origin is not None and origin.name == prefix:
             return [origin]
         if self._pending is None and self._fill is not None:
-            return []  # nobody used it yet
+            return []  # the deferred build has not run yet
         self.settle()
         count = self.count
         at = ALIVE - 1 if position is None else position
@@ -199,16 +199,16 @@ class FulltextIndex:
         return self._pending is not None
 
     def fill_later(self, fill: Fill) -> None:
-        """Let the index be filled when it is first used, unless a checkpoint kept the words that are made now."""
+        """Register ``fill`` to build the index on first use, unless a checkpoint matches the current analyzer."""
         self._fill = fill
 
     @property
     def is_settled(self) -> bool:
-        """Whether it has been read, or filled."""
+        """Whether the index has been loaded or built."""
         return self._pending is None and self._fill is None
 
     def settle(self) -> None:
-        """Read what a checkpoint kept, or fill the index; the writer does so before it changes what ``fill`` reads."""
+        """Load the checkpoint section or rebuild the index. The writer calls this before changing indexed data."""
         if self.is_settled:
             return
         with self._settling:
@@ -233,7 +233,7 @@ class FulltextIndex:
 
 
 def _text(value: Value) -> str | None:
-    """What is indexed of a value: strings, and lists of them."""
+    """Return the text to index for a string or a list of strings, or None for other values."""
     if type(value) is str:
         return value
     if type(value) is list and value and all(type(v) is str for v in value):
@@ -242,7 +242,7 @@ def _text(value: Value) -> str | None:
 
 
 class _Search:
-    """One query over one index."""
+    """Evaluates and scores one query against the visible rows of an index."""
 
     def __init__(self, index: FulltextIndex, visible: NDArray[np.bool_]) -> None:
         self._index = index
@@ -255,7 +255,7 @@ class _Search:
         ]
 
     def run(self, query: Query) -> tuple[NDArray[np.bool_], FloatArray]:
-        """(whether each row matches, its score)."""
+        """Return a mask of the rows that match ``query``, and every row's score."""
         if isinstance(query, Term):
             return self._term(query)
         return self._group(query)

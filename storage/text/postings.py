@@ -1,7 +1,7 @@
-"""Postings of one field: for each term the documents that hold it, how often, and where.
+"""The inverted lists of one field: for each term, the documents, frequencies and token positions (``places``).
 
-A *base* of arrays, read from a checkpoint and never changed, and lists of what came since. Documents are rows of the
-index, ascending in every list.
+Postings consist of an immutable *base* of arrays loaded from a checkpoint, plus lists of later additions. Documents are
+identified by their row in the index, and every list is in row order.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.serde import decode_column, encode_column
 
 TERM_BYTES = 600
-"""What a term takes that came since the base."""
+"""Estimated bytes per term added since the base was loaded."""
 
 POSTING_BYTES = 50
-"""What a posting of it takes, without the places."""
+"""Estimated bytes per posting added since the base was loaded, excluding token positions."""
 
 
 class _Base(Struct, frozen=True):
-    """Term i has the postings ``offsets[i]`` to ``offsets[i + 1]``; posting j the places from ``starts[j]`` on."""
+    """Immutable postings in CSR form: ``offsets`` delimits each term's postings, ``starts`` each posting's places."""
 
     numbers: dict[str, int]
     offsets: IntArray
@@ -36,7 +36,7 @@ class _Base(Struct, frozen=True):
     places: NDArray[np.int32]
 
     def part(self, term: str) -> slice:
-        """Where a term's postings are."""
+        """Return the range of a term's postings, which is empty for an unknown term."""
         number = self.numbers.get(term)
         return slice(0, 0) if number is None else slice(int(self.offsets[number]), int(self.offsets[number + 1]))
 
@@ -46,7 +46,7 @@ _EMPTY = _Base({}, np.zeros(1, np.int64), _NONE, _NONE, np.zeros(1, np.int64), _
 
 
 class _Fresh:
-    """One term's postings since the base."""
+    """The postings added for one term since the base was loaded."""
 
     __slots__ = ("_arrays", "places", "rows")
 
@@ -57,10 +57,10 @@ class _Fresh:
 
     def append(self, row: int, places: list[int]) -> None:
         self.places.append(tuple(places))
-        self.rows.append(row)  # last: a reader that finds the row finds its places
+        self.rows.append(row)  # append last, so a reader that sees the row also sees its positions
 
     def arrays(self) -> tuple[IntArray, FloatArray]:
-        """Rows and frequencies; made again when there are more."""
+        """Return rows and frequencies as arrays, cached until more postings are added."""
         found = self._arrays
         count = len(self.rows)
         if len(found[0]) != count:
@@ -70,25 +70,25 @@ class _Fresh:
 
 
 class FieldPostings:
-    """One writer; any number of readers, which leave out rows that they do not know yet."""
+    """The postings of one field. Supports one writer and concurrent readers, which must ignore newer rows."""
 
     def __init__(self) -> None:
         self._base = _EMPTY
         self._fresh: dict[str, _Fresh] = {}
         self._sorted: list[str] = []
-        """The fresh terms in order: complete where there are as many."""
+        """The sorted keys of ``_fresh``; up to date if the lengths match."""
         self._base_sorted: list[str] | None = None
         self._fresh_bytes = 0
 
     @property
     def memory_bytes(self) -> int:
-        """What the postings take in memory."""
+        """Estimated memory use in bytes."""
         base = self._base
         arrays = array_bytes(base.offsets, base.rows, base.frequencies, base.starts, base.places)
         return self._fresh_bytes + arrays + ENTRY_BYTES * len(base.numbers)
 
     def add(self, row: int, terms: list[str]) -> None:
-        """A document's terms, in their order."""
+        """Index a document, given its terms in text order."""
         places: dict[str, list[int]] = {}
         for place, term in enumerate(terms):
             places.setdefault(term, []).append(place)
@@ -101,7 +101,7 @@ class FieldPostings:
             self._fresh_bytes += POSTING_BYTES + 8 * len(found)
 
     def find(self, term: str) -> tuple[IntArray, FloatArray]:
-        """Rows that hold a term, and how often."""
+        """Return the rows that contain ``term`` and its frequency in each."""
         base, fresh = self._base, self._fresh.get(term)
         part = base.part(term)
         rows, frequencies = base.rows[part].astype(np.int64), base.frequencies[part].astype(np.float64)
@@ -111,7 +111,7 @@ class FieldPostings:
         return np.concatenate([rows, more_rows]), np.concatenate([frequencies, more])
 
     def places(self, term: str) -> dict[int, tuple[int, ...]]:
-        """By row: where the term stands."""
+        """Return the token positions of ``term``, keyed by row."""
         base, fresh = self._base, self._fresh.get(term)
         part = base.part(term)
         found: dict[int, tuple[int, ...]] = {}
@@ -127,7 +127,7 @@ class FieldPostings:
         return found
 
     def terms_with_prefix(self, prefix: str) -> list[str]:
-        """The terms that begin so, ascending."""
+        """Return the sorted terms that start with ``prefix``."""
         if len(self._sorted) != len(self._fresh):
             self._sorted = sorted(self._fresh)
         if self._base_sorted is None:
@@ -138,9 +138,10 @@ class FieldPostings:
     # --- dump and load
 
     def dump(self, rank: IntArray) -> dict[str, NDArray[Any]]:
-        """Everything as arrays. ``rank`` gives each row its new number, -1 for those that are to be left out."""
+        """Return all postings as arrays. ``rank`` maps each row to its new number, or to -1 to omit it."""
         base = self._base
-        since = [(term, fresh, len(fresh.rows)) for term, fresh in self._fresh.copy().items()]  # a writer may go on
+        # Capture the lengths now, because the writer may keep appending.
+        since = [(term, fresh, len(fresh.rows)) for term, fresh in self._fresh.copy().items()]
         terms = sorted({*base.numbers, *(term for term, _, _ in since)})
         numbers = {term: number for number, term in enumerate(terms)}
         renumbered = np.array([numbers[term] for term in base.numbers], np.int64)
@@ -173,7 +174,7 @@ class FieldPostings:
 
     @staticmethod
     def load(arrays: Mapping[str, NDArray[Any]]) -> FieldPostings:
-        """The inverse of ``dump``."""
+        """Build postings from the arrays that ``dump`` returned."""
         postings = FieldPostings()
         terms = decode_column(arrays["terms"].data).values()
         frequencies = arrays["frequencies"]

@@ -1,12 +1,12 @@
-"""The small query language of full-text search, close to Lucene's.
+"""Parser for full-text queries, in a syntax close to Lucene's.
 
-    date parsing            either term                 +date +parse      both
-    date AND parse          both                        date -time        without
-    "parse a date"          the words in this order     pars*             prefix
-    name:parse              in one property only        (a OR b) AND c    groups
-    date^2                  counts double
+    date parsing            either term                 +date +parse      both terms
+    date AND parse          both terms                  date -time        exclusion
+    "parse a date"          phrase                      pars*             prefix
+    name:parse              in one property only        (a OR b) AND c    grouping
+    date^2                  double weight
 
-A string that is none of this (an open quote, a bracket too many) is an ArgumentError that says where.
+A malformed query, such as one with an unclosed quote, raises an ArgumentError that gives the position.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ DEPTH_MAX = 50
 
 
 class Term(Struct, frozen=True):
-    """A word, prefix or phrase, in one field or any."""
+    """A word, prefix or phrase to search for in ``field``, or in all fields if that is None."""
 
     text: str
     field: str | None = None
@@ -32,7 +32,7 @@ class Term(Struct, frozen=True):
 
 
 class Group(Struct, frozen=True):
-    """``must`` all hold, ``must_not`` none; of ``should`` at least one where nothing must."""
+    """A boolean query: all of ``must``, none of ``must_not`` and, if ``must`` is empty, any of ``should``."""
 
     must: tuple[Query, ...] = ()
     should: tuple[Query, ...] = ()
@@ -48,7 +48,7 @@ _TOKEN = re.compile(
 
 
 def parse(text: str) -> Group:
-    """The query that ``text`` writes.
+    """Parse a full-text query; raise ArgumentError if it is malformed.
 
     >>> group = parse("+date -time")
     >>> [t.text for t in group.must], [t.text for t in group.must_not]

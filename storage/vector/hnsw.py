@@ -1,8 +1,8 @@
-"""HNSW by hnswlib, behind two methods; the only module that imports it.
+"""HNSW graphs (Malkov and Yashunin 2018). This is the only module that imports hnswlib.
 
-Malkov and Yashunin 2018. A graph is built privately, once, and never added to afterwards: hnswlib must not add beside a
-search. ``ef`` is state of the index, so searching takes a lock. Without hnswlib ``available`` says so and vectors are
-scanned exactly. Its state goes to checkpoints as arrays, the form in which it is pickled: no file of its own.
+A graph is built once and never extended, because hnswlib cannot insert during a search. Searches take a lock because
+``ef`` is index-wide state. If hnswlib is not ``available``, vectors are scanned exactly. Checkpoints store a graph's
+pickle state as arrays, so it needs no file of its own.
 """
 
 from __future__ import annotations
@@ -18,15 +18,15 @@ from numpy.typing import NDArray
 from memoradb.core.values import Value
 
 SEED = 100
-"""Fixed, so that equal vectors in equal order give equal graphs."""
+"""A fixed random seed, so that the same vectors in the same order give the same graph."""
 
 PIECE_ROWS: Final = 256
-"""Rows that are added between two looks at whether the graph is still wanted: about a quarter of a second."""
+"""Rows inserted between cancellation checks, about a quarter of a second of work."""
 
 
 @lru_cache(maxsize=1)
 def available() -> bool:
-    """Whether hnswlib is installed."""
+    """Return whether hnswlib is installed."""
     try:
         import hnswlib
     except ImportError:
@@ -35,7 +35,7 @@ def available() -> bool:
 
 
 class HnswGraph:
-    """An immutable graph over some rows of a matrix; labels are row numbers."""
+    """An immutable HNSW graph over some rows of a matrix, labelled by row number."""
 
     def __init__(self, index: Any, count: int) -> None:
         self._index = index
@@ -51,9 +51,9 @@ class HnswGraph:
         ef_construction: int,
         is_wanted: Callable[[], bool] = lambda: True,
     ) -> HnswGraph | None:
-        """A graph over ``rows``; None once it is not wanted any more, and where there is no memory for it.
+        """Build a graph over ``rows``. Return None if ``is_wanted`` becomes false or memory runs out.
 
-        Other threads run meanwhile. Cosine vectors are normalised, so their inner product is their cosine.
+        Other threads can run during the build. Cosine vectors are normalised, so their inner product is their cosine.
         """
         import hnswlib
 
@@ -65,40 +65,40 @@ class HnswGraph:
                     return None
                 part = rows[start : start + PIECE_ROWS]
                 index.add_items(matrix.take(part, axis=0), part, num_threads=1)
-        except (MemoryError, RuntimeError):  # hnswlib raises the latter for want of memory
+        except (MemoryError, RuntimeError):  # hnswlib raises RuntimeError when out of memory
             return None
         return HnswGraph(index, len(rows))
 
     def search(self, query: NDArray[np.float32], k: int, ef: int) -> NDArray[np.int64] | None:
-        """About the ``k`` nearest rows, nearest first; None where the graph does not lead to so many.
+        """Return the approximate ``k`` nearest rows, nearest first, or None if fewer are reachable.
 
-        Nothing says that a graph leads to all of its rows, least of all where many of them are equal.
+        HNSW does not guarantee that every row is reachable, especially if many vectors are equal.
         """
         with self._lock:
             self._index.set_ef(max(ef, k))
             try:
                 labels, _ = self._index.knn_query(query[None, :], k=k, num_threads=1)
-            except RuntimeError:  # hnswlib's only way to say that it found fewer than k
+            except RuntimeError:  # hnswlib found fewer than k rows
                 return None
         return labels[0].astype(np.int64)
 
     @property
     def memory_bytes(self) -> int:
-        """What the graph takes, which has the vectors once more."""
+        """The graph's size in bytes, including its own copy of the vectors."""
         return self._index.index_file_size()
 
     def dump(self) -> tuple[dict[str, NDArray[Any]], dict[str, Value]]:
-        """Its arrays, and its settings as plain values."""
+        """Return the graph's state as arrays and scalar settings."""
         (state,) = self._index.__getstate__()
         arrays = {name: part for name, part in state.items() if isinstance(part, np.ndarray)}
         return arrays, {name: part for name, part in state.items() if name not in arrays}
 
     @staticmethod
     def load(arrays: dict[str, NDArray[Any]], settings: dict[str, Value]) -> HnswGraph | None:
-        """The inverse of ``dump``; None where another version of hnswlib made it, and this one cannot read it."""
+        """Restore a graph from the output of ``dump``; return None if this hnswlib version cannot read it."""
         import hnswlib
 
-        index: Any = hnswlib.Index.__new__(hnswlib.Index)  # as unpickling does: the state makes the rest
+        index: Any = hnswlib.Index.__new__(hnswlib.Index)  # as in unpickling, __setstate__ initialises it
         try:
             index.__setstate__(({**settings, **arrays},))
             return HnswGraph(index, settings["cur_element_count"])

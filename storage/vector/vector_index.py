@@ -1,10 +1,11 @@
-"""The vector index: rows of vectors with a life span; an HNSW graph over the older ones, exact scan of the rest.
+"""The vector index: an HNSW graph over older vectors, plus an exact scan of newer ones.
 
-Each stored vector is a row that was born at a log position and may have died at one; a snapshot sees what was born by
-then and not dead. Updates kill a row and append another. ``seal`` builds the graph over the living rows when there are
-enough; newer rows form the fresh part, searched exactly, so an insert is found at once. Few candidates (about 5 % of
-the rows, or 5,000) are scanned exactly; otherwise the graph is asked for more than ``k`` until enough visible ones are
-left. Where it would have to find so many that a scan costs less, or does not lead to so many, all are scanned.
+Each stored vector is a row that is visible from its ``born`` log position until its ``died`` position. An update ends
+one row and appends another. ``seal`` builds the graph over the live rows once there are enough. Newer rows are scanned
+exactly, so an insert is searchable immediately.
+
+A search with few candidates (up to 5,000, or 5% of the rows) is exact. Otherwise it over-fetches from the graph until
+``k`` visible rows remain. It falls back to a scan if that would be cheaper or the graph reaches too few rows.
 """
 
 from __future__ import annotations
@@ -38,21 +39,21 @@ ALIVE = np.iinfo(np.int64).max
 EXACT_CANDIDATES_MAX = 5_000
 EXACT_FRACTION = 0.05
 SCANNED_A_HIT = 100
-"""Rows that are scanned in the time in which the graph finds one: 90 to 110, with 128 and with 384 dimensions."""
+"""Cost of one graph result in scanned rows; measured at 90 to 110 for both 128 and 384 dimensions."""
 
 
 class _Graph(Struct, frozen=True):
-    """A graph, and which rows it is about."""
+    """An HNSW graph and the range of rows that it covers."""
 
     hnsw: HnswGraph
     top: int
-    """All rows below are in it, but for those that were dead when it was built."""
+    """The graph contains all rows below this number, except those already deleted when it was built."""
     since: int = 0
-    """Position at which the last of those was gone."""
+    """Position of the latest deletion before the build. Older snapshots cannot use the graph."""
 
 
 class VectorIndex:
-    """One label, one key."""
+    """A nearest-neighbour index on one label and one key."""
 
     def __init__(self, definition: IndexDefinition) -> None:
         options = dict(definition.options)
@@ -70,9 +71,9 @@ class VectorIndex:
         self._graph: _Graph | None = None
         self._sealing = threading.Lock()
         self._pending: Section | None = None
-        """What a checkpoint kept, until it is used."""
+        """The checkpoint section that is still to be loaded."""
         self._origin: Section | None = None
-        """The same, until anything changes."""
+        """The checkpoint section, kept until the index changes so that the next checkpoint can reuse it."""
         self._pending_lock = threading.Lock()
 
     @property
@@ -83,12 +84,12 @@ class VectorIndex:
 
     @property
     def state(self) -> IndexState:
-        """It can be asked."""
+        """The build state, which is always online."""
         return ONLINE
 
     @property
     def memory_bytes(self) -> int:
-        """See ``index.Index``."""
+        """Estimated memory use in bytes, including the HNSW graph."""
         count, graph = self.count, self._graph
         rows = array_bytes(*(array[:count] for array in (self._matrix, self._slots, self._born, self._died)))
         return rows + ENTRY_BYTES * len(self._row) + (0 if graph is None else graph.hnsw.memory_bytes)
@@ -96,7 +97,7 @@ class VectorIndex:
     # --- changes
 
     def _vector(self, value: Value) -> NDArray[np.float32] | None:
-        """A value as a stored row, None where it is no vector of this index."""
+        """Convert a value to a float32 row, normalised for cosine; return None if it cannot be indexed."""
         items: Any = value.elements if isinstance(value, Vector) else value
         if not isinstance(items, (list, tuple)) or len(items) != self.dimensions:
             return None
@@ -109,7 +110,7 @@ class VectorIndex:
         if self.similarity == "cosine":
             norm = float(np.sqrt(vector @ vector))
             if norm == 0.0:
-                return None  # no direction, so nothing is similar to it
+                return None  # cosine similarity is undefined for a zero vector
             vector = vector / norm
         return vector.astype(np.float32)
 
@@ -156,14 +157,14 @@ class VectorIndex:
         return None
 
     def seal(self, is_wanted: Callable[[], bool] = lambda: True) -> None:
-        """Build the graph where it pays: enough rows, and a quarter of them not in it yet, or most of its own dead.
+        """Build the graph if there are enough rows and it lacks a quarter of them or is mostly deleted rows.
 
-        Any thread may do so beside the writer; it stops once that is not wanted any more.
+        Any thread may call this concurrently with the writer. The build stops when ``is_wanted`` returns False.
         """
         with self._sealing:
             if self._origin is not None or not available() or len(self._row) < HNSW_ROWS_MIN:
                 return
-            count = self.count  # first: the arrays never have fewer rows
+            count = self.count  # read first, so that the arrays have at least this many rows
             matrix, died = self._matrix, self._died[:count].copy()
             living = np.flatnonzero(died == ALIVE)
             graph = self._graph
@@ -176,16 +177,16 @@ class VectorIndex:
 
     @property
     def is_worn(self) -> bool:
-        """Whether there is a graph most of whose rows are dead."""
+        """Whether more than half of the HNSW graph's rows have been deleted."""
         graph = self._graph
         return graph is not None and int((self._died[: graph.top] == ALIVE).sum()) * 2 < graph.hnsw.count
 
     def contents(self) -> dict[Any, Any]:
-        """By slot, the stored vector."""
+        """Return the bytes of every live vector, keyed by slot."""
         return dict(self.vectors(ALIVE - 1))
 
     def verify(self, store: GraphStore) -> list[str]:
-        """See ``index.Index``."""
+        """Return the differences from an index rebuilt from the store's columns."""
         fresh = store.make_index(self.definition)
         store.fill_index(fresh, store.position)
         return differences(self.contents(), fresh.contents(), self.definition.name)
@@ -193,10 +194,10 @@ class VectorIndex:
     # --- search
 
     def search(self, query: Sequence[float], k: int, position: int, candidates: BitMap | None = None) -> Scored:
-        """The ``k`` most similar visible elements; ties by slot.
+        """Return the ``k`` most similar elements visible at ``position``, breaking ties by slot.
 
         Raises:
-            ArgumentError: the query has another dimension, or no direction where cosine needs one.
+            ArgumentError: the query has the wrong dimension, is not finite, or is zero under cosine similarity.
         """
         self._read_pending()
         if len(query) != self.dimensions:
@@ -206,7 +207,7 @@ class VectorIndex:
         vector = self._vector(list(query))
         if vector is None:
             raise ArgumentError("A query vector must be finite and, for cosine, not all zeros.")
-        graph = self._graph  # before the count: the graph never has rows that are not counted afterwards
+        graph = self._graph  # read before the count, so that the count covers all rows of the graph
         count = self.count
         visible = (self._born[:count] <= position) & (self._died[:count] > position)
         if candidates is not None:
@@ -220,7 +221,7 @@ class VectorIndex:
         return self._ranked(np.flatnonzero(visible) if rows is None else rows, vector, k)
 
     def _ranked(self, rows: IntArray, vector: NDArray[np.float32], k: int) -> Scored:
-        """Exact scores of some rows, the best ``k``."""
+        """Score ``rows`` exactly and return the best ``k``."""
         whole = len(rows) == self.count  # all rows in order: no need to copy them
         scores = self._scores(self._matrix[: len(rows)] if whole else self._matrix.take(rows, axis=0), vector)
         if len(rows) > 4 * k:
@@ -241,7 +242,7 @@ class VectorIndex:
         return 1.0 / (1.0 + np.einsum("ij,ij->i", difference, difference))
 
     def scorer(self, query: Sequence[float]) -> Callable[[Value], float | None]:
-        """How similar any value is to ``query``, in the index or not; None for what is no vector of this index."""
+        """Return a function that scores any value against ``query``, giving None if it is not a valid vector."""
         vector = self._vector(list(query))
 
         def score(value: Value) -> float | None:
@@ -253,13 +254,13 @@ class VectorIndex:
     # --- checkpoints
 
     def vectors(self, position: int) -> dict[int, bytes]:
-        """By slot, for all that are visible: the vector as it is kept. For checks: it reads all of it."""
+        """Return the bytes of each vector visible at ``position``, by slot. Scans the whole index; for checks."""
         self._read_pending()
         rows = np.flatnonzero((self._born[: self.count] <= position) & (self._died[: self.count] > position))
         return {int(self._slots[row]): self._matrix[row].tobytes() for row in rows.tolist()}
 
     def dump(self, prefix: str, position: int | None = None) -> list[Section]:
-        """The rows that lived at a position, the newest if None; the graph's parts where it covers them all."""
+        """Return the rows visible at ``position`` (default: latest), with the graph if no row is omitted."""
         origin = self._origin
         if origin is not None and origin.name == prefix:
             return [origin]
@@ -274,7 +275,7 @@ class VectorIndex:
             "slots": self._slots[:count].take(rows),
         }
         metadata: dict[str, Value] = {}
-        if graph is not None and whole and graph.since <= at:  # so that it has all rows, by their numbers there
+        if graph is not None and whole and graph.since <= at:  # the graph's row numbers must stay valid
             parts, settings = graph.hnsw.dump()
             arrays |= {f"graph-{name}": part for name, part in parts.items()}
             metadata["graph"] = settings
@@ -286,11 +287,11 @@ class VectorIndex:
 
     @property
     def is_settled(self) -> bool:
-        """See ``settle``."""
+        """Always true: lazy loading does not depend on the store's columns."""
         return True
 
     def settle(self) -> None:
-        return None  # what a checkpoint kept does not change with the graph: it is read when it is used
+        return None  # the checkpoint section is immutable, so loading can wait until first use
 
     def _read_pending(self) -> None:
         if self._pending is None:
@@ -314,9 +315,9 @@ class VectorIndex:
 
 
 def _found(graph: _Graph, vector: NDArray[np.float32], k: int, visible: NDArray[np.bool_]) -> IntArray | None:
-    """``k`` visible rows that the graph finds, and all that are newer; None where a scan of all costs less.
+    """Return at least ``k`` visible rows from the graph plus all newer ones, or None to request a full scan.
 
-    The graph is asked for more than ``k``, twice as many each time, until so many visible ones are left.
+    The number of rows fetched from the graph doubles until ``k`` of them are visible.
     """
     living = int(np.count_nonzero(visible[: graph.top]))
     fetch = int(k * 1.5 * graph.hnsw.count / max(living, 1)) + 10
