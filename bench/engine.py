@@ -17,7 +17,6 @@ import os
 import re
 import shutil
 import statistics
-import subprocess
 import sys
 import time
 from collections.abc import Iterable
@@ -25,12 +24,17 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
 
+import engine_growth
+from engine_worker import Worker, WorkerError
+from engine_workload import OPERATIONS, TITLES, Operation, parameters, write_parameters
+from parts import CACHE, SOURCE, require_peers
 from report import RESULTS, ROUNDS, Row, publish
-from social import CACHE, SHARED, peer_python
+from social_graph import data_set
 
 ENGINES = ("memoradb", "ladybug", "duckdb", "sqlite", "floor")
 SECTIONS = ("load", "open", "queries", "point", "paths", "twohop", "scans", "matches", "writes", "growth")
 LOAD_ROUNDS = 3
+"""Maximum rounds of bulk loading when peers take part, since some load slowly."""
 FLOOR_FACTOR, FLOOR_MARGIN = 4, 0.15
 """What each of q1 to q9 may take: so many times the hand-written floor, and so many milliseconds."""
 
@@ -60,44 +64,50 @@ class EngineRow(Row):
 class Run:
     """Engines' processes over databases that were loaded once, and what was measured."""
 
-    def __init__(self, options: argparse.Namespace) -> None:
+    def __init__(self, options: argparse.Namespace, names: list[str], sources: dict[str, Path] | None = None) -> None:
         self.options = options
-        self.names: list[str] = [name for name in ENGINES if name in options.engines.split(",")]
-        self.home = CACHE / f"engine-{options.persons}"
-        self.data = CACHE / f"social-{options.persons}" / "data"
-        if not self.data.exists():
-            command = [sys.executable, SHARED / "social.py", "--persons", str(options.persons), "--out", self.data]
-            subprocess.run(command, check=True)
-        self.meta = json.loads((self.data / "meta.json").read_text("utf-8"))
+        self.names = names
+        self.sources = sources or {"memoradb": SOURCE}
+        """The source folder of each engine that is a version of MemoraDB."""
+        self.home = CACHE / f"loaded-{options.persons}"
+        self.data, self.meta = data_set(options.persons)
         self.times: dict[tuple[str, str, str], list[float]] = {}
         """Seconds by engine, operation and plan."""
         self.cpus: dict[tuple[str, str, str], list[float]] = {}
         self.differences: list[str] = []
         self.versions: dict[str, str] = {}
-        self.live: dict[str, Any] = {}
+        self.live: dict[str, Worker] = {}
 
-    def ask(self, worker: Any, *message: Any, timeout: float = 300) -> dict[str, Any]:
-        found = worker.ask(*message, timeout=timeout)
-        if not found["ok"] and not found.get("unsupported"):
-            sys.exit(f"{worker.name}, {message[:2]}: {found['error']}\n{found.get('trace', '')}")
-        return found
+    def measure(self, wanted: list[str], operations: Iterable[Operation] = OPERATIONS) -> None:
+        """Measure the sections and single operations named in ``wanted``."""
+        chosen = [o for o in operations if o.section in wanted or o.name in wanted]
+        if "load" in wanted:
+            has_peers = len(self.names) > len(self.sources)
+            self.load(min(self.options.rounds, LOAD_ROUNDS) if has_peers else self.options.rounds)
+        elif chosen or "open" in wanted:
+            for name in self.names:
+                if not (self.home / name).exists():
+                    self.load_one(name)
+        if "open" in wanted:
+            self.open(self.options.rounds)
+        if reads := [o for o in chosen if o.section != "writes"]:
+            self.start(self.home)
+            self.read(reads)
+            self.stop()
+        if writes := [o for o in chosen if o.section == "writes"]:
+            self.write(writes)
 
-    def question(self, name: str, what: str, operation: str, *rest: Any) -> dict[str, Any] | None:
-        """The same of one engine and question; None where it fails, which the run does not end for but ends with."""
-        found = self.live[name].ask(what, operation, *rest, timeout=300)
-        if found["ok"]:
-            return found
-        if not found.get("unsupported"):
-            self.differences.append(f"{operation}: {name}: {found['error']}")
+    def request(self, name: str, method: str, operation: str, *rest: Any) -> Any:
+        """Call a running engine. On failure return None and record the error, which fails the run at its end."""
+        try:
+            return self.live[name].call(method, operation, *rest)
+        except WorkerError as error:
+            self.differences.append(f"{operation}: {name}: {error}")
             print(f"FAILED {self.differences[-1]}", flush=True)
-        return None
+            return None
 
-    def started(self, name: str, path: Path) -> Any:
-        from engine_worker import Worker
-
-        worker = Worker(name, str(path), 1)
-        worker.start()
-        return worker
+    def worker(self, name: str, path: Path) -> Worker:
+        return Worker("memoradb", path, self.sources[name]) if name in self.sources else Worker(name, path)
 
     def note(self, engine: str, operation: str, plan: str, seconds: Iterable[float], cpu: Iterable[float]) -> None:
         self.times.setdefault((engine, operation, plan), []).extend(seconds)
@@ -116,29 +126,32 @@ class Run:
         for _ in range(rounds):
             names = names[1:] + names[:1]
             for name in names:
-                shutil.rmtree(self.home / name, ignore_errors=True)
-                worker = self.started(name, self.home / name)
-                found = self.ask(worker, "load", str(self.data), timeout=900)
+                found = self.load_one(name)
                 self.note(name, "load", "warm", [found["seconds"]], [found["cpu"]])
-                worker.ask("quit", timeout=10)
-                worker.proc.join(10)
+
+    def load_one(self, name: str) -> dict[str, float]:
+        # Renamed when complete, so that an interrupted load is never taken for a cached database.
+        worker = self.worker(name, self.home / "loading")
+        found = worker.call("load", self.data)
+        worker.stop()
+        shutil.rmtree(self.home / name, ignore_errors=True)
+        (self.home / "loading").rename(self.home / name)
+        return found
 
     def open(self, rounds: int) -> None:
         """A new process each time: open, and answer one point query."""
-        point = {"id": self.meta["vertices"][0]}
         for _ in range(rounds):
             for name in self.names:
-                worker = self.started(name, self.home / name)
-                found = self.ask(worker, "open", "point", point)
+                worker = self.worker(name, self.home / name)
+                found = worker.call("open", self.meta["vertices"][0])
                 self.note(name, "open", "warm", [found["seconds"]], [found["cpu"]])
                 worker.stop()
 
     def start(self, where: Path) -> None:
         """All engines, opened."""
-        point = {"id": self.meta["vertices"][0]}
         for name in self.names:
-            worker = self.started(name, where / name)
-            self.versions[name] = self.ask(worker, "open", "point", point)["version"]
+            worker = self.worker(name, where / name)
+            self.versions[name] = worker.call("open", self.meta["vertices"][0])["version"]
             self.live[name] = worker
 
     def stop(self) -> None:
@@ -148,56 +161,52 @@ class Run:
 
     # --- questions
 
-    def asked(self, operation: Any) -> list[str]:
+    def engines_of(self, operation: Operation) -> list[str]:
         """The engines that answer an operation."""
-        return [n for n in self.names if n in ("memoradb", "floor", *operation.peers)]
+        return [n for n in self.names if n in (*self.sources, "floor", *operation.peers)]
 
-    def compare(self, operation: Any, sets: list[dict[str, Any]]) -> None:
+    def compare(self, operation: Operation, sets: list[dict[str, Any]]) -> None:
         """Answers of the first parameter sets; the first run of a text, so what is timed later is warm."""
         votes: dict[str, list[str]] = {}
-        for name in self.asked(operation):
-            found = self.question(name, "answers", operation.name, sets[:3])
+        for name in self.engines_of(operation):
+            found = self.request(name, "answers", operation.name, sets[:3])
             if found is not None:
-                votes.setdefault(repr(found["answers"]), []).append(name)
+                votes.setdefault(repr(found), []).append(name)
         if len(votes) > 1:
-            told = "; ".join(f"{', '.join(names)}: {answer[:300]}" for answer, names in votes.items())
-            self.differences.append(f"{operation.name}: {told}")
+            answers = "; ".join(f"{', '.join(names)}: {answer[:300]}" for answer, names in votes.items())
+            self.differences.append(f"{operation.name}: {answers}")
             print(f"DIFFERENT {self.differences[-1]}", flush=True)
 
-    def read(self, operations: list[Any]) -> None:
-        from engine_workload import parameters
-
+    def read(self, operations: list[Operation]) -> None:
         rounds, budget = self.options.rounds, self.options.budget
         for operation in operations:
             sets = parameters(operation.name, self.meta)
             self.compare(operation, sets)
             many = (sets * (operation.calls // len(sets) + 1))[: operation.calls]
-            names = self.asked(operation)
+            names = self.engines_of(operation)
             for number in range(rounds):
                 names = names[1:] + names[:1]
                 start = number * 7 % len(sets)
                 turn = many[start:] + many[:start]
                 for name in names:
                     for plan, share in (("warm", 1.0), ("fresh", 0.5), ("new", 0.5)):
-                        if plan != "warm" and not self.pays(name, operation, plan):
+                        if plan != "warm" and not self.is_worth_measuring(name, operation, plan):
                             continue
-                        found = self.question(name, "time", operation.name, turn, budget * share, plan)
+                        found = self.request(name, "measure", operation.name, turn, budget * share, plan)
                         if found is None:
                             break
-                        self.note(name, operation.name, plan, found["times"], found["cpus"])
-            self.tell(operation.name)
+                        self.note(name, operation.name, plan, *found)
+            self.print_progress(operation.name)
 
-    def pays(self, name: str, operation: Any, plan: str) -> bool:
+    def is_worth_measuring(self, name: str, operation: Operation, plan: str) -> bool:
         """Whether another kind of plan is worth a measurement: not in a peer that takes long, nor in the floor."""
-        if name == "memoradb":
+        if name in self.sources:
             return True
         known = self.median(name, operation.name)
         return plan == "fresh" and name != "floor" and known is not None and known < 20
 
-    def write(self, operations: list[Any]) -> None:
+    def write(self, operations: list[Operation]) -> None:
         """Each engine makes the same changes to a copy of its database; reads come after the writes of a round."""
-        from engine_workload import write_parameters
-
         where = self.home / "writes"
         shutil.rmtree(where, ignore_errors=True)
         where.mkdir()
@@ -214,24 +223,22 @@ class Run:
                 else:
                     sets = [{}] * operation.calls
                 for name in names:
-                    found = self.question(name, "time", operation.name, sets, 1e9, "warm")
+                    found = self.request(name, "measure", operation.name, sets, 1e9, "warm")
                     if found is not None:
-                        self.note(name, operation.name, "warm", found["times"], found["cpus"])
+                        self.note(name, operation.name, "warm", *found)
         for operation in operations:
             if not operation.is_write:
                 self.compare(operation, [{}])
-            self.tell(operation.name)
+            self.print_progress(operation.name)
         self.stop()
         shutil.rmtree(where)
 
     def same_plan(self) -> bool:
         """Whether two MATCHes of existing nodes and one MATCH of both have the same operators."""
-        from engine_workload import parameters
-
-        worker = self.live["memoradb"]
-        plans = []
-        for name in ("one_match", "two_matches"):
-            plans.append(self.ask(worker, "explain", name, parameters(name, self.meta)[0])["plan"])
+        worker = self.worker("memoradb", self.home / "memoradb")
+        worker.call("open", self.meta["vertices"][0])
+        plans = [worker.call("explain", name, parameters(name, self.meta)[0]) for name in ("one_match", "two_matches")]
+        worker.stop()
         physical = [plan.partition("Physical plan")[2].partition("Rules that fired")[0] for plan in plans]
         shapes = [re.findall(r"^ *([A-Z]\w+)", plan, re.MULTILINE) for plan in physical]
         if shapes[0] != shapes[1]:
@@ -240,7 +247,7 @@ class Run:
 
     # --- the table
 
-    def tell(self, operation: str) -> None:
+    def print_progress(self, operation: str) -> None:
         shown = [f"{name} {found:.4g}" for name in self.names if (found := self.median(name, operation)) is not None]
         print(f"{time.strftime('%H:%M:%S')} {operation}: {', '.join(shown)} ms", flush=True)
 
@@ -254,7 +261,7 @@ class Run:
         for name in self.names:
             if name in ("memoradb", "floor"):
                 continue
-            found = None if plan == "warm" else self.median(name, operation, "fresh")
+            found = self.median(name, operation, plan) or self.median(name, operation, "fresh")
             found = found or self.median(name, operation)
             if found is not None:
                 peers[name] = round(found * scale, 5)
@@ -276,8 +283,6 @@ class Run:
         )
 
     def rows(self) -> list[EngineRow]:
-        from engine_workload import OPERATIONS, TITLES
-
         found = []
         for operation in OPERATIONS:
             title = TITLES.get(operation.name, operation.name)
@@ -364,50 +369,23 @@ def main() -> None:
     parser.add_argument("--sizes", default="10000,100000,1000000", help="persons, for growth")
     parser.add_argument("--publish", action=argparse.BooleanOptionalAction, default=True, help="write the figures")
     options = parser.parse_args()
-    if not SHARED.exists():
-        sys.exit("The benchmark's data and peers live in ../shared/bench, which is not here.")
-    python = peer_python()
-    if Path(sys.prefix).resolve() != python.parents[1].resolve():
-        # Everything runs in the peers' environment, which has this checkout too.
-        sys.exit(subprocess.run([python, *sys.argv]).returncode)
+    require_peers(options.engines.split(","))
     run(options)
 
 
 def run(options: argparse.Namespace) -> None:
-    from engine_workload import OPERATIONS
-
     wanted = [name for name in options.only.split(",") if name] or list(SECTIONS)
     unknown = set(wanted) - {*SECTIONS, *(o.name for o in OPERATIONS)}
     if unknown:
         sys.exit(f"No section or question is called {', '.join(sorted(unknown))}.")
-    chosen = [o for o in OPERATIONS if o.section in wanted or o.name in wanted]
-    bench = Run(options)
-    missing = [name for name in bench.names if not (bench.home / name).exists()]
-    if "load" in wanted:
-        bench.load(min(options.rounds, LOAD_ROUNDS))
-    elif missing and (chosen or "open" in wanted):
-        others, bench.names = bench.names, missing
-        bench.load(1)
-        bench.names = others
-        bench.times.clear()
-        bench.cpus.clear()
-    if "open" in wanted:
-        bench.open(options.rounds)
+    bench = Run(options, [name for name in ENGINES if name in options.engines.split(",")])
+    bench.measure(wanted)
     extra: dict[str, Any] = {"persons": options.persons, "rounds": options.rounds}
-    reads = [o for o in chosen if o.section != "writes"]
-    if reads:
-        bench.start(bench.home)
-        bench.read(reads)
-        if "matches" in wanted:
-            extra["same_plan"] = bench.same_plan()
-        bench.stop()
-    if writes := [o for o in OPERATIONS if o.section == "writes" and (o in chosen)]:
-        bench.write(writes)
+    if "matches" in wanted:
+        extra["same_plan"] = bench.same_plan()
     rows = bench.rows()
     others: list[Row] = []
     if "growth" in wanted:
-        import engine_growth
-
         sizes = tuple(map(int, options.sizes.split(",")))
         found = engine_growth.growth(options.rounds, options.budget, sizes)
         others, extra["growth"] = found
@@ -430,8 +408,6 @@ def run(options: argparse.Namespace) -> None:
 
 
 def place(operation: str) -> int:
-    from engine_workload import OPERATIONS
-
     names = [o.name for o in OPERATIONS]
     return names.index(operation) if operation in names else len(names)
 

@@ -1,154 +1,149 @@
-"""One engine in a process of its own, which times itself: what travels between processes is in no figure.
-
-The driver's side is ``Peer`` of ``../shared/bench/compare.py``; this is the other end of its pipe.
-"""
+"""Runs one engine in its own process. The process times itself, so no figure includes the pipe to the driver."""
 
 from __future__ import annotations
 
-import gc
 import hashlib
 import importlib
 import multiprocessing
-import pkgutil
+import shutil
 import signal
 import sys
 import time
 import traceback
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
-from engine_workload import SHARED, Parameters, engine
+import pyarrow.parquet  # noqa: F401 - imported here so that load times exclude it
+from engines import Parameters
+from parts import SOURCE, resident_bytes
 
-from compare import Peer  # pyright: ignore[reportMissingImports]  # isort: skip
-from peers import workload  # pyright: ignore[reportMissingImports]  # isort: skip
-from peers.base import Unsupported  # pyright: ignore[reportMissingImports]  # isort: skip
-
-# ``compare`` puts its folder first, where a module has the name of one of ours: new processes inherit the order.
-sys.path.remove(str(SHARED.resolve()))
-sys.path.append(str(SHARED))
-
-ROWS_SENT = 200
-"""Larger answers are compared by their hash."""
-
-PACKAGES = ("core", "grammar", "storage", "memql", "bulk", "result", "database")
-"""What an embedded database may import in the course of its life."""
+ROWS_SENT_MAX = 200
+"""Results with more rows are compared by their hash."""
+TIMEOUT_S = 900
 
 
-class Worker(Peer):
-    """The driver's handle of one engine's process."""
+class WorkerError(Exception):
+    """A request failed, timed out, or killed the worker."""
 
-    def start(self) -> None:
+
+class Worker:
+    """The driver's handle on an engine process, which imports MemoraDB from ``source``."""
+
+    def __init__(self, engine: str, path: Path, source: Path = SOURCE) -> None:
         context = multiprocessing.get_context("spawn")
-        self.pipe, other = context.Pipe()
-        arguments = (self.name, self.path, self.threads, other)
-        self.proc = context.Process(target=serve, args=arguments, daemon=True)
-        self.proc.start()
+        self._pipe, other = context.Pipe()
+        self._process = context.Process(target=_serve, args=(engine, path, source, other), daemon=True)
+        self._process.start()
         other.close()
 
-
-def import_all(name: str) -> None:
-    """Whatever the engine would import later, and not at the expense of the first question."""
-    import numpy  # noqa: F401
-    import pyarrow.parquet  # noqa: F401  # pyright: ignore[reportMissingImports]
-
-    if name != "memoradb":
-        importlib.import_module({"sqlite": "sqlite3", "floor": "numpy"}.get(name, name))
-        return
-    import memoradb
-
-    for found in pkgutil.walk_packages(memoradb.__path__, "memoradb."):
-        if found.name.split(".")[1] in PACKAGES:
-            importlib.import_module(found.name)
-
-
-def resident_bytes() -> int:
-    """Of this process, now."""
-    gc.collect()
-    status = Path("/proc/self/status").read_text("ascii")
-    return next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmRSS")) * 1024
-
-
-def digest(rows: list[tuple[Any, ...]]) -> object:
-    """An answer as what may be compared: free of order, tolerant of float's last digits."""
-    found = workload.canon(rows)
-    if len(found) <= ROWS_SENT:
-        return found
-    return [len(found), hashlib.sha256(repr(found).encode()).hexdigest()]
-
-
-def timed(
-    database: Any, operation: str, sets: list[Parameters], budget: float, kind: str
-) -> tuple[list[float], list[float]]:
-    """Seconds and CPU seconds of each call, until the budget is used up; once at least.
-
-    ``kind``: ``warm``, the same text again with parameters; ``fresh``, a text that no cache has seen, its parameters
-    written into it; ``new``, the same after all plans were forgotten.
-    """
-    times, cpus = [], []
-    spent = 0.0
-    run = database.run
-    for values in sets:
-        if kind == "new":
-            database.db.query_engine.forget_plans()
-        name, arguments, fresh = database.ready(operation, values, kind != "warm")
-        cpu, started = time.process_time(), time.perf_counter()
-        run(name, arguments, fresh)
-        seconds = time.perf_counter() - started
-        cpus.append(time.process_time() - cpu)
-        times.append(seconds)
-        spent += seconds
-        if spent > budget:
-            break
-    return times, cpus
-
-
-def serve(name: str, path: str, threads: int | None, pipe: Any) -> None:
-    """Answer the driver until it says ``quit``."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    database: Any = None
-    while True:
-        message = pipe.recv()
-        what = message[0]
+    def call(self, method: str, *arguments: Any) -> Any:
+        """Call a method of ``Service`` in the worker and return its result."""
         try:
-            if what == "load":
-                import_all(name)
-                database = engine(name)(path, threads)
-                cpu, started = time.process_time(), time.perf_counter()
-                database.load(message[1])
-                out = {
-                    "seconds": time.perf_counter() - started,
-                    "cpu": time.process_time() - cpu,
-                    "disk": database.disk_bytes(),
-                }
-            elif what == "open":
-                import_all(name)
-                database = engine(name)(path, threads)
-                before, cpu, started = resident_bytes(), time.process_time(), time.perf_counter()
-                database.open()
-                opened = time.perf_counter()
-                database.run(message[1], message[2])
-                done = time.perf_counter()
-                out = {"open": opened - started, "first": done - opened, "seconds": done - started}
-                out |= {"cpu": time.process_time() - cpu, "version": database.version(), "resident": before}
-            elif what == "answers":
-                _, operation, sets = message
-                rows = [database.run(operation, values) for values in sets]
-                out = {"answers": [digest(database.plain(answer)) for answer in rows]}
-            elif what == "time":
-                times, cpus = timed(database, *message[1:])
-                out = {"times": times, "cpus": cpus}
-            elif what == "explain":
-                out = {"plan": database.db.execute("EXPLAIN " + database.texts[message[1]], message[2]).summary.plan}
-            elif what == "resident":
-                out = {"bytes": resident_bytes()}
-            elif what == "close":
-                database.close()
-                out = {}
-            else:
-                pipe.send({"ok": True})
-                return
-            pipe.send({"ok": True, **out})
-        except Unsupported as error:
-            pipe.send({"ok": False, "unsupported": True, "error": f"does not answer {error}"})
-        except BaseException as error:
-            pipe.send({"ok": False, "error": f"{type(error).__name__}: {error}"[:500], "trace": traceback.format_exc()})
+            self._pipe.send((method, arguments))
+            if not self._pipe.poll(TIMEOUT_S):
+                self._process.kill()
+                raise WorkerError(f"no reply within {TIMEOUT_S} s")
+            reply = self._pipe.recv()
+        except (EOFError, OSError) as error:
+            raise WorkerError("the worker died") from error
+        if isinstance(reply, WorkerError):
+            raise reply
+        return reply
+
+    def stop(self) -> None:
+        """Close the database and end the process."""
+        if self._process.is_alive():
+            self.call("close")
+        self._process.kill()
+        self._process.join()
+
+
+class Service:
+    """The requests that a worker answers. Times are in seconds."""
+
+    def __init__(self, engine: str, path: Path) -> None:
+        self.engine = importlib.import_module(f"engines.{engine}").Adapter(path)
+        self.is_open = False
+
+    def load(self, data: Path) -> dict[str, float]:
+        """Replace the database by a new one loaded from ``data``."""
+        shutil.rmtree(self.engine.path, ignore_errors=True)
+        self.engine.path.mkdir(parents=True)
+        cpu, started = time.process_time(), time.perf_counter()
+        self.engine.load(data)
+        found = {"seconds": time.perf_counter() - started, "cpu": time.process_time() - cpu}
+        return found | {"disk": sum(f.stat().st_blocks * 512 for f in self.engine.path.rglob("*") if f.is_file())}
+
+    def open(self, person: int) -> dict[str, Any]:
+        """Open the database and run one point read. ``resident`` is the memory in use before opening."""
+        before, cpu, started = resident_bytes(), time.process_time(), time.perf_counter()
+        self.engine.open()
+        self.engine.run("point", {"id": person})
+        found = {"seconds": time.perf_counter() - started, "cpu": time.process_time() - cpu}
+        self.is_open = True
+        return found | {"version": self.engine.version, "resident": before}
+
+    def close(self) -> None:
+        if self.is_open:
+            self.engine.close()
+
+    def answers(self, operation: str, sets: list[Parameters]) -> list[object]:
+        """Return the result for each parameter set, normalised to ignore row order and the last digits of floats."""
+        found: list[object] = []
+        for values in sets:
+            result = self.engine.run(operation, values)
+            rows = sorted(repr([_rounded(self.engine.comparable(value)) for value in row]) for row in result)
+            is_small = len(rows) <= ROWS_SENT_MAX
+            found.append(rows if is_small else [len(rows), hashlib.sha256(repr(rows).encode()).hexdigest()])
+        return found
+
+    def measure(
+        self, operation: str, sets: list[Parameters], budget: float, plan: str
+    ) -> tuple[list[float], list[float]]:
+        """Return the wall and CPU time of each call, stopping after the call that exhausts ``budget``.
+
+        ``plan`` is ``warm``, ``fresh`` or ``new``, as defined in ``bench/engine.py``.
+        """
+        times, cpus = [], []
+        run, fresh = self.engine.run, plan != "warm"
+        for values in sets:
+            if plan == "new":
+                self.engine.db.query_engine.forget_plans()
+            name, arguments = self.engine.inline(operation, values) if fresh else (operation, values)
+            cpu, started = time.process_time(), time.perf_counter()
+            run(name, arguments, fresh)
+            seconds = time.perf_counter() - started
+            cpus.append(time.process_time() - cpu)
+            times.append(seconds)
+            budget -= seconds
+            if budget < 0:
+                break
+        return times, cpus
+
+    def explain(self, operation: str, values: Parameters) -> str:
+        return self.engine.db.execute(f"EXPLAIN {self.engine.texts[operation]}", values).summary.plan
+
+    def resident(self) -> int:
+        return resident_bytes()
+
+
+def _rounded(value: Any) -> Any:
+    if hasattr(value, "item"):  # a numpy scalar
+        value = value.item()
+    if isinstance(value, float | Decimal):
+        return int(value) if value == int(value) else float(f"{value:.9g}")
+    return value
+
+
+def _serve(engine: str, path: Path, source: Path, pipe: Any) -> None:
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    assert "memoradb" not in sys.modules, "the driver must not import memoradb, or `source` would have no effect"
+    sys.path.insert(0, str(source))
+    service = Service(engine, path)
+    while True:
+        method, arguments = pipe.recv()
+        try:
+            pipe.send(getattr(service, method)(*arguments))
+        except Exception:
+            pipe.send(WorkerError(traceback.format_exc()))

@@ -1,22 +1,12 @@
-"""The questions of ``bench/engine.py``: texts, parameters, peers and targets, and the engines that answer them.
-
-What ``../shared/bench`` has is used as it is; what it lacks (2-hop variants, scans, sorts, whole columns, returned
-paths, pairs of MATCH) is added here for every engine.
-"""
+"""The operations of the query benchmarks: their sections, targets, peers and parameters."""
 
 from __future__ import annotations
 
-import re
-import sys
+import random
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
-SHARED = Path(__file__).parents[2] / "shared" / "bench"
-sys.path.append(str(SHARED))
-
-Parameters = dict[str, Any]
-Rows = list[tuple[Any, ...]]
+from engines import Parameters
 
 
 @dataclass(frozen=True)
@@ -32,25 +22,25 @@ class Operation:
     is_write: bool = False
 
 
-GRAPH, ALL, SMALL = ("ladybug", "duckdb"), ("ladybug", "duckdb", "sqlite"), ("ladybug", "sqlite", "duckdb")
+COLUMNAR, ALL = ("ladybug", "duckdb"), ("ladybug", "duckdb", "sqlite")
 
 OPERATIONS = (
-    *(Operation(f"q{i}", "queries", None, GRAPH) for i in range(1, 10)),
-    Operation("point", "point", 0.015, SMALL, 400),
-    Operation("hop1", "point", 0.04, SMALL, 400),
-    Operation("hop2", "point", 0.15, SMALL, 400),
+    *(Operation(f"q{i}", "queries", None, COLUMNAR) for i in range(1, 10)),
+    Operation("point", "point", 0.015, ALL, 400),
+    Operation("hop1", "point", 0.04, ALL, 400),
+    Operation("hop2", "point", 0.15, ALL, 400),
     Operation("var13", "paths", 1.0, ALL, 100),
     Operation("paths13", "paths", 15.0, ("ladybug",), 10),
     Operation("sp", "paths", 0.7, ALL, 100),
     Operation("tri", "paths", 20.0, ALL, 10),
-    Operation("two_hop", "twohop", 5.0, GRAPH),
-    Operation("two_hop_ends", "twohop", 20.0, GRAPH),
-    Operation("two_hop_grouped", "twohop", 60.0, GRAPH),
-    Operation("two_hop_flat", "twohop", 1_500.0, GRAPH, 1),
-    Operation("scan", "scans", 1.0, GRAPH),
-    Operation("contains", "scans", 2.0, GRAPH),
-    Operation("top", "scans", 2.0, GRAPH),
-    Operation("group_by_name", "scans", 1.0, GRAPH),
+    Operation("two_hop", "twohop", 5.0, COLUMNAR),
+    Operation("two_hop_ends", "twohop", 20.0, COLUMNAR),
+    Operation("two_hop_grouped", "twohop", 60.0, COLUMNAR),
+    Operation("two_hop_flat", "twohop", 1_500.0, COLUMNAR, 1),
+    Operation("scan", "scans", 1.0, COLUMNAR),
+    Operation("contains", "scans", 2.0, COLUMNAR),
+    Operation("top", "scans", 2.0, COLUMNAR),
+    Operation("group_by_name", "scans", 1.0, COLUMNAR),
     Operation("columns", "scans", 60.0, ALL, 5),
     Operation("one_match", "matches", None, ("ladybug",), 3),
     Operation("two_matches", "matches", None, ("ladybug",), 3),
@@ -62,6 +52,9 @@ OPERATIONS = (
     Operation("sum_age", "writes", 2.2, ALL, 5),
 )
 """In the order in which they run: reads first. The last three read what the writes left behind."""
+
+SOCIAL_READS = (*(f"q{i}" for i in range(1, 10)), "point", "hop1", "hop2", "var13", "sp", "tri")
+"""The reads of ``bench/social.py``, which every peer can run."""
 
 TITLES = {
     "point": "point read",
@@ -90,108 +83,50 @@ TITLES = {
     "sum_age": "sum of a property right after writes",
 }
 
-_TWO_HOPS = "MATCH (a:Person)-[:FOLLOWS]->(b:Person)-[:FOLLOWS]->(c:Person)"
-_PAIRS = "RETURN count(*) AS n, sum(a.age + b.age) AS ages"
-
-CYPHER = {
-    "paths13": "MATCH p = (a:Person {id: $id})-[:FOLLOWS*1..3]->(b:Person) RETURN p",
-    "two_hop": f"{_TWO_HOPS} RETURN count(*) AS n",
-    "two_hop_ends": f"{_TWO_HOPS} WHERE a.age < $young AND c.age > $old RETURN count(*) AS n",
-    "two_hop_grouped": f"{_TWO_HOPS} RETURN c.id AS id, count(*) AS n ORDER BY n DESC, id LIMIT 10",
-    "two_hop_flat": f"{_TWO_HOPS} WHERE a.age < c.age RETURN count(*) AS n",
-    "scan": "MATCH (p:Person) WHERE p.age > $age RETURN count(*) AS n, avg(p.age) AS a",
-    "contains": "MATCH (p:Person) WHERE p.name CONTAINS $part RETURN count(*) AS n",
-    "top": "MATCH (p:Person) RETURN p.age AS age, p.name AS name ORDER BY age DESC, name LIMIT 10",
-    "group_by_name": "MATCH (p:Person) RETURN p.name AS name, count(*) AS n ORDER BY n DESC, name LIMIT 10",
-    "columns": "MATCH (p:Person) RETURN p.id, p.name, p.age",
-    "one_match": f"UNWIND $rows AS r MATCH (a:Person {{id: r.a}}), (b:Person {{id: r.b}}) {_PAIRS}",
-    "two_matches": f"UNWIND $rows AS r MATCH (a:Person {{id: r.a}}) MATCH (b:Person {{id: r.b}}) {_PAIRS}",
+_FIXED_PARAMETERS: dict[str, list[Parameters]] = {
+    "q3": [{"country": "United States"}],
+    "q4": [{"lo": 30, "hi": 40}],
+    "q5": [{"interest": "fine dining", "gender": "male", "city": "London", "country": "United Kingdom"}],
+    "q6": [{"interest": "tennis", "gender": "female"}],
+    "q7": [{"country": "United States", "lo": 23, "hi": 30, "interest": "photography"}],
+    "q9": [{"age_1": 50, "age_2": 25}],
+    "two_hop_ends": [{"young": 40, "old": 30}],
+    "scan": [{"age": age} for age in (30, 35, 40)],
+    "contains": [{"part": part} for part in ("ar", "Mer", "x")],
 }
-
-LADYBUG = {
-    # The dialect's own word for paths that use no relationship twice, which is what openCypher means.
-    "paths13": "MATCH p = (a:Person {id: $id})-[:FOLLOWS* TRAIL 1..3]->(b:Person) RETURN p",
-}
-
-_JOINED = "follows f JOIN follows g ON g.src = f.dst"
-_ENDS = f"{_JOINED} JOIN person a ON a.id = f.src JOIN person c ON c.id = g.dst"
-
-SQL = {
-    "two_hop": f"SELECT count(*) FROM {_JOINED}",
-    "two_hop_ends": f"SELECT count(*) FROM {_ENDS} WHERE a.age < $young AND c.age > $old",
-    "two_hop_grouped": f"SELECT g.dst, count(*) AS n FROM {_JOINED} GROUP BY g.dst ORDER BY n DESC, g.dst LIMIT 10",
-    "two_hop_flat": f"SELECT count(*) FROM {_ENDS} WHERE a.age < c.age",
-    "scan": "SELECT count(*), avg(age) FROM person WHERE age > $age",
-    "contains": "SELECT count(*) FROM person WHERE contains(name, $part)",
-    "top": "SELECT age, name FROM person ORDER BY age DESC, name LIMIT 10",
-    "group_by_name": "SELECT name, count(*) AS n FROM person GROUP BY name ORDER BY n DESC, name LIMIT 10",
-    "columns": "SELECT id, name, age FROM person",
-}
-
-TEXTS = {"memoradb": CYPHER, "ladybug": CYPHER | LADYBUG, "duckdb": SQL, "sqlite": SQL}
+_FIRST_NEW_ID = 10_000_000
+_BATCH_ROWS = 10_000
 
 
 def parameters(operation: str, meta: dict[str, Any]) -> list[Parameters]:
-    """The parameter sets of a read: the same for every engine, used in turn."""
-    from peers import workload  # pyright: ignore[reportMissingImports]
-
+    """Return the parameter sets of a read, which every engine cycles through."""
     vertices = meta["vertices"]
-    if operation == "paths13":
-        return [{"id": v} for v in vertices]
-    if operation == "two_hop_ends":
-        return [{"young": 40, "old": 30}]
-    if operation == "scan":
-        return [{"age": age} for age in (30, 35, 40)]
-    if operation == "contains":
-        return [{"part": part} for part in ("ar", "Mer", "x")]
-    if operation in ("one_match", "two_matches"):
-        return [{"rows": [{"a": v, "b": w} for v, w in zip(vertices, vertices[7:] + vertices[:7], strict=True)]}]
-    return workload.params(operation, meta)
+    match operation:
+        case "point" | "hop1" | "hop2" | "var13" | "paths13":
+            return [{"id": v} for v in vertices]
+        case "sp":
+            return [{"a": a, "b": b} for a, b in meta["pairs"]]
+        case "tri":
+            return [{"city": city["id"]} for city in meta["big_cities"][:10]]
+        case "one_match" | "two_matches":
+            return [{"rows": [{"a": v, "b": w} for v, w in zip(vertices, vertices[7:] + vertices[:7], strict=True)]}]
+    return _FIXED_PARAMETERS.get(operation, [{}])
 
 
-def write_parameters(operation: str, number: int, call: int) -> Parameters:
-    """Those of one call of a write: ids never come twice."""
-    from peers import workload  # pyright: ignore[reportMissingImports]
-
-    return workload.write_params(operation, number, call)
-
-
-def literal(value: object) -> str:
-    """A number or string as Cypher and SQL both write it."""
-    return "'" + value.replace("'", "''") + "'" if isinstance(value, str) else repr(value)
-
-
-def engine(name: str) -> type[Any]:
-    """The adapter of one engine, which also knows the questions of this benchmark."""
-    if name == "floor":
-        from engine_floors import Floor
-
-        return Floor
-    import peers  # pyright: ignore[reportMissingImports]
-
-    base = peers.get(name)
-
-    class Adapter(base):
-        texts = base.texts | TEXTS[name]
-
-        def ready(self, operation: str, values: Parameters, fresh: bool) -> tuple[str, Parameters, bool]:
-            """What ``run`` takes: a fresh text has its parameters as literals, and a comment that no cache has seen."""
-            if not fresh or "rows" in values:
-                return operation, values, fresh
-            text = re.sub(r"\$(\w+)", lambda found: literal(values[found[1]]), self.texts[operation])
-            self.texts["fresh"] = text
-            return "fresh", {}, True
-
-        def plain(self, rows: Rows) -> Rows:
-            """Rows whose values are the same in every engine: paths as the ids of their nodes."""
-            return [tuple(map(_plain, row)) for row in rows]
-
-    return Adapter
-
-
-def _plain(value: Any) -> Any:
-    if isinstance(value, dict) and "_NODES" in value:
-        return tuple(node["id"] for node in value["_NODES"])
-    if hasattr(value, "relationships"):
-        return tuple(node.properties["id"] for node in value.nodes)
-    return value
+def write_parameters(operation: str, round_number: int, call: int) -> Parameters:
+    """Return the parameters of one call of a write. The ids of new nodes never repeat."""
+    first, batch = 2 * _FIRST_NEW_ID + round_number * 1_000_000 + call * _BATCH_ROWS, range(_BATCH_ROWS)
+    match operation:
+        case "create1":
+            key = _FIRST_NEW_ID + round_number * 100_000 + call
+            return {"id": key, "name": f"New {call}", "gender": "female", "age": 30 + call % 20}
+        case "batch_nodes":
+            rows = [{"id": first + i, "name": f"Batch {i}", "gender": "male", "age": 20 + i % 50} for i in batch]
+        case "batch_edges":  # a ring over the nodes created in this round, so there are no duplicates
+            rows = [{"a": first + i, "b": first + (i + 1 + call) % _BATCH_ROWS} for i in batch]
+        case "update1k":
+            keys = random.Random(round_number * 1000 + call).sample(range(1, 2001), 1000)
+            rows = [{"id": key, "age": 20 + (key * 7 + call) % 50} for key in keys]
+        case _:
+            raise KeyError(operation)
+    return {"rows": rows}

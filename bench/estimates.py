@@ -2,7 +2,7 @@
 
     .venv/bin/python bench/estimates.py [--data DIRECTORY] [--persons 100000] [--worst 15] [--json FILE]
 
-The data directory is one of ``make bench-social`` (``.cache/social-N/work/memoradb/db``); it is copied first. Each
+The data directory is one of ``make bench-social`` (``.cache/loaded-N/memoradb/db``); it is copied first. Each
 query runs once with PROFILE on a plan that no run has corrected. The q-error is the factor by which the estimated rows
 are off, in either direction, less than one row being one (Moerkotte et al. 2009).
 """
@@ -19,11 +19,14 @@ from pathlib import Path
 from statistics import median
 from typing import Any
 
+from engine_workload import SOCIAL_READS
+from engine_workload import parameters as parameter_sets
+from engines.queries import CYPHER
+from parts import CACHE
+from social_graph import data_set
+
 import memoradb
 from memoradb.memql.optimize.feedback import Feedback
-
-ROOT = Path(__file__).parents[1]
-SHARED = ROOT.parent / "shared" / "bench"
 
 OWN: dict[str, tuple[str, dict[str, Any]]] = {
     "age equals": ("MATCH (p:Person) WHERE p.age = 30 RETURN count(*)", {}),
@@ -92,18 +95,13 @@ OWN: dict[str, tuple[str, dict[str, Any]]] = {
 }  # fmt: skip
 """Queries of our own: access paths, joins, groups and subqueries that the bench's do not have."""
 
-MORE = {"tri": "triangles", "var13": "distinct ends", "sp": "shortest path"}
 
-
-def bench_queries() -> Iterator[tuple[str, str, dict[str, Any]]]:
+def bench_queries(persons: int) -> Iterator[tuple[str, str, dict[str, Any]]]:
     """The bench's reads, each with some of its parameters."""
-    sys.path.insert(0, str(SHARED))
-    from peers import workload  # pyright: ignore[reportMissingImports]
-
-    meta = json.loads(next((ROOT / ".cache").glob("social-100000/data/meta.json")).read_text("utf-8"))
-    for name in workload.READS:
-        for number, parameters in enumerate(workload.params(name, meta)[:3]):
-            yield f"{name}.{number}", workload.CYPHER[name], parameters
+    _, meta = data_set(persons)
+    for name in SOCIAL_READS:
+        for number, parameters in enumerate(parameter_sets(name, meta)[:3]):
+            yield f"{name}.{number}", CYPHER[name], parameters
 
 
 def operators(node: dict[str, Any]) -> Iterator[dict[str, Any]]:
@@ -139,7 +137,7 @@ def main() -> None:
     parser.add_argument("--only")
     parser.add_argument("--plans", action="store_true")
     options = parser.parse_args()
-    data = options.data or ROOT / ".cache" / f"social-{options.persons}" / "work" / "memoradb" / "db"
+    data = options.data or CACHE / f"loaded-{options.persons}" / "memoradb" / "db"
     if not data.exists():
         sys.exit(f"There is no data directory {data}: run `make bench-social` first, or give --data.")
     found: list[tuple[float, str, dict[str, Any]]] = []
@@ -147,7 +145,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as copy:
         shutil.copytree(data, Path(copy) / "db")
         with memoradb.open(Path(copy) / "db") as database:
-            for name, text, parameters in (*bench_queries(), *((n, q, p) for n, (q, p) in OWN.items())):
+            for name, text, parameters in (*bench_queries(options.persons), *((n, q, p) for n, (q, p) in OWN.items())):
                 if options.only and options.only not in name:
                     continue
                 database.query_engine.preparation.feedback = Feedback()  # what a run has shown corrects no other's

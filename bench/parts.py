@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+import compileall
+import gc
 import json
 import os
 import shutil
 import subprocess
 import sys
 from collections.abc import Callable
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-CACHE = Path(__file__).parents[1] / ".cache"
+ROOT = Path(__file__).resolve().parents[1]
+SOURCE = ROOT / "src"
+CACHE = ROOT / ".cache"
+PEER_PACKAGES = ("duckdb", "ladybug")
 PARTS: dict[str, Callable[..., Any]] = {}
 """By name; the result travels as JSON."""
 
@@ -55,3 +61,37 @@ def home(name: str) -> Path:
     path.unlink(missing_ok=True)
     path.parent.mkdir(parents=True, exist_ok=True)
     return path
+
+
+def resident_bytes() -> int:
+    """Return the resident set size of this process after a garbage collection."""
+    gc.collect()
+    status = Path("/proc/self/status").read_text("ascii")
+    return next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmRSS")) * 1024
+
+
+def peer_python() -> Path:
+    """Return the interpreter of a virtual environment with the peers and this checkout, creating it on first use."""
+    venv = CACHE / "peers"
+    python = venv / ("Scripts" if os.name == "nt" else "bin") / "python"
+    if not (venv / "made").exists():
+        subprocess.run([sys.executable, "-m", "venv", venv], check=True)
+        pip = [python, "-m", "pip", "install", "-q", "--disable-pip-version-check"]
+        subprocess.run([*pip, "-e", f"{ROOT}[arrow]", *PEER_PACKAGES], check=True)
+        (venv / "made").touch()
+    return python
+
+
+def require_peers(engines: list[str]) -> None:
+    """Restart this program in the peers' environment if one of ``engines`` is not installed in the current one."""
+    if any(name in PEER_PACKAGES and find_spec(name) is None for name in engines):
+        python = peer_python()
+        if Path(sys.prefix).resolve() != python.parents[1].resolve():
+            sys.exit(subprocess.run([python, *sys.argv]).returncode)
+
+
+def compile_source(source: Path) -> None:
+    """Compile MemoraDB to bytecode, as installing it would, so that start times exclude compilation."""
+    package = source / "memoradb"
+    for folder in (package, *filter(Path.is_symlink, package.iterdir())):
+        compileall.compile_dir(folder.resolve(), quiet=1)

@@ -9,13 +9,11 @@ Every section runs in processes of its own. Peers (SQLite of Python, Ladybug, Du
 from __future__ import annotations
 
 import argparse
-import compileall
 import ctypes
 import itertools
 import json
 import os
 import shutil
-import signal
 import sqlite3
 import statistics
 import subprocess
@@ -23,24 +21,92 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import fields
+from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
 
-from parts import CACHE, alone, command, finish, home, part, run_part
+from parts import (
+    CACHE,
+    SOURCE,
+    alone,
+    command,
+    compile_source,
+    finish,
+    home,
+    part,
+    peer_python,
+    resident_bytes,
+    run_part,
+)
 from report import RESULTS, ROUNDS, Row, alternate, calibration, median_us, publish
 
-ROOT = Path(__file__).parents[1]
-SHIM = ROOT.parent / "shared" / "bench" / "fsync_shim.c"
+SHIM = Path(__file__).with_name("fsync_shim.c")
 NODES, RELATIONSHIPS = 1_000_000, 10_000_000
 FILE = "storage.py"
 INSERT = "CREATE (:Person {id: $id, name: $name, age: $age})"
-SECTIONS: dict[str, Callable[[], list[Row]]] = {}
 
 
-def section(work: Callable[[], list[Row]]) -> Callable[[], list[Row]]:
-    SECTIONS[work.__name__] = work
+@dataclass(frozen=True)
+class Setup:
+    """What a section measures and how thoroughly. ``bench/against.py`` overrides the defaults."""
+
+    fixtures: Path
+    """The folder that caches input files and prepared databases."""
+    source: Path = SOURCE
+    fixture_source: Path = SOURCE
+    """The version of MemoraDB that writes the prepared databases."""
+    rounds: int = ROUNDS
+    with_peers: bool = True
+    scale: float = 1.0
+    """Factor applied to all data sizes."""
+
+    def size(self, full: int) -> int:
+        return int(full * self.scale)
+
+    def run(self, name: str, *arguments: object, **env: str) -> Any:
+        """Run a part in a new process that imports MemoraDB from ``source``."""
+        return alone(FILE, name, *arguments, env={"PYTHONPATH": str(self.source), **env})
+
+    def fixture(self, name: str, *arguments: object) -> str:
+        """Return the folder that the part ``name`` fills, running the part on first use."""
+        path = self.fixtures / name
+        if not path.exists():
+            unfinished = home("unfinished")
+            alone(FILE, name, str(unfinished), *arguments, env={"PYTHONPATH": str(self.fixture_source)})
+            self.fixtures.mkdir(parents=True, exist_ok=True)
+            unfinished.rename(path)
+        return str(path)
+
+    def large_database(self) -> str:
+        """Return a cleanly closed database of 1M nodes and 10M relationships."""
+        return self.fixture("make_large", self.size(NODES), self.size(RELATIONSHIPS))
+
+    def peer(self, name: str, *arguments: object, rounds: int = 3) -> float:
+        """Return the median result of a part of ``storage_peers.py``, or 0 if the peer is off or unavailable."""
+        if not self.with_peers:
+            return 0.0
+        try:
+            python = str(peer_python())
+            return statistics.median(alone("storage_peers.py", name, *arguments, python=python) for _ in range(rounds))
+        except subprocess.CalledProcessError as error:
+            print(f"No figure of {name}: {error}", file=sys.stderr)
+            return 0.0
+
+
+Section = Callable[[Setup], list[Row]]
+SECTIONS: dict[str, Section] = {}
+
+
+def section(work: Section) -> Section:
+    SECTIONS[work.__name__.rstrip("_")] = work
     return work
+
+
+def working_copy(database: str) -> str:
+    """Copy a prepared database, and flush the copy so that its write-back does not disturb the measurement."""
+    folder = shutil.copytree(database, home("copy"))
+    os.sync()
+    return str(folder)
 
 
 def person(i: int) -> dict[str, object]:
@@ -51,22 +117,24 @@ def person(i: int) -> dict[str, object]:
 
 
 @section
-def commit() -> list[Row]:
+def commit(setup: Setup) -> list[Row]:
     """Inserts of one client and of 64, durable and not."""
     folder = home("commit")
     folder.mkdir()
-    rows = alone(FILE, "one_client", str(folder))
+    rows = setup.run("one_client", str(folder), setup.rounds)
     found = [Row(*row) for row in rows]
+    if ladybug := setup.peer("ladybug_insert", str(folder / "ladybug"), rounds=1):
+        found.insert(3, Row(found[0].name, found[0].measured, ladybug, "Ladybug"))
     writers: list[dict[str, float]] = []
     relaxed: list[dict[str, float]] = []
     env = {}
     shim = folder / "shim.so"
-    if SHIM.exists() and shutil.which("cc"):
+    if shutil.which("cc"):
         subprocess.run(["cc", "-shared", "-fPIC", "-o", shim, SHIM, "-ldl"], check=True)
         env = {"LD_PRELOAD": str(shim)}
-    for i in range(ROUNDS):
-        writers.append(alone(FILE, "many_clients", str(folder / f"s{i}"), "strict", str(shim), env=env))
-        relaxed.append(alone(FILE, "many_clients", str(folder / f"r{i}"), "relaxed", str(shim), env=env))
+    for i in range(setup.rounds):
+        writers.append(setup.run("many_clients", str(folder / f"s{i}"), "strict", str(shim), **env))
+        relaxed.append(setup.run("many_clients", str(folder / f"r{i}"), "relaxed", str(shim), **env))
     rate, reference = (statistics.median(x["rate"] for x in runs) for runs in (writers, relaxed))
     found.append(Row("64 writers, durable", rate, reference, "the same, relaxed", "commits/s"))
     if env:
@@ -76,7 +144,7 @@ def commit() -> list[Row]:
 
 
 @part
-def one_client(folder: str) -> list[list[object]]:
+def one_client(folder: str, rounds: int) -> list[list[object]]:
     import memoradb
 
     path = Path(folder)
@@ -139,8 +207,8 @@ def one_client(folder: str) -> list[list[object]]:
         "edges": edges,
         "edge": one_edge,
     }
-    found = alternate(works)
-    rows = [
+    found = alternate(works, rounds)
+    return [
         ["durable insert of one node, one client", found["strict"], found["append"], "append + fdatasync"],
         ["durable insert of one node, one client", found["strict"], found["ready"], "the same in a preallocated file"],
         ["durable insert of one node, one client", found["strict"], found["lite"], "SQLite, WAL, FULL"],
@@ -154,10 +222,6 @@ def one_client(folder: str) -> list[list[object]]:
         ],
         ["relationship in a transaction, one by one", found["edge"], found["calibration"], "calibration loop"],
     ]
-    ladybug = peer("ladybug_insert", str(path / "ladybug"))
-    if ladybug is not None:
-        rows.insert(3, ["durable insert of one node, one client", found["strict"], ladybug, "Ladybug"])
-    return rows
 
 
 @part
@@ -167,7 +231,7 @@ def many_clients(folder: str, durability: str, shim: str) -> dict[str, float]:
     threads, each = 64, 60
     database = memoradb.open(folder, durability=durability)
     database.execute(INSERT, person(-1))
-    counter = ctypes.CDLL(shim).shim_fdata if os.path.exists(shim) else lambda: 0
+    counter = ctypes.CDLL(shim).fdatasync_calls if os.path.exists(shim) else lambda: 0
     barrier = threading.Barrier(threads + 1)
 
     def work(n: int) -> None:
@@ -192,25 +256,19 @@ def many_clients(folder: str, durability: str, shim: str) -> dict[str, float]:
 
 
 @section
-def bulk() -> list[Row]:
+def bulk(setup: Setup) -> list[Row]:
     """Relationships from Parquet and CSV, both directions and the key's index built."""
-    folder = home("bulk")
-    folder.mkdir()
-    alone(FILE, "write_files", str(folder))
-    names = ("parquet", "csv")
-    ours = {name: [alone(FILE, "load", str(folder), name) for _ in range(ROUNDS)] for name in names}
+    files = setup.fixture("write_files", setup.size(200_000), setup.size(4_000_000))
     rows = []
-    for name in names:
-        peers = [peer("ladybug_load", str(folder), name) for _ in range(3)]
-        known = [p for p in peers if p]
-        reference = statistics.median(known) if known else 0.0
-        rate = statistics.median(ours[name])
+    for name in ("parquet", "csv"):
+        rate = statistics.median(setup.run("load", files, name) for _ in range(setup.rounds))
+        reference = setup.peer("ladybug_load", files, name)
         rows.append(Row(f"import of relationships from {name.title()}", rate, reference, "Ladybug, COPY", "1/s"))
     return rows
 
 
 @part
-def write_files(folder: str, nodes: int = 200_000, relationships: int = 4_000_000) -> None:
+def write_files(folder: str, nodes: int, relationships: int) -> None:
     import numpy as np
     import pyarrow as pa
     import pyarrow.csv as csv
@@ -225,6 +283,7 @@ def write_files(folder: str, nodes: int = 200_000, relationships: int = 4_000_00
             "since": rng.integers(1990, 2026, relationships),
         }
     )
+    os.mkdir(folder)
     parquet.write_table(people, f"{folder}/people.parquet")
     parquet.write_table(knows, f"{folder}/knows.parquet")
     csv.write_csv(people.rename_columns(["id:ID", "age:int"]), f"{folder}/people.csv")
@@ -235,7 +294,7 @@ def write_files(folder: str, nodes: int = 200_000, relationships: int = 4_000_00
 def load(folder: str, kind: str) -> float:
     import memoradb
 
-    path = f"{folder}/db"
+    path = home("bulk")
     database = memoradb.open(path)
     try:
         if kind == "parquet":
@@ -269,68 +328,52 @@ def load(folder: str, kind: str) -> float:
 
 
 @section
-def open_() -> list[Row]:
+def open_(setup: Setup) -> list[Row]:
     """To the first answer: after a clean close, and after kill -9 with 100 MB of log."""
-    large = large_database()
-    for package in (*filter(Path.is_dir, (ROOT / "src" / "memoradb").iterdir()), ROOT / "src" / "memoradb"):
-        compileall.compile_dir(str(package.resolve()), quiet=1)  # as an installed package is
-    clean = [alone(FILE, "first_answer", str(large)) for _ in range(ROUNDS)]
-    ladybug = [peer("ladybug_open", str(ladybug_database())) for _ in range(3)]
-    killed = home("killed")
+    compile_source(setup.source)
+    large = working_copy(setup.large_database())
+    clean = statistics.median(setup.run("first_answer", large) for _ in range(setup.rounds))
+    peer_database = CACHE / "storage" / "large.ladybug"
+    if not peer_database.exists():
+        setup.peer("ladybug_make", str(peer_database), rounds=1)
+    ladybug = setup.peer("ladybug_open", str(peer_database))
+    killed = setup.fixture("make_killed", setup.large_database(), setup.size(NODES), setup.size(100 << 20))
     crashed, floors = [], []
-    for _ in range(ROUNDS):
-        shutil.rmtree(killed, ignore_errors=True)
-        shutil.copytree(large, killed)
-        os.sync()
-        writer = subprocess.Popen(
-            command(FILE, "write_log", str(killed), 100 << 20),
-            stdout=subprocess.PIPE,
-        )
-        assert writer.stdout is not None
-        writer.stdout.readline()
-        writer.send_signal(signal.SIGKILL)
-        writer.wait()
+    for _ in range(setup.rounds):
+        folder = working_copy(killed)
         started = time.perf_counter()
-        for file in (killed / "log").iterdir():
+        for file in Path(folder, "log").iterdir():
             file.read_bytes()
         floors.append(time.perf_counter() - started)
-        crashed.append(alone(FILE, "first_answer", str(killed)))
-    known = [p for p in ladybug if p]
-    rows = [
-        Row(
-            "open 1M nodes, 10M relationships, to the first answer",
-            statistics.median(clean),
-            statistics.median(known) if known else 0.0,
-            "Ladybug",
-            "s",
-        ),
+        crashed.append(setup.run("first_answer", folder))
+        shutil.rmtree(folder)
+    return [
+        Row("open 1M nodes, 10M relationships, to the first answer", clean, ladybug, "Ladybug", "s"),
         Row("the same after kill -9 with 100 MB of log", statistics.median(crashed), 5.0, "the most asked for", "s"),
         Row("the same", statistics.median(crashed), statistics.median(floors), "reading the log's bytes", "s"),
     ]
-    shutil.rmtree(killed)
-    return rows
-
-
-def large_database() -> Path:
-    """1M nodes and 10M relationships, closed cleanly; made once a format."""
-    path = CACHE / "storage" / "large"
-    if not (path.parent / "large.made").exists():
-        shutil.rmtree(path, ignore_errors=True)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        alone(FILE, "make_large", str(path), RELATIONSHIPS)
-        (path.parent / "large.made").touch()
-    return path
 
 
 @part
-def make_large(folder: str, relationships: int) -> None:
+def make_killed(folder: str, large: str, nodes: int, log_bytes: int) -> None:
+    """Copy the large database, append ``log_bytes`` of log to it, and kill the writing process."""
+    shutil.copytree(large, folder)
+    with subprocess.Popen(command(FILE, "write_log", folder, nodes, log_bytes), stdout=subprocess.PIPE) as writer:
+        assert writer.stdout is not None
+        said = writer.stdout.readline()
+        writer.kill()
+    assert said, "the writer failed"
+
+
+@part
+def make_large(folder: str, nodes: int, relationships: int) -> None:
     import numpy as np
 
     import memoradb
 
     rng: Any = np.random.default_rng(11)
     with memoradb.open(folder) as database:
-        columns: Any = {"id": np.arange(NODES), "age": rng.integers(18, 90, NODES)}
+        columns: Any = {"id": np.arange(nodes), "age": rng.integers(18, 90, nodes)}
         ids = database.import_nodes("Person", columns, key="id")
         if relationships:
             ends: Any = np.asarray(ids)
@@ -350,7 +393,7 @@ def first_answer(folder: str) -> float:
 
 
 @part
-def write_log(folder: str, size: int) -> None:
+def write_log(folder: str, nodes: int, size: int) -> None:
     """Transactions of ten new nodes, ten relationships and ten changes, until there is so much log."""
     import memoradb
 
@@ -358,7 +401,7 @@ def write_log(folder: str, size: int) -> None:
     begun = database.storage.metrics()["log_bytes"]
     i = 0
     while database.storage.metrics()["log_bytes"] - begun < size:
-        rows = [{"id": NODES + 10 * i + k, "old": (i * 7919 + k) % NODES} for k in range(10)]
+        rows = [{"id": nodes + 10 * i + k, "old": (i * 7919 + k) % nodes} for k in range(10)]
         database.execute(
             "UNWIND $rows AS row MATCH (p:Person {id: row.old}) SET p.age = row.id % 90 "
             "CREATE (p)-[:KNOWS]->(:Person {id: row.id, age: 33, name: 'Somebody with a name'})",
@@ -374,9 +417,9 @@ def write_log(folder: str, size: int) -> None:
 
 
 @section
-def pause() -> list[Row]:
+def pause(setup: Setup) -> list[Row]:
     """The longest wait of a reader and of a writer while a checkpoint runs, at 1M nodes."""
-    found = alone(FILE, "pauses", str(large_database()), str(home("pause")))
+    found = setup.run("pauses", working_copy(setup.large_database()), setup.size(NODES), setup.rounds)
     return [
         Row(
             f"longest wait of a {who}, checkpoint running",
@@ -390,22 +433,20 @@ def pause() -> list[Row]:
 
 
 @part
-def pauses(large: str, folder: str) -> dict[str, float]:
+def pauses(folder: str, nodes: int, rounds: int) -> dict[str, float]:
     import memoradb
 
-    shutil.copytree(large, folder)
-    os.sync()  # what the copy left to write must not be waited for by what is measured
     database = memoradb.open(folder, durability="relaxed")
-    keys = itertools.count(NODES)
+    keys = itertools.count(nodes)
     stop = threading.Event()
     longest: dict[str, list[float]] = {}
 
     def read() -> object:
-        return database.execute("MATCH (p:Person {id: $id})-[:KNOWS]->(q) RETURN count(q)", {"id": next(keys) % NODES})
+        return database.execute("MATCH (p:Person {id: $id})-[:KNOWS]->(q) RETURN count(q)", {"id": next(keys) % nodes})
 
     def write() -> object:
         i = next(keys)
-        database.execute("MATCH (p:Person {id: $id}) SET p.age = 1", {"id": i * 7919 % NODES})
+        database.execute("MATCH (p:Person {id: $id}) SET p.age = 1", {"id": i * 7919 % nodes})
         return database.execute(INSERT, person(i))
 
     def loop(work: Callable[[], object], times: list[float]) -> None:
@@ -430,7 +471,7 @@ def pauses(large: str, folder: str) -> dict[str, float]:
             thread.join()
 
     run("warm", lambda: time.sleep(1))
-    for _ in range(ROUNDS):
+    for _ in range(rounds):
         run("without", lambda: time.sleep(2))
         run("with", database.checkpoint)
     database.close()
@@ -442,10 +483,12 @@ def pauses(large: str, folder: str) -> dict[str, float]:
 
 
 @section
-def past() -> list[Row]:
+def past(setup: Setup) -> list[Row]:
     """An old snapshot beside the newest, and AS OF a point 100,000 transactions back."""
-    old = alone(FILE, "old_snapshot", str(large_database()), str(home("old")))
-    back = [alone(FILE, "as_of", str(home("past"))) for _ in range(3)]
+    old = setup.run("old_snapshot", working_copy(setup.large_database()))
+    distance = setup.size(100_000)
+    history = setup.fixture("make_history", distance)
+    back = [setup.run("as_of", working_copy(history), distance) for _ in range(setup.rounds)]
     middle = {key: statistics.median(x[key] for x in back) for key in back[0]}
     return [
         Row("scan of 1M values at an old snapshot, 100,000 changed since", old["old"], old["new"], "the newest", "ms"),
@@ -455,11 +498,9 @@ def past() -> list[Row]:
 
 
 @part
-def old_snapshot(large: str, folder: str) -> dict[str, float]:
+def old_snapshot(folder: str) -> dict[str, float]:
     import memoradb
 
-    shutil.copytree(large, folder)
-    os.sync()  # what the copy left to write must not be waited for by what is measured
     database = memoradb.open(folder, durability="relaxed")
     query = "MATCH (p:Person) RETURN sum(p.age)"
     old = database.begin()
@@ -479,21 +520,30 @@ def old_snapshot(large: str, folder: str) -> dict[str, float]:
 
 
 @part
-def as_of(folder: str) -> dict[str, float]:
+def make_history(folder: str, nodes: int) -> None:
+    """Import ``nodes`` nodes, then insert one and a half times as many, one per transaction."""
     import memoradb
 
     with memoradb.open(folder, durability="relaxed") as database:
-        database.import_nodes("Person", {"id": list(range(100_000)), "age": [30] * 100_000}, key="id")
-        for i in range(150_000):
-            database.execute(INSERT, person(100_000 + i))
+        database.import_nodes("Person", {"id": list(range(nodes)), "age": [30] * nodes}, key="id")
+        for i in range(nodes * 3 // 2):
+            database.execute(INSERT, person(nodes + i))
+
+
+@part
+def as_of(folder: str, distance: int) -> dict[str, float]:
+    import memoradb
+
+    with memoradb.open(None) as warm_up:  # keeps importing the query engine out of the first timing
+        warm_up.execute(INSERT, person(0))
     with memoradb.open(folder) as database:
         query = "MATCH (p:Person) RETURN count(p), max(p.id)"
-        number = database.storage.metrics()["transactions"] - 100_000
+        number = database.storage.metrics()["transactions"] - distance
         past = f"AS OF TRANSACTION {number} {query}"
         started = time.perf_counter()
         rows = database.execute(past).rows
         first = (time.perf_counter() - started) * 1e3
-        assert rows[0][0] == 150_000, rows
+        assert rows[0][0] == distance * 3 // 2, rows
         again = median_us(lambda: database.execute(past).rows, 50) / 1e3
         present = median_us(lambda: database.execute(query).rows, 50) / 1e3
     shutil.rmtree(folder)
@@ -504,21 +554,21 @@ def as_of(folder: str) -> dict[str, float]:
 
 
 @section
-def memory() -> list[Row]:
+def memory(setup: Setup) -> list[Row]:
     """Resident bytes of a process after a checkpoint and after reading everything, above those of an empty one."""
-    empty = alone(FILE, "resident", str(home("memory0")), 0, 0)
-    nodes = alone(FILE, "resident", str(home("memory1")), NODES, 0)
-    whole = alone(FILE, "resident", str(home("memory2")), NODES, RELATIONSHIPS)
+    empty = setup.run("resident", str(home("memory0")), 0, 0)
+    nodes = setup.run("resident", str(home("memory1")), setup.size(NODES), 0)
+    whole = setup.run("resident", str(home("memory2")), setup.size(NODES), setup.size(RELATIONSHIPS))
     numbers = 2 * 8  # two numbers a node
     return [
         Row(
             "bytes of a node, without 8 for each number",
-            (nodes - empty) / NODES - numbers,
+            (nodes - empty) / setup.size(NODES) - numbers,
             40,
             "the most asked for",
             "B",
         ),
-        Row("bytes of a relationship", (whole - nodes) / RELATIONSHIPS, 24, "the most asked for", "B"),
+        Row("bytes of a relationship", (whole - nodes) / setup.size(RELATIONSHIPS), 24, "the most asked for", "B"),
     ]
 
 
@@ -549,32 +599,10 @@ def resident(folder: str, nodes: int, relationships: int) -> float:
         database.execute(query).rows  # noqa: B018
     gc.collect()
     ctypes.CDLL(None).malloc_trim(0)
-    status = Path("/proc/self/status").read_text("ascii")
-    found = next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmRSS")) * 1024
+    found = resident_bytes()
     database.close()
     shutil.rmtree(folder)
     return found
-
-
-# --- peers, in their own environment
-
-
-def peer(name: str, *arguments: object) -> float | None:
-    """A figure of a peer, None where it cannot be had."""
-    from social import peer_python
-
-    try:
-        return alone("storage_peers.py", name, *arguments, python=str(peer_python()))
-    except subprocess.CalledProcessError as error:
-        print(f"No figure of {name}: {error}", file=sys.stderr)
-        return None
-
-
-def ladybug_database() -> Path:
-    path = CACHE / "storage" / "large.ladybug"
-    if not path.exists():
-        peer("ladybug_make", str(path))
-    return path
 
 
 def main() -> None:
@@ -585,10 +613,11 @@ def main() -> None:
     if options.part:
         run_part(*options.part)
         return
-    names = [name for name in options.only.split(",") if name] or [name.rstrip("_") for name in SECTIONS]
+    names = [name for name in options.only.split(",") if name] or list(SECTIONS)
+    setup = Setup(fixtures=home("fixtures"))
     rows: list[Row] = []
     for name in names:
-        found = (SECTIONS.get(name) or SECTIONS[f"{name}_"])()
+        found = SECTIONS[name](setup)
         rows += found
         for row in found:
             print(f"{row.name}: {row.measured:,.4g} {row.unit}, {row.ratio:.2f} of {row.reference_name}", flush=True)

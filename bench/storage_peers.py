@@ -9,16 +9,10 @@ import tempfile
 import time
 from pathlib import Path
 
-import ladybug  # pyright: ignore[reportMissingImports]
+import ladybug
 from parts import part, run_part
 from report import ROUNDS, median_us
-
-NODES, RELATIONSHIPS = 1_000_000, 10_000_000
-INSERT = "CREATE (:Person {id: $id, name: $name, age: $age})"
-
-
-def person(i: int) -> dict[str, object]:
-    return {"id": i, "name": "New", "age": 30}
+from storage import INSERT, NODES, RELATIONSHIPS, person
 
 
 @part
