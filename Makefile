@@ -12,6 +12,7 @@ WORKERS ?= 2
 PERSONS ?= 100000
 ENGINES ?= ladybug,duckdb,sqlite,memoradb
 ROUNDS ?= 5
+COMMIT ?= HEAD
 
 # hnswlib would else be built for this very processor, and the wheel that pip keeps would crash on another.
 export HNSWLIB_NO_NATIVE := 1
@@ -36,7 +37,7 @@ install = $(PIP) -e '.[hnsw,$(1)]' $(2) || { \
 	$(PIP) -e '.[$(1)]' $(2); }
 endif
 
-.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-point bench-storage bench-language bench-memory bench-simulator sweep-storage sweep-sharing clean
+.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-point bench-storage bench-against bench-language bench-memory bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
@@ -76,6 +77,10 @@ bench-point: $(VENV)/.test
 
 bench-storage: $(VENV)/.test
 	$(BIN)/python bench/storage.py --only '$(ONLY)'
+
+# Compares this checkout with COMMIT on MemoraDB's rows of bench-engine and bench-storage.
+bench-against: $(VENV)/.test
+	$(BIN)/python bench/against.py '$(COMMIT)' --only '$(ONLY)' --rounds $(ROUNDS)
 
 bench-language: $(VENV)/.test
 	$(BIN)/python bench/language.py
