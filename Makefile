@@ -63,7 +63,7 @@ unit: $(VENV)/.test
 
 # KIT is where github.com/neo4j-labs/agent-memory-tck is checked out.
 test-memory-kit: $(VENV)/.test
-	AGENT_MEMORY_KIT='$(KIT)' $(BIN)/python -m pytest -q -n 0 -rs tests/memory/kit
+	AGENT_MEMORY_KIT='$(KIT)' $(BIN)/python -m pytest -q -n 0 tests/memory/kit
 
 # Measured, never judged in CI: figures of a shared machine fail nobody's change.
 bench-social: $(VENV)/.test

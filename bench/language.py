@@ -20,15 +20,15 @@ from pathlib import Path
 
 from report import Row, alternate, calibration, median_us, publish
 
-sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "kit"))
-from kit_queries import kit_queries  # pyright: ignore[reportMissingImports]
-
+sys.path.insert(0, str(Path(__file__).parents[1]))
 import memoradb
 from memoradb.core.errors import MemoraDBError
 from memoradb.memql.syntax.fingerprint import fingerprint
 from memoradb.memql.syntax.parser import parse
 from memoradb.memql.syntax.retag import retag
 from memoradb.memql.syntax.tokens import tokenize
+from tests.external import OPENCYPHER_KIT
+from tests.kit.kit_queries import kit_queries
 
 SHORT = (
     "MATCH (p:Person {name: 'Ada Lovelace'})-[:KNOWS]->(f:Person) "
@@ -81,7 +81,7 @@ def plannable(engine: object, view: object) -> list[str]:
     found = []
     for query in kit_queries():
         try:
-            engine.prepare(query.text, view)  # pyright: ignore[reportAttributeAccessIssue]
+            engine.prepare(query.text, view)
         except MemoraDBError:
             continue
         found.append(query.text)
@@ -94,7 +94,7 @@ def main() -> None:
     engine, view = database.query_engine, database.storage.snapshot()
     texts = plannable(engine, view)
     if not texts:
-        print("The openCypher kit is not beside this checkout: only the statements of our own are measured.")
+        print(f"Measuring only the two built-in statements; {OPENCYPHER_KIT.instructions}")
         texts = [SHORT, NINE_LINES]
     numbers = itertools.count(1_000)
 

@@ -12,11 +12,11 @@ from memoradb.core import errors
 from memoradb.core.error_table import FAULTS, GQLSTATUS
 from memoradb.core.errors import MemoraDBError, MemQLError, SemanticError, UndefinedVariable
 from memoradb.core.spans import Position, Span, position_of, render_caret, shortened
+from tests.external import OPENCYPHER_KIT
 
 ROOT = Path(__file__).parents[2]
 PACKAGES = ("core", "memql", "memory", "storage", "server", "src/memoradb")
 _RAISED = re.compile(r"an? (\w+) should be raised at (compile time|runtime): (\w+)")
-KIT = ROOT.parent / "shared" / "tck" / "features"
 
 
 def test_a_fault_stands_in_the_table_once() -> None:
@@ -37,10 +37,10 @@ def test_every_detail_in_the_code_stands_in_the_table() -> None:
     assert missing == set()
 
 
-@pytest.mark.skipif(not KIT.exists(), reason="the openCypher kit is not beside this checkout")
+@OPENCYPHER_KIT.required
 def test_every_fault_of_the_kit_stands_in_the_table() -> None:
     wanted = set()
-    for path in KIT.rglob("*.feature"):
+    for path in (OPENCYPHER_KIT.path / "features").rglob("*.feature"):
         for found in re.finditer(
             r"an? (\w+) should be raised at (compile time|runtime): (\w+)", path.read_text("utf-8")
         ):

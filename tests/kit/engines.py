@@ -1,13 +1,11 @@
-"""MemoraDB as the openCypher kit's runner sees it, under options that no result may depend on.
-
-The runner imports this module in its worker processes, beside its own ``adapter``; see ``test_kit.py``.
-"""
+"""The databases that the openCypher kit runs on: MemoraDB under options that must not change any result."""
 
 from __future__ import annotations
 
-from importlib import import_module
+from functools import cache
 from typing import Any
 
+import memoradb
 from memoradb.memql.rewrite.switches import KERNEL, switches
 from memoradb.memql.session import Options
 from tests.memql.optimize.scrambled import scramble
@@ -20,30 +18,23 @@ CONFIGURATIONS: dict[str, Options] = {
     "rules_off": Options(disabled_rules=[name for name in switches() if not name.startswith(KERNEL)]),
     "kernels_off": Options(kernels="never"),
     "kernels_always": Options(kernels="always"),
-} | {f"without_{number}": Options(disabled_rules=[name]) for number, name in enumerate(switches())}
-"""By name; ``without_7`` leaves out the seventh of ``switches()``."""
+    "scrambled": Options(),
+} | {f"without {name}": Options(disabled_rules=[name]) for name in switches()}
+"""The options of each configuration. ``scrambled`` also gives the planner random statistics."""
+
+_scramble_once = cache(scramble)
 
 
-def configured(options: Options) -> Any:
-    """The runner's own adapter, but for the options of every statement."""
-    kit = import_module("adapter")  # the runner's: it is on the path in its worker processes alone
+class ConfiguredDatabase:
+    """An in-memory database that applies a configuration to every statement."""
 
-    class ConfiguredAdapter(kit.MemoraDBAdapter):
-        def execute(self, query: str, params: dict[str, Any]) -> Any:
-            result = self.db.execute(query, params, options=options)
-            return kit.Result(list(result.columns), [[self.plain(v) for v in row] for row in result.rows])
+    def __init__(self, configuration: str) -> None:
+        if configuration == "scrambled":
+            _scramble_once("kit")  # patches the whole process, which is a worker of the runner
+        self._options = CONFIGURATIONS[configuration]
+        self._database = memoradb.open(None)
+        self.register_procedure = self._database.register_procedure
+        self.close = self._database.close
 
-    return ConfiguredAdapter()
-
-
-def scrambled() -> Any:
-    """Plans made with statistics that are all wrong."""
-    scramble("kit")
-    return configured(Options())
-
-
-def __getattr__(name: str) -> Any:
-    """``engines:batch_1`` and its like: the runner's factories, by configuration."""
-    if name not in CONFIGURATIONS:
-        raise AttributeError(name)
-    return lambda: configured(CONFIGURATIONS[name])
+    def execute(self, query: str, parameters: dict[str, Any]) -> Any:
+        return self._database.execute(query, parameters, options=self._options)

@@ -1,38 +1,40 @@
-"""The queries of the openCypher kit, read from beside the checkout with the kit's own reader."""
+"""Loads the scenarios of the openCypher kit, and extracts their queries as a corpus for other tests."""
 
 from __future__ import annotations
 
-import importlib.util
-import sys
 from dataclasses import dataclass
-from pathlib import Path
+from functools import cache
 
-KIT = Path(__file__).parents[3] / "shared" / "tck"
+from tests.external import OPENCYPHER_KIT
+from tests.kit.gherkin import Scenario, parse
 
 
 @dataclass(frozen=True)
 class KitQuery:
-    """One text of the kit. ``fails``: it must raise an error at compile time."""
+    """A statement of the kit. ``fails`` is true if it must raise a compile-time error."""
 
     text: str
     fails: bool
 
 
-def kit_queries() -> list[KitQuery]:
-    """Every query and set-up statement, once; empty where the kit is not there."""
-    reader_file = KIT / "gherkin.py"
-    if not reader_file.exists():
+@cache
+def kit_scenarios() -> list[Scenario]:
+    """Return all scenarios, or an empty list if the kit is missing."""
+    if OPENCYPHER_KIT.is_missing:
         return []
-    spec = importlib.util.spec_from_file_location("kit_gherkin", reader_file)
-    assert spec is not None and spec.loader is not None
-    reader = importlib.util.module_from_spec(spec)
-    sys.modules[spec.name] = reader  # its dataclasses look themselves up there
-    spec.loader.exec_module(reader)
+    folder = OPENCYPHER_KIT.path / "features"
+    files = sorted(folder.rglob("*.feature"))
+    assert files, OPENCYPHER_KIT.instructions
+    return [s for file in files for s in parse(file.read_text("utf-8"), file.relative_to(folder).as_posix())]
+
+
+def kit_queries() -> list[KitQuery]:
+    """Return the distinct queries and setup statements, or an empty list if the kit is missing."""
     found: dict[str, bool] = {}
-    for scenario in reader.scenarios(KIT / "features"):
+    for scenario in kit_scenarios():
         fails = any("should be raised at compile time" in step.text for step in scenario.steps)
         for step in scenario.steps:
-            if step.doc is not None and ("executing" in step.text or "having executed" in step.text):
+            if step.doc and ("executing" in step.text or "having executed" in step.text):
                 controls = "executing control query" in step.text
                 setup = "having executed" in step.text
                 found[step.doc] = fails and not controls and not setup

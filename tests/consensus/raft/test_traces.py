@@ -12,14 +12,19 @@ from pathlib import Path
 import pytest
 
 from tests.consensus.raft.trace_cluster import TraceCluster
-from tests.consensus.raft.trace_files import TRACES, Directive, directives
+from tests.consensus.raft.trace_files import Directive, directives
 from tests.consensus.raft.trace_pure import MembershipTrace, quorum_output
+from tests.external import RAFT_TRACES
 
 _LOGGED = re.compile(r"^\s*(DEBUG|INFO|WARN|ERROR) ")
 
 
 def files(folder: str) -> list[Path]:
-    return sorted((TRACES / folder).glob("*.txt"))
+    """Return the traces of one kind, from a checkout of etcd-io/raft or from a copy with one folder per kind."""
+    upstream = "testdata" if folder == "interaction" else f"{folder}/testdata"
+    found = sorted(path for place in (folder, upstream) for path in (RAFT_TRACES.path / place).glob("*.txt"))
+    assert found or RAFT_TRACES.is_missing, RAFT_TRACES.instructions
+    return found
 
 
 def without_log(text: str) -> str:
@@ -34,7 +39,7 @@ def compare(path: Path, directive: Directive, found: str, *, whole: bool = True)
     assert found.splitlines() == expected.splitlines(), f"{path.name}:{directive.line} {directive.command}"
 
 
-@pytest.mark.skipif(not TRACES.exists(), reason="the traces are not beside this checkout")
+@RAFT_TRACES.required
 @pytest.mark.parametrize("grade", ["protocol", "bytes"])
 @pytest.mark.parametrize("path", files("interaction"), ids=lambda path: path.stem)
 def test_interaction_traces(path: Path, grade: str) -> None:
@@ -43,7 +48,7 @@ def test_interaction_traces(path: Path, grade: str) -> None:
         compare(path, directive, cluster.run(directive), whole=grade == "bytes")
 
 
-@pytest.mark.skipif(not TRACES.exists(), reason="the traces are not beside this checkout")
+@RAFT_TRACES.required
 @pytest.mark.parametrize("path", files("confchange"), ids=lambda path: path.stem)
 def test_membership_traces(path: Path) -> None:
     members = MembershipTrace()
@@ -51,7 +56,7 @@ def test_membership_traces(path: Path) -> None:
         compare(path, directive, members.run(directive))
 
 
-@pytest.mark.skipif(not TRACES.exists(), reason="the traces are not beside this checkout")
+@RAFT_TRACES.required
 @pytest.mark.parametrize("path", files("quorum"), ids=lambda path: path.stem)
 def test_quorum_traces(path: Path) -> None:
     for directive in directives(path):

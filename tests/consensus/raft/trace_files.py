@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-
-TRACES = Path(os.environ.get("RAFT_TRACES") or Path(__file__).parents[4] / "shared" / "raft-traces")
 
 _ARGUMENT = re.compile(r"([^\s=]+)(?:=(\([^)]*\)|\S+))?")
 

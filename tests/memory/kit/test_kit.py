@@ -7,24 +7,19 @@ called directly, which needs no pytest plugin.
 
 import asyncio
 import inspect
-import os
 import sys
 from importlib import import_module
-from pathlib import Path
 
 import pytest
 
 import memoradb
+from tests.external import AGENT_MEMORY_KIT
 from tests.memory.kit.adapter import MemoryAdapter
 
-NAMED = os.environ.get("AGENT_MEMORY_KIT")
-KIT = Path(NAMED or Path(__file__).parents[4] / "agent-memory-tck").resolve()
+KIT = AGENT_MEMORY_KIT.path
 
-if not NAMED and not KIT.exists():
-    pytest.skip(
-        f"the agent-memory kit is absent: check out github.com/neo4j-labs/agent-memory-tck, commit 4603b91, as {KIT}",
-        allow_module_level=True,
-    )
+if AGENT_MEMORY_KIT.is_missing:
+    pytest.skip(AGENT_MEMORY_KIT.instructions, allow_module_level=True)
 
 
 def scenarios():

@@ -11,6 +11,7 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.core.spans import Span
 from memoradb.memql.syntax.fingerprint import PREFIX, fingerprint, in_text
 from memoradb.memql.syntax.tokens import Token, tokenize
+from tests.external import OPENCYPHER_KIT
 from tests.kit.kit_queries import kit_queries  # pyright: ignore[reportMissingImports]
 
 
@@ -100,7 +101,7 @@ def test_spans_lead_back_into_the_text_as_written() -> None:
     )
 
 
-@pytest.mark.skipif(not kit_queries(), reason="the openCypher kit is not beside this checkout")
+@OPENCYPHER_KIT.required
 def test_spans_lead_back_in_every_query_of_the_kit() -> None:
     for query in kit_queries()[::9]:
         try:
@@ -110,7 +111,7 @@ def test_spans_lead_back_in_every_query_of_the_kit() -> None:
         check_places(query.text)
 
 
-@pytest.mark.skipif(not kit_queries(), reason="the openCypher kit is not beside this checkout")
+@OPENCYPHER_KIT.required
 def test_a_key_has_the_tokens_of_its_text() -> None:
     for query in kit_queries():
         try:

@@ -14,6 +14,7 @@ from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax.parser import parse, parse_expression
 from memoradb.memql.syntax.printer import print_expression, print_statement
+from tests.external import OPENCYPHER_KIT
 
 HERE = Path(__file__).parent
 from tests.kit.kit_queries import kit_queries  # noqa: E402  # pyright: ignore[reportMissingImports]
@@ -74,7 +75,7 @@ def expressions_in(node: Any) -> list[Any]:
     return found
 
 
-@pytest.mark.skipif(not kit_queries(), reason="the openCypher kit is not beside this checkout")
+@OPENCYPHER_KIT.required
 def test_every_query_of_the_kit_survives_printing() -> None:
     parsed = 0
     for query in kit_queries():

@@ -1,37 +1,24 @@
-"""The reference interpreter passes the openCypher kit, all of it and strictly."""
-
-import json
-import os
-import subprocess
-import sys
-from pathlib import Path
+"""The reference interpreter passes every scenario of the openCypher kit."""
 
 import pytest
 
-HERE = Path(__file__).parent
-ROOT = HERE.parents[3]
-RUNNER = ROOT.parent / "shared" / "tck" / "run_tck.py"
+from memoradb.fuzz.oracles.reference.interpreter import Reference
+from tests.external import OPENCYPHER_KIT
+from tests.kit.kit_queries import kit_scenarios
+from tests.kit.runner import failures
 
-pytestmark = pytest.mark.skipif(not RUNNER.exists(), reason=f"the kit is not there: {RUNNER}")
+
+class ReferenceDatabase(Reference):
+    def register_procedure(self, *declaration):
+        self.procedures.register(*declaration)
+
+    def close(self):
+        pass
 
 
+@OPENCYPHER_KIT.required
 @pytest.mark.timeout(180)
-def test_every_scenario_passes_strictly(tmp_path):
-    out = tmp_path / "report.json"
-    path = os.pathsep.join([str(ROOT / "src"), str(HERE.parent), str(RUNNER.parent)])
-    jobs = "1" if "PYTEST_XDIST_WORKER" in os.environ else "2"
-    command = [sys.executable, str(RUNNER), "--adapter", "kit_adapter:reference", "--jobs", jobs, "--timeout", "30"]
-    ended = subprocess.run(
-        [*command, "--show", "0", "--json", str(out)],
-        cwd=HERE,
-        env={**os.environ, "PYTHONPATH": path},
-        capture_output=True,
-        text=True,
-        timeout=170,
-        check=False,
-    )
-    assert out.exists(), ended.stdout + ended.stderr
-    report = json.loads(out.read_text("utf-8"))
-    failed = [f"{k}: {v['reason']} {v['why']}" for k, v in report["scenarios"].items() if v["status"] != "pass"]
+def test_every_scenario_passes_strictly():
+    failed = failures(kit_scenarios(), ReferenceDatabase)
     assert not failed, "\n".join(failed[:20])
-    assert report["total"]["total"] > 3_000
+    assert len(kit_scenarios()) > 3_000
