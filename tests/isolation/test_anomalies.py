@@ -1,4 +1,4 @@
-"""The anomalies of the literature, one by one: refused, or under snapshot isolation allowed where it allows them."""
+"""The classic isolation anomalies are prevented, except those that snapshot isolation permits."""
 
 from typing import Any
 
@@ -109,7 +109,7 @@ def test_a_phantom(db, isolation, indexed):
 
 @pytest.mark.parametrize("isolation", ISOLATIONS)
 def test_a_lost_update(db, isolation):
-    """P4: refused in every isolation, for both write the same element."""
+    """P4: prevented at every isolation level, because both transactions write the same element."""
     db.execute("CREATE (:Counter {n: 1})")
     txs = [db.begin(isolation=isolation) for _ in range(2)]
     for tx in txs:
@@ -120,7 +120,7 @@ def test_a_lost_update(db, isolation):
 
 @pytest.mark.parametrize("isolation", ISOLATIONS)
 def test_the_read_only_anomaly(db, isolation):
-    """Fekete, O'Neil and O'Neil 2004: a reader alone shows that two writers are in no order."""
+    """Fekete, O'Neil and O'Neil 2004: a read-only transaction makes two writers non-serializable."""
     db.execute("CREATE (:Account {name: 'checking', sum: 0}), (:Account {name: 'savings', sum: 0})")
     total = "MATCH (a:Account) RETURN sum(a.sum)"
     withdraw, deposit = (db.begin(isolation=isolation) for _ in range(2))
@@ -135,7 +135,7 @@ def test_the_read_only_anomaly(db, isolation):
 
 @pytest.mark.parametrize("isolation", ISOLATIONS)
 def test_reads_of_one_transaction_are_of_one_moment(db, isolation):
-    """A5A, and P2: what was read twice is the same, and what was read together fits together."""
+    """P2 and A5A: reads are repeatable and free of read skew."""
     db.execute("CREATE (:X {n: 1}), (:Y {n: 1})")
     tx = db.begin(isolation=isolation)
     assert one(tx, "MATCH (x:X) RETURN x.n") == 1
@@ -196,7 +196,7 @@ def test_merge_without_a_constraint_does_not_duplicate(db):
     loose = [db.begin(isolation="snapshot") for _ in range(2)]
     for tx in loose:
         tx.execute("MERGE (p:Person {name: 'Bo'})")
-    assert [commits(tx) for tx in loose] == [True, True]  # this is what snapshot isolation costs
+    assert [commits(tx) for tx in loose] == [True, True]  # snapshot isolation permits this anomaly
     assert one(db, "MATCH (p:Person) RETURN count(*)") == 3
 
 
@@ -211,7 +211,7 @@ def test_transfers_between_different_accounts_do_not_disturb_each_other(db):
     txs = [db.begin() for _ in range(3)]
     for tx, source, target in zip(txs, "acb", "bdc", strict=True):
         transfer(tx, source, target)
-    assert [commits(tx) for tx in txs] == [True, True, False]  # the third meets both
+    assert [commits(tx) for tx in txs] == [True, True, False]  # the third conflicts with both
 
 
 def test_two_may_connect_to_a_node_that_a_third_changes_but_none_may_delete_it(db):
@@ -226,7 +226,7 @@ def test_two_may_connect_to_a_node_that_a_third_changes_but_none_may_delete_it(d
 
 
 def test_reads_through_facts_that_spare_checks_are_validated(db):
-    """The plan tests no label at the end of R, since all ends have it; then one has it no more."""
+    """The plan skips a label check because all targets of R have the label; then one loses it."""
     db.execute("CREATE CONSTRAINT FOR (p:P) REQUIRE p.k IS UNIQUE")
     db.execute("CREATE (:P {k: 1})-[:R]->(:Q {k: 2}), (:P {k: 3})-[:R]->(:Q {k: 4})")
     query = "MATCH (p:P {k: 1})-[:R]->(q:Q) RETURN count(*)"

@@ -1,4 +1,4 @@
-"""Transactions of several real threads at once: histories without cycles, and invariants that hold at every moment."""
+"""Concurrent transactions on real threads produce acyclic histories and preserve invariants."""
 
 import itertools
 import os
@@ -20,10 +20,10 @@ from memoradb.storage.view import Direction
 from tests.isolation.together import together
 
 SCALE = int(os.environ.get("MEMORADB_ISOLATION_SCALE", "1"))
-"""How much longer to run than in every day's tests."""
+"""Multiplier for the length of the run."""
 
 MANY = 10_000
-"""Attempts of a transaction that must succeed in the end."""
+"""Retry limit for a transaction that must eventually succeed."""
 
 
 @pytest.fixture(params=["memory", "disk"])
@@ -52,7 +52,7 @@ class OneProperty:
 
 
 class OneNodeEach:
-    """A node for each item, numbered by how many there are: nothing but phantoms, found by an index."""
+    """Stores one numbered node per item, so that all conflicts are index phantoms."""
 
     schema = ("CREATE INDEX FOR (i:Item) ON (i.key)",)
     start = "CREATE (:Item)"
@@ -71,7 +71,7 @@ class OneNodeEach:
 
 
 class OneRelationshipEach(OneNodeEach):
-    """A relationship for each item: phantoms in an adjacency, with the number in a property of the list."""
+    """Stores one relationship per item, so that conflicts are adjacency phantoms."""
 
     schema = ("CREATE CONSTRAINT FOR (l:List) REQUIRE l.key IS UNIQUE",)
     start = "UNWIND range(0, 5) AS key CREATE (:List {key: key})"
@@ -106,7 +106,7 @@ def test_histories_of_appends_and_reads_are_strictly_serializable(db: memoradb.D
             try:
                 with db.transaction() as tx:
                     if step % 4 == 0:
-                        meeting.wait(30)  # however the threads are scheduled: all have one open now
+                        meeting.wait(30)  # ensures that all threads have a transaction open at once
                     for _ in range(choice.randrange(1, 5)):
                         key = choice.randrange(6)
                         if choice.random() < 0.4:
@@ -155,7 +155,7 @@ def test_money_is_neither_made_nor_lost(db: memoradb.Database, isolation) -> Non
                 assert db.execute(total).value() == accounts * each
                 with db.transaction() as reader:
                     assert reader.execute(total).value() == accounts * each
-            elif step % 5 == 4:  # a single statement among them
+            elif step % 5 == 4:  # mix in auto-commit statements
                 db.execute(
                     "MATCH (a:Account {number: 1}), (b:Account {number: 2}) SET a.balance = a.balance - 1, "
                     "b.balance = b.balance + 1"
@@ -168,7 +168,7 @@ def test_money_is_neither_made_nor_lost(db: memoradb.Database, isolation) -> Non
 
 
 def test_no_relationship_dangles_and_degrees_agree_when_nodes_are_deleted_meanwhile(db: memoradb.Database) -> None:
-    """Every node counts its own relationships: the counter is the number of them, at every moment."""
+    """Each node keeps a counter, which must always equal its degree."""
     db.execute("CREATE CONSTRAINT FOR (x:X) REQUIRE x.k IS UNIQUE")
     db.execute("UNWIND range(0, 14) AS k CREATE (:X {k: k, degree: 0})")
     wrong = "MATCH (x:X) WITH x, COUNT { (x)--() } AS degree WHERE x.degree <> degree RETURN count(*)"

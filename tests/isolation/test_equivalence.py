@@ -1,8 +1,8 @@
-"""Transactions that interleave answer as if they had run one after another, in the order in which they committed.
+"""Interleaved transactions are equivalent to serial execution in commit order.
 
-Schedules are random and single-threaded, so that each can be run again: every transaction that committed is repeated
-alone on a second database, in commit order, and every answer must be the same; so must be the graph in the end. The
-statements are those of ``test_read_validation``, each alone sound: here they meet in transactions of several.
+Schedules are random but single-threaded, so they are reproducible. The committed transactions are rerun serially on a
+second database, and all results and the final graph must match. The statements come from ``test_read_validation``,
+combined here into multi-statement transactions.
 """
 
 import os
@@ -24,7 +24,7 @@ GRAPH_QUERIES = [
     for query in QUERIES
     if not query.startswith(("CALL", "SHOW")) and "SEARCH" not in query and not query.endswith((" a", " r"))
 ]
-"""Those whose answers tell nothing but the graph: no ids, no scores, no names that once were in use."""
+"""Queries whose results depend only on the logical graph, not on ids, scores or formerly used names."""
 MORE = [
     "MATCH (n:A) WITH count(*) AS c CREATE (:Count {k: c})",
     "MATCH (n:Count) RETURN n.k ORDER BY n.k",
@@ -37,10 +37,10 @@ MORE = [
     "MATCH (n:B {k: 7}) SET n:A",
 ]
 SCALE = int(os.environ.get("MEMORADB_ISOLATION_SCALE", "1"))
-"""How much longer to run than in every day's tests."""
+"""Multiplier for the length of the run."""
 
 Step: TypeAlias = tuple[str, Any]
-"""A statement, and what it answered."""
+"""A statement and its result."""
 
 DUMP = (
     "MATCH (n) RETURN labels(n), properties(n)",
@@ -63,7 +63,7 @@ def reset(db: memoradb.Database) -> None:
 
 
 def answer(runner: memoradb.Database | Transaction, text: str) -> Any:
-    """Rows in no order, or the class of the error."""
+    """Run a statement and return its rows, ignoring order, or its error class."""
     try:
         return sorted(map(repr, runner.execute(text).rows))
     except MemoraDBError as error:
@@ -82,7 +82,7 @@ def test_a_schedule_is_equivalent_to_its_commits_in_order(
     running: dict[int, tuple[Transaction, int, list[Step]]] = {}
     writers: list[list[Step]] = []
     readers: defaultdict[int, list[list[Step]]] = defaultdict(list)
-    """By how many had committed when they began: a transaction that changed nothing stands where its snapshot does."""
+    """Read-only transactions, keyed by the number of commits before their snapshot, where they serialize."""
     for number in range(60):
         if len(running) < 3:
             running[number] = (db.begin(), len(writers), [])
@@ -102,7 +102,7 @@ def test_a_schedule_is_equivalent_to_its_commits_in_order(
                 tx.rollback()
             case 3 if choice.random() < 0.5:
                 text = choice.choice(pool)
-                alone_answered = answer(db, text)  # a statement alone, between the others
+                alone_answered = answer(db, text)  # an interleaved auto-commit statement
                 if not isinstance(alone_answered, type):
                     writers.append([(text, alone_answered)])
             case _:

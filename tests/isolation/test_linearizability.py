@@ -1,4 +1,4 @@
-"""Single statements from many threads: each takes effect at one moment between its beginning and its end."""
+"""Auto-commit statements from many threads are linearizable."""
 
 import itertools
 import random
@@ -48,7 +48,7 @@ def test_statements_on_registers_are_linearizable(path: str | None, tmp_path: Pa
                             {"name": name, "value": value, "expected": argument[0]},
                         )
                         result = bool(done.rows)
-                except MemoraDBError as error:  # a single statement never loses
+                except MemoraDBError as error:  # auto-commit statements never conflict
                     raise AssertionError("a statement failed") from error
                 history.append(Operation(thread, kind, name, argument, result, began, next(clock)))
 

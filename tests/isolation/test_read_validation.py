@@ -1,7 +1,7 @@
-"""What a serializable transaction read is checked at its commit: nothing that changed is missed, little else is met.
+"""Read validation catches every real conflict and reports few false ones.
 
-The law, over all pairs of a query and a write: if the query would answer otherwise on the newest state, the transaction
-that asked it may not commit a write. The tables below it say where it must not be more careful than that.
+For every pair of a query and a concurrent write: if the write changes the query's result, the reading transaction must
+not commit a write. Further tables list pairs that must not conflict.
 """
 
 from collections.abc import Iterator
@@ -133,7 +133,7 @@ def db(shared: memoradb.Database) -> memoradb.Database:
 
 
 def commits(tx: Transaction) -> bool:
-    """Whether a transaction that also writes something of its own may commit."""
+    """Add an unrelated write to ``tx`` and return whether it commits."""
     tx.execute("CREATE (:Own)")
     try:
         tx.commit()
@@ -156,7 +156,7 @@ def test_a_transaction_whose_answer_is_no_longer_true_does_not_commit(db: memora
         assert before == after or not committed, write
         changed += before != after
         needless += before == after and not committed
-    assert needless <= 14, (needless, changed)  # of 34: coarse, but not blind
+    assert needless <= 14, (needless, changed)  # false conflicts, out of 34
 
 
 @pytest.mark.parametrize("query", QUERIES[:34:3])
@@ -244,7 +244,7 @@ def test_an_index_of_the_transactions_own_protects_its_reads_like_any_other(db: 
 
 
 def test_own_new_elements_are_not_taken_for_those_of_others(db: memoradb.Database) -> None:
-    """The slots of both begin at the snapshot's top."""
+    """Concurrent transactions give their new elements the same provisional slots."""
     tx = db.begin()
     tx.execute("CREATE (p:P {k: 1})-[:Q {w: 1}]->(:P {k: 2})")
     assert tx.execute("MATCH (p:P {k: 1})-[q:Q]->(o) RETURN q.w, o.k, labels(o)").rows == [(1, 2, ["P"])]

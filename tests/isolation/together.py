@@ -1,4 +1,4 @@
-"""Threads that begin at once and are switched often."""
+"""Run threads with a simultaneous start and frequent context switches."""
 
 import sys
 import threading

@@ -1,4 +1,4 @@
-"""Changesets that follow one another: what transactions on one graph may leave in a log."""
+"""Hypothesis strategies for valid sequences of changesets."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def ids(*items: int) -> np.ndarray:
 
 @dataclass
 class Graph:
-    """Which elements there are, to draw from."""
+    """The elements that exist so far, from which later changesets draw."""
 
     nodes: list[int] = field(default_factory=list)
     relationships: dict[int, tuple[int, int]] = field(default_factory=dict)
@@ -64,7 +64,7 @@ def _properties(draw: Callable[..., object], count: int = 1) -> dict[str, Column
 
 @st.composite
 def histories(draw: st.DrawFn, most: int = 25, schema: bool = True) -> list[Changeset]:
-    """Consecutive changesets, most of them small; each is possible after the ones before it."""
+    """Draw a sequence of mostly small changesets, each valid after its predecessors."""
     graph = Graph()
     count = draw(st.integers(1, most))
     found = [_changeset(draw, graph, schema) for _ in range(count)]

@@ -1,7 +1,7 @@
-"""A script of some two hundred operations that uses everything storage has, the same for each seed.
+"""A deterministic workload of about 200 operations that exercises all of storage.
 
-Transactions of every kind, indexes made and dropped, deletes, bulk loads, checkpoints, folding, idle moments, clean
-restarts, abandoned transactions. What an operation does depends on the seed and the graph alone.
+It covers every kind of transaction, index creation and removal, deletes, bulk loads, checkpoints, delta merges, idle
+periods, clean restarts and abandoned transactions. Each operation depends only on the seed and the graph.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ VALUES: Final[tuple[Value, ...]] = (0, 1, 2.5, "a", "some longer text", True, No
 
 
 def open_engine(vfs: MemoryVfs, durability: str = "strict") -> Engine:
-    """The database on ``vfs``; nothing happens in the background."""
+    """Open the database on ``vfs`` without background threads."""
     return Engine.open(PATH, vfs=vfs, durability=durability, new_uuid=lambda: UUID, background=False)
 
 
 class Script:
-    """The operations, run one by one on an engine of a failing disk."""
+    """Runs the workload against an engine whose disk may fail."""
 
     def __init__(self, vfs: MemoryVfs, seed: int = 0, length: int = LENGTH, durability: str = "strict") -> None:
         self.vfs = vfs
@@ -41,11 +41,11 @@ class Script:
         self.durability = durability
         self.engine: Engine | None = None
         self.acknowledged = 0
-        """Commits that the engine said are durable."""
+        """Number of commits acknowledged as durable."""
         self.operations = 0
 
     def run(self, committed: Callable[[Engine], object] = lambda engine: None) -> None:
-        """All of it, from opening to closing; ``committed`` is called after each commit."""
+        """Open the database, run the workload and close it. Calls ``committed`` after each commit."""
         engine = self.engine = open_engine(self.vfs, self.durability)
         for number in range(self.length):
             choice = random.Random(f"{self.seed}/{number}")
@@ -65,7 +65,7 @@ class Script:
     def _operation(
         self, engine: Engine, choice: random.Random, number: int
     ) -> Iterator[Callable[[GraphWriter], object]]:
-        """The transactions of one operation."""
+        """Yield the transactions of one operation."""
         kind = choice.random()
         if number == 3:
             yield _indexes
@@ -147,7 +147,7 @@ def _create(view: GraphWriter, choice: random.Random) -> None:
 
 
 def states(seed: int = 0, length: int = LENGTH) -> list[bytes]:
-    """The state hash before the first commit and after each, with a disk that works."""
+    """Return the initial state hash and the hash after each commit of a fault-free run."""
     vfs = MemoryVfs()
     engine = open_engine(vfs)
     found = [engine.store.state_hash()]

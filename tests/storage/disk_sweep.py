@@ -1,14 +1,14 @@
-"""Every fault at every place: each stops the script, and what is found afterwards must be what was acknowledged.
+"""Exhaustive fault injection: inject each fault at each disk operation of a workload, then verify recovery.
 
-    crashes         power is lost before each operation of the disk: several legal states of the disk each
-    double crashes  and power is lost again before each operation of the recovery
-    errors          each operation fails in each way, once or for ever; then the process is killed, or power is lost
-    double errors   and each operation and each read of the recovery fails, too
-    flips           each byte of a small database changes
+    crashes         lose power before each disk operation, with several possible disk images each
+    double crashes  lose power again before each operation of the recovery
+    errors          fail each operation in each way, once or permanently; then kill the process or lose power
+    double errors   also fail each operation and read of the recovery
+    flips           corrupt each byte of a small database
 
-After each: acknowledged commits are there, the one under way is there whole or not at all, nothing else; the state's
-hash is one that the model of the script has; and the database works on: it takes a commit, closes, is sound, and opens
-with that commit. Run as a program it visits all places (``make sweep-storage``); the tests call it with a stride.
+Acknowledged commits must survive, the commit in flight must be atomic, and the state hash must match the fault-free
+run. The database must then accept a commit, close, pass the integrity check and reopen with that commit. ``make
+sweep-storage`` visits every fault point; the tests use a stride.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from tests.storage.disk_script import PATH, Script, open_engine, states
 from tests.storage.workload import commit
 
 SHARES = 16
-"""Parts of the places of one script, each a process's work."""
+"""Number of shards into which a script's fault points are split, one process each."""
 
 Share: TypeAlias = tuple[int, int]
 
@@ -42,7 +42,7 @@ FAULTS = (Fault.EIO, Fault.ENOSPC, Fault.SHORT, Fault.SYNC)
 
 @dataclass
 class Tally:
-    """How many images were examined, and what was wrong with them."""
+    """The number of disk images examined and the problems found."""
 
     images: dict[str, int] = field(default_factory=dict)
     failures: list[str] = field(default_factory=list)
@@ -60,13 +60,16 @@ class Tally:
 
 
 class Sweep:
-    """One script, and what the graph is after each of its commits."""
+    """A fault sweep over one script, with the expected state after each commit."""
 
     def __init__(
         self, seed: int = 0, length: int = 200, durability: str = "strict", thorough: int = 8, share: Share = (0, 1)
     ) -> None:
-        """``thorough``: of how many images one is also written to, checked and opened again. ``share``: of the places
-        that would be visited, those with such a number, modulo so many."""
+        """Prepare a sweep.
+
+        Every ``thorough``-th image is also written to, checked and reopened. ``share`` selects a shard of the fault
+        points by remainder and modulus.
+        """
         self.seed = seed
         self._share = share
         self._thorough = thorough
@@ -77,7 +80,7 @@ class Sweep:
         whole = MemoryVfs(seed)
         self.script(whole).run()
         self.history = whole.history
-        """Every operation of the disk in a run that nothing disturbs."""
+        """The disk operations of a fault-free run."""
 
     def _is_visited(self, number: int, every: int) -> bool:
         share, shares = self._share
@@ -87,14 +90,14 @@ class Sweep:
         return Script(vfs, self.seed, self.length, self.durability)
 
     def allowed(self, script: Script, more: tuple[bytes, ...] = ()) -> set[bytes]:
-        """What may be found: all that was acknowledged, and the commit under way or not."""
+        """Return the legal state hashes: all acknowledged commits, with or without the one in flight."""
         first = 0 if self.durability == "relaxed" else script.acknowledged
         return {*self.expected[first : script.acknowledged + 2], *more}
 
-    # --- looking at what is left
+    # --- verification
 
     def examine(self, vfs: MemoryVfs, allowed: set[bytes], where: str) -> None:
-        """Open ``vfs`` and hold it against what may be found."""
+        """Recover from ``vfs`` and check that the state is in ``allowed``."""
         try:
             engine = open_engine(vfs)
             found = engine.store.state_hash()
@@ -120,7 +123,7 @@ class Sweep:
     # --- crashes
 
     def crashes(self, every: int = 1, images: int = 1, doubles: int = 0) -> None:
-        """Lose power before each operation, with ``images`` states each; ``doubles`` of them again while recovering."""
+        """Lose power before each operation, with ``images`` outcomes each. ``doubles`` adds recovery crashes."""
         vfs = MemoryVfs(self.seed)
         script = self.script(vfs)
 
@@ -139,7 +142,7 @@ class Sweep:
         script.run()
 
     def _crash_again(self, vfs: MemoryVfs, allowed: set[bytes], where: str) -> None:
-        """``vfs`` recovers, and loses power at each of its operations."""
+        """Lose power at each operation of the recovery from ``vfs``."""
 
         def before(number: int) -> None:
             self.tally.count("double crash")
@@ -155,7 +158,7 @@ class Sweep:
     # --- errors
 
     def errors(self, every: int = 1, doubles: bool = False) -> None:
-        """Let each operation fail in each way that it can."""
+        """Inject each possible error into each operation."""
         for number, entry in enumerate(self.history, 1):
             if not self._is_visited(number, every):
                 continue
@@ -193,7 +196,7 @@ class Sweep:
             self._err_again(vfs, allowed, where)
 
     def _after_error(self, script: Script, where: str) -> set[bytes]:
-        """The same engine goes on, or says that it does not; the state that it acknowledged then."""
+        """Check that the engine continues or refuses cleanly, and return the states now allowed."""
         engine = script.engine
         if engine is None:
             return set()
@@ -209,7 +212,7 @@ class Sweep:
         return {engine.store.state_hash()}
 
     def _killed(self, vfs: MemoryVfs, allowed: set[bytes], where: str) -> None:
-        """The next process sees what the killed one wrote; what it acknowledges outlives a loss of power."""
+        """Restart with the page cache intact, and check that new commits survive a power loss."""
         try:
             engine = open_engine(vfs)
             if engine.store.state_hash() not in allowed:
@@ -227,7 +230,7 @@ class Sweep:
         self.examine(vfs.image(), {later}, f"{where}, killed, closed, then power lost")
 
     def _err_again(self, vfs: MemoryVfs, allowed: set[bytes], where: str) -> None:
-        """Power is lost, and the recovery fails at each operation and each read."""
+        """Lose power, then fail each operation and read of the recovery."""
         image = vfs.image()
         rehearsal = image.copy()
         open_engine(rehearsal)
@@ -246,7 +249,7 @@ class Sweep:
         try:
             engine = open_engine(vfs)
         except StorageError:
-            pass  # said so; the next attempt must find everything
+            pass  # reported cleanly; the next attempt must recover everything
         except Exception as error:
             self.tally.fail(f"{where}: {error!r}")
             return
@@ -260,7 +263,7 @@ class Sweep:
     # --- bytes
 
     def flips(self, every: int = 1, answer: Callable[[Engine], object] | None = None) -> None:
-        """Change each byte of the closed database, one at a time: an error that names the place, or no difference."""
+        """Corrupt each byte of the closed database. Expect an error with its location, or no effect."""
         answer = answer or (lambda engine: engine.store.state_hash())
         vfs = MemoryVfs(self.seed)
         script = self.script(vfs)
@@ -283,21 +286,21 @@ class Sweep:
 
 
 def changed_bytes(vfs: MemoryVfs, every: int, choice: random.Random) -> Iterator[tuple[str, int, bytes]]:
-    """(file, offset, its bytes afterwards), for each ``every``-th byte that is not in a long run of zeros."""
+    """Yield (file, offset, corrupted contents) for every ``every``-th byte outside long runs of zeros."""
     for path, data in vfs.files().items():
         if path.endswith("/lock"):
             continue
         for offset in range(choice.randrange(every) if every > 1 else 0, len(data), every):
             around = data[max(0, offset - 64) : offset + 64]
             if not around.strip(b"\0") and offset % 4096:
-                continue  # the middle of preallocated zeros: one a page
+                continue  # in preallocated zeros, test one byte per page
             changed = bytearray(data)
             changed[offset] ^= choice.choice((0x01, 0x10, 0x80, 0xFF))
             yield path, offset, bytes(changed)
 
 
 def main() -> None:
-    """All of it; the exit status tells whether anything was wrong."""
+    """Run the full sweep, and exit with a non-zero status on failure."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seeds", type=int, default=2, help="scripts")
     parser.add_argument("--length", type=int, default=200, help="operations of each")
@@ -325,7 +328,7 @@ def main() -> None:
 
 
 def _swept(arguments: tuple[int, str, Share, argparse.Namespace]) -> tuple[str, Tally]:
-    """One share of the places of one script, in a process of its own: what to print of it, and what was found."""
+    """Sweep one shard in a worker process, and return its report and tally."""
     seed, durability, share, options = arguments
     small_segments(options.segment_bytes)
     began = time.process_time()
@@ -345,7 +348,7 @@ def _swept(arguments: tuple[int, str, Share, argparse.Namespace]) -> tuple[str, 
 
 
 def small_segments(size: int) -> None:
-    """Let log segments be full at ``size`` bytes, so that a short script fills many."""
+    """Limit log segments to ``size`` bytes, so that a short script fills many."""
     import memoradb.storage.log.open_segment as open_segment
 
     open_segment.SEGMENT_BYTES = open_segment.SEGMENT_BYTES_FIRST = size  # pyright: ignore

@@ -1,4 +1,4 @@
-"""The graph as plain dictionaries: what a store must be equal to, whatever it does inside."""
+"""A reference model of the graph, in plain dictionaries, to compare views with."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ Row = tuple[int, int, int, str]
 
 
 def check(view: GraphView, model: Model) -> None:
-    """Every question of the view interface, asked of both."""
+    """Assert that ``view`` and ``model`` agree on every read method."""
     slots = np.asarray(view.nodes().to_array(), np.int64)
     ids = view.ids(Element.NODE, slots).tolist()
     assert sorted(ids) == sorted(model.nodes) and view.node_count() == len(ids)
@@ -143,7 +143,7 @@ def check_indexes(view: GraphView, model: Model, by_slot: dict[int, int]) -> Non
 
 
 def same(one: object, other: object) -> bool:
-    """Equal and of one type, NaN included; maps in any order."""
+    """Compare by value and type, treating NaNs as equal and ignoring map order."""
     if isinstance(one, dict) and isinstance(other, dict):
         one, other = sorted(one.items()), sorted(other.items())
     return repr(one) == repr(other)

@@ -1,8 +1,7 @@
-"""Real processes, killed under load: nothing that was acknowledged is lost, doubled, torn or made up.
+"""Kill real processes under load, and check that no commit is lost, duplicated, torn or invented.
 
-A process with several threads writes transactions of two nodes and a relationship each, and reports each commit after
-it returned. It is killed with SIGKILL, some of the times while it still recovers from the kill before. After each kill
-the next process, and now and then this one, holds what is there against what was reported.
+A multi-threaded writer commits two nodes and a relationship per transaction and reports each commit. It receives
+SIGKILL, sometimes while still recovering from the previous kill. The database is then compared with the reports.
 
 Run as a program: ``python process_killer.py --cycles 500``.
 """
@@ -61,14 +60,14 @@ threading.Event().wait()
 
 @dataclass
 class Outcome:
-    """What many kills came to."""
+    """Totals over all kill cycles."""
 
     cycles: int = 0
     recovering: int = 0
-    """Kills before the process had its database open."""
+    """Number of kills that hit before the database was open."""
     acknowledged: set[str] = field(default_factory=set)
     unreported: int = 0
-    """Commits that are there and were not reported before the kill, which is their right."""
+    """Number of commits that survived without having been reported, which is allowed."""
     failures: list[str] = field(default_factory=list)
 
 
@@ -83,7 +82,7 @@ class Killer:
         self.outcome = Outcome()
 
     def start(self, cycle: int) -> subprocess.Popen[str]:
-        """A writer."""
+        """Start a writer process."""
         environment = {**os.environ, "PYTHONPATH": str(ROOT / "src")}
         arguments = [str(self.path), str(cycle), str(self.threads), self.durability]
         return subprocess.Popen(
@@ -91,7 +90,7 @@ class Killer:
         )
 
     def cycle(self, number: int, commits: int) -> None:
-        """Start a writer, let it commit about so often, kill it; with no commits, while it opens the database."""
+        """Start a writer and kill it after about ``commits`` commits, or during startup if that is 0."""
         writer = self.start(number)
         assert writer.stdout is not None
         with writer, writer.stdout:
@@ -110,7 +109,7 @@ class Killer:
                     time.sleep(self.choice.random() * 0.4)
             finally:
                 writer.send_signal(signal.SIGKILL)
-            # What it printed before it died was acknowledged, too.
+            # Output still in the pipe counts as acknowledged too.
             reported += writer.stdout.read().splitlines(keepends=True)
         if writer.returncode != -signal.SIGKILL:
             self.outcome.failures.append(f"cycle {number}: the writer ended by itself with {writer.returncode}")
@@ -118,7 +117,7 @@ class Killer:
         self.outcome.cycles += 1
 
     def verify(self, thorough: bool = True) -> None:
-        """Hold the database against what was reported."""
+        """Compare the database with the reported commits."""
         failures = self.outcome.failures
         with memoradb.open(self.path) as database:
             keys = Counter(row[0] for row in database.execute("MATCH (n:N) RETURN n.key").rows)
@@ -135,7 +134,7 @@ class Killer:
         if torn or len(pairs) != len(keys):
             failures.append(f"{len(torn)} transactions are torn or doubled, such as {torn[:1]}")
         extra = keys.keys() - self.outcome.acknowledged
-        # A thread reports one commit before it begins the next: at most one of each was under way at each kill.
+        # A thread reports each commit before starting the next, so it has at most one in flight per kill.
         made_up = [key for key in extra if int(key.split("-")[0]) >= self.outcome.cycles]
         per_writer = Counter(tuple(key.split("-")[:2]) for key in extra)
         if made_up or any(count > 1 for count in per_writer.values()):
@@ -147,7 +146,7 @@ class Killer:
                 failures.append(f"the check finds {problems[:3]}")
 
     def run(self, cycles: int, commits: int, recovering: float = 0.2, every: int = 1) -> Outcome:
-        """So many kills; a part of them while the writer still recovers."""
+        """Run ``cycles`` kills, the fraction ``recovering`` of them during recovery."""
         for number in range(cycles):
             early = number > 0 and self.choice.random() < recovering
             self.cycle(number, 0 if early else self.choice.randrange(1, commits + 1))
@@ -161,7 +160,7 @@ class Killer:
 
 
 def main() -> None:
-    """Many cycles; the exit status tells whether anything was wrong."""
+    """Run the kill cycles, and exit with a non-zero status on failure."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--cycles", type=int, default=500)
     parser.add_argument("--commits", type=int, default=120, help="at most so many before a kill")

@@ -1,4 +1,4 @@
-"""What an object takes with all that it reaches, each one looked at: the slow twin of ``GraphStore.memory_bytes``."""
+"""Measure memory by visiting every reachable object: the reference for ``GraphStore.memory_bytes``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Arrow arrays as columns: against pyarrow's own conversion, whatever is sliced or null."""
+"""Arrow-to-column conversion agrees with pyarrow's, including for slices and nulls."""
 
 from decimal import Decimal
 

@@ -1,4 +1,4 @@
-"""Bytes change behind the database's back: an error that names the place, or no harm, and never a wrong answer."""
+"""Corrupted files cause an error with a location or have no effect. They never give a wrong answer."""
 
 import random
 from collections.abc import Iterator
@@ -15,26 +15,26 @@ from memoradb.storage.view import Direction, Element, RangeBound
 from tests.storage.workload import PATH, UUID, commit, open_engine, run_until_failure
 
 POSITIONS = 500
-"""Bytes that the sweep damages, spread over all files."""
+"""Number of bytes to corrupt, spread over all files."""
 
 
 @pytest.fixture(scope="module")
 def closed() -> MemoryVfs:
-    """A database that was closed, with more in its log than its checkpoint holds."""
+    """Return the disk of a stopped database whose log extends past its checkpoint."""
     vfs = MemoryVfs(7)
     run_until_failure(vfs)
     engine = open_engine(vfs)
     commit(engine, lambda view: view.create_nodes(2, ["Tail"], {}))
     engine.rest()
     engine._idle = None
-    engine._sequencer.close()  # as a crash after a moment of idleness: no checkpoint, but a superblock
+    engine._sequencer.close()  # like a crash while idle: a superblock is written, but no checkpoint
     assert engine._lock is not None
     engine._lock.release()
     return vfs
 
 
 def everything(engine: Engine) -> tuple[object, ...]:
-    """What a reader can ask: elements, adjacency, indexes."""
+    """Read all elements, adjacency and indexes."""
     view = engine.snapshot()
     found = view.expand(np.asarray(view.nodes().to_array(), np.int64), None, Direction.BOTH)
     names = [definition.name for definition in view.indexes()]
@@ -51,7 +51,7 @@ def everything(engine: Engine) -> tuple[object, ...]:
 
 
 def attempt(vfs: MemoryVfs) -> tuple[object, ...] | StorageError:
-    """Everything that can be read of the database, or why it cannot."""
+    """Open and read the whole database. Return its contents or the error."""
     try:
         return everything(open_engine(vfs))
     except (CorruptionError, ForeignDirectory) as error:
@@ -59,7 +59,7 @@ def attempt(vfs: MemoryVfs) -> tuple[object, ...] | StorageError:
 
 
 def damage(vfs: MemoryVfs) -> Iterator[tuple[str, int, bytes]]:
-    """(file, offset, bytes afterwards): every byte of small files, some of large ones, in several ways."""
+    """Yield (file, offset, corrupted contents) for every byte of small files and a sample of large ones."""
     files = {path: data for path, data in vfs.files().items() if data}
     step = max(1, sum(len(data.rstrip(b"\0")) for data in files.values()) // POSITIONS)
     choice = random.Random(3)

@@ -1,4 +1,4 @@
-"""Power is lost at every operation that changes the disk: what was acknowledged is there, and nothing else."""
+"""After a power loss at any disk write, recovery finds all acknowledged commits and no partial ones."""
 
 import pytest
 
@@ -49,7 +49,7 @@ def test_after_a_crash_at_any_operation_exactly_the_acknowledged_commits_are_the
         after = vfs.crash()
         engine = open_engine(after)
         found = engine.store.state_hash()
-        # The commit that was under way may have become durable or not; nobody was told.
+        # The commit in flight was not acknowledged, so either outcome is legal.
         assert found in expected[done : done + 2], (n, vfs.history[n - 1])
         commit(engine, lambda view: view.create_nodes(1, ["Later"], {}))
         later = engine.store.state_hash()
@@ -114,7 +114,7 @@ def test_a_failed_sync_stops_the_writer_and_shows_nobody_what_was_lost() -> None
     assert raised.value.hint is not None
     assert engine.snapshot().labels() == ["A"] and engine.snapshot().node_count() == 1
     vfs.faults.fail_syncs = False
-    # After a failed sync nobody can know what the disk holds: trying again could only seem to work.
+    # After a failed sync the disk's contents are unknown, and a retry could falsely succeed.
     with pytest.raises(ReadOnlyDatabase):
         commit(engine, lambda view: view.create_nodes(1, ["C"], {}))
     with pytest.raises(ReadOnlyDatabase):
@@ -131,7 +131,7 @@ def test_what_a_failed_sync_left_visible_is_written_again_before_anything_builds
         vfs.faults.fail_syncs = True
         with pytest.raises(ReadOnlyDatabase):
             commit(engine, lambda view: view.create_nodes(1, ["B"], {}))
-        # The next process reads from the page cache what the disk never got, and its sync has nothing to write.
+        # The next process reads unsynced data from the page cache, whose pages are no longer marked dirty.
         vfs = vfs.restart()
         engine = open_engine(vfs)
         commit(engine, lambda view: view.create_nodes(1, ["C"], {}))
@@ -145,7 +145,7 @@ def test_a_new_database_whose_making_failed_is_made_durable_by_who_opens_it_next
         with pytest.raises(StorageError):
             open_engine(vfs)
         assert vfs.history[-1] == "sync directory /db"
-        # The next process finds an identity whose name is not on the disk.
+        # The next process sees an identity file whose directory entry is not durable.
         vfs = vfs.restart()
         engine = open_engine(vfs)
         commit(engine, lambda view: view.create_nodes(1, ["A"], {}))

@@ -27,7 +27,7 @@ from tests.storage.workload import commit, index, open_engine, slots
 
 
 class GatedVfs(MemoryVfs):
-    """Syncs of log segments wait until the gate is open; ``arrived`` tells that one waits."""
+    """Blocks log syncs until the gate opens. ``arrived`` signals that a sync is waiting."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -59,7 +59,7 @@ def committing(engine: Engine, label: str, done: list[str]) -> threading.Thread:
 
 
 def until_appended(engine: Engine, position: int) -> None:
-    """Wait until the writer is there; the store's position is the last thing that applying sets."""
+    """Wait until the changeset at ``position`` has been applied to the store."""
     ready = threading.Event()
     for _ in range(1_000):
         if engine.store.position >= position:
@@ -84,7 +84,7 @@ def test_commits_that_come_while_the_disk_works_share_one_sync_and_are_seen_only
     for thread in threads:
         thread.join(10)
     assert engine.snapshot().node_count() == 9 and engine.position == 9 and len(done) == 9
-    assert vfs.log_syncs - before == 2  # the one that was under way, and one for the eight that had gathered
+    assert vfs.log_syncs - before == 2  # the sync in flight, plus one for the group of eight
     assert engine.metrics()["durable_position"] == 9
     engine.close()
 
@@ -265,7 +265,7 @@ def test_a_unique_index_holds_between_transactions_and_within_one() -> None:
     one.view.create_nodes(1, ["A"], {"id": lift([2])})
     two.view.create_nodes(1, ["A"], {"id": ListColumn([2.0])})
     one.commit()
-    with pytest.raises(WriteConflict, match=r"id = 2\.0"):  # lost a race: what it finds next time is another matter
+    with pytest.raises(WriteConflict, match=r"id = 2\.0"):  # a lost race is a retryable conflict
         two.commit()
     with pytest.raises(UniqueViolation, match=r"id = 2\.0"):
         commit(engine, lambda view: view.create_nodes(1, ["A"], {"id": ListColumn([2.0])}))
@@ -436,7 +436,7 @@ def test_a_statement_that_waited_for_the_writer_is_planned_again_where_its_index
 
     thread = threading.Thread(target=update)
     thread.start()
-    thread.join(0.1)  # it has its plan, and waits
+    thread.join(0.1)  # the checkpoint is planned and now blocked
     assert done == []
     blocker.commit()
     thread.join(10)

@@ -1,4 +1,4 @@
-"""What the graph says that it takes: about what a walk over all of its objects finds, and told without one."""
+"""The store's size estimate is close to a full object traversal, without performing one."""
 
 import sys
 from collections.abc import Iterator
@@ -82,7 +82,7 @@ def test_a_column_without_values_takes_nothing() -> None:
 
 @contextmanager
 def calls() -> Iterator[list[int]]:
-    """Counts the calls that are made, of functions in Python and in C."""
+    """Count Python and C function calls."""
     count = [0]
 
     def note(frame: object, event: str, argument: object) -> None:
@@ -96,7 +96,7 @@ def calls() -> Iterator[list[int]]:
 
 
 def test_a_commit_costs_the_same_however_many_values_are_there(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.memory_limit.MEASURE_BYTES_MIN", 0)  # the graph is asked at each commit
+    monkeypatch.setattr("memoradb.storage.memory_limit.MEASURE_BYTES_MIN", 0)  # measure at every commit
     monkeypatch.setattr("memoradb.storage.memory_limit.MEASURE_FRACTION", 0)
     engine = Engine.open(None, background=False)
     rows = [[float(x) for x in range(i, i + 16)] for i in range(2_000)]
@@ -137,7 +137,7 @@ def test_values_that_were_overwritten_are_given_back_once_nobody_can_ask_for_the
     commit(engine, lambda view: view.create_nodes(2_000, ["N"], {"e": ListColumn([[1.5] * 100] * 2_000)}))
     before = engine.store.memory_bytes
     commit(engine, lambda view: view.set_property(Element.NODE, some, "e", ListColumn([[1.5]] * 2_000)))
-    assert engine.store.memory_bytes > before  # an older reader may want them
+    assert engine.store.memory_bytes > before  # undo still holds the old values
     engine.store.prune_if_due()
     assert engine.store.memory_bytes < before / 5
 
@@ -152,7 +152,7 @@ def test_where_memory_is_short_a_checkpoint_takes_lists_and_long_strings_out_of_
     for start in (1_024, 2_048, 3_072):
         column = ListColumn(texts[start : start + 1_024])
         if checkpointed:
-            engine.checkpoint()  # there is nothing new for the next one
+            engine.checkpoint()  # leaves nothing new for the next checkpoint
         try:
             commit(engine, lambda view, column=column: view.create_nodes(1_024, ["N"], {"t": column}))
         except MemoryLimitExceeded:

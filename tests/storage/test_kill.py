@@ -1,4 +1,4 @@
-"""Real processes and the real disk: killed, stopped, out of room, out of file size."""
+"""Real processes on a real disk: kills, signals, full disks and file size limits."""
 
 import os
 import signal
@@ -59,7 +59,7 @@ def test_a_stopped_process_keeps_its_lock_and_goes_on_where_it_was(tmp_path: Pat
     assert killer.outcome.failures == []
 
 
-# --- out of room -------------------------------------------------------------
+# --- full disk
 
 FILLER = """
 import os, signal, sys
@@ -93,7 +93,7 @@ except StorageError as error:
 
 
 def fill(path: Path, limit: int) -> list[str]:
-    """Let a process write until there is no room; what it printed."""
+    """Run a writer process until it runs out of space, and return its output."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "src")}
     found = subprocess.run(
         [sys.executable, "-c", FILLER, str(path), str(limit)],

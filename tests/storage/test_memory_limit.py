@@ -1,4 +1,4 @@
-"""Memory: what is accounted is about what is taken, and a write that does not fit changes nothing."""
+"""Memory accounting is roughly accurate, and a write over the limit changes nothing."""
 
 import numpy as np
 import pytest
@@ -81,14 +81,14 @@ def test_a_write_that_does_not_fit_fails_whole_and_deletes_make_room(vfs: Memory
     assert failed.to_dict()["limit"] == "memory_limit" and failed.hint is not None
     assert failed.code == "Neo.TransientError.General.MemoryPoolOutOfMemoryError"
     some = np.arange(500, dtype=np.int64)
-    # Overwriting is a write, too; taking values away and deleting is not.
+    # Updates reserve memory; removals and deletes do not.
     with pytest.raises(MemoryLimitExceeded):
         commit(engine, lambda view: view.set_property(Element.NODE, some, "y", ListColumn(["y" * 4_000] * 500)))
     commit(engine, lambda view: view.set_property(Element.NODE, some, "text", ListColumn([None] * 500)))
     commit(engine, lambda view: view.delete_nodes(np.arange(500, before[1], dtype=np.int64), detach=True))
     if vfs is not None:
         engine.checkpoint()
-        for part in range(3):  # what was deleted is known to have gone, without opening the database again
+        for part in range(3):  # freed memory is available without reopening
             add(part)
     engine.close()
 
@@ -139,6 +139,6 @@ def test_the_door_takes_a_limit_and_a_statement_beyond_it_changes_nothing() -> N
         with database.transaction() as transaction:
             with pytest.raises(MemoryLimitExceeded):
                 transaction.execute("UNWIND range(1, 1000000) AS i CREATE (:N {i: i})")
-            transaction.execute("CREATE (:N)")  # the transaction goes on
+            transaction.execute("CREATE (:N)")  # the transaction is still usable
         database.execute("MATCH (n:N) DETACH DELETE n")
         assert database.execute("MATCH (n) RETURN count(n)").value() == 0

@@ -1,4 +1,4 @@
-"""Notes of the graph: facts that commit with the data, that no query sees and no crash parts from it."""
+"""Graph metadata (notes) commits atomically with the data and is invisible to queries."""
 
 import memoradb
 from memoradb.storage.changeset import Changeset, decode, encode

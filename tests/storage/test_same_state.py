@@ -1,4 +1,4 @@
-"""One log, one state: in every process, with every hash seed, whatever plans and batches the statements ran with."""
+"""The same statements give the same state, whatever the process, hash seed, plan or batch size."""
 
 import json
 import os
@@ -57,7 +57,7 @@ print(state, after)
 
 
 def states(hash_seed: str, without_rules: bool = False, batch_rows: int | None = None, kernels: str = "auto") -> str:
-    """What a process of its own comes to."""
+    """Run the workload in a subprocess and return its output."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "src"), "PYTHONHASHSEED": hash_seed}
     found = subprocess.run(
         [sys.executable, "-c", PROGRAM, json.dumps([without_rules, batch_rows, kernels])],

@@ -1,7 +1,7 @@
-"""Transactions, checkpoints, crashes, kills, errors, restarts and time travel in any order, against plain dictionaries.
+"""Model-based test of transactions, checkpoints, crashes, kills, errors, restarts and time travel in any order.
 
-After each step the graph is what the model says; after a crash in the middle of a commit it is what it was before or
-what it would have been after; and whatever was committed can still be read as of then, with the state hash it had.
+After each step the graph must match the model. A commit interrupted by a crash must be atomic, and every committed
+state must remain readable with its original hash.
 """
 
 import random
@@ -29,7 +29,7 @@ def small_segments(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 class Storage(RuleBasedStateMachine):
-    """One database through its life."""
+    """A state machine over the lifetime of one database."""
 
     @initialize(seed=SEEDS)
     def make(self, seed: int) -> None:
@@ -39,7 +39,7 @@ class Storage(RuleBasedStateMachine):
         self.world.choice = random.Random(seed)
         return self.world
 
-    # --- what users do
+    # --- user operations
 
     @rule(seed=SEEDS)
     def transact(self, seed: int) -> None:
@@ -75,7 +75,7 @@ class Storage(RuleBasedStateMachine):
         check(view, model)
         assert view.state_hash() == state
 
-    # --- what happens to them
+    # --- faults
 
     def _reopen(self, kept: bool = False) -> None:
         if not kept:
@@ -125,13 +125,13 @@ class Storage(RuleBasedStateMachine):
         except StorageError:
             assert world.vfs.fired > fired
         world.vfs.faults.at.clear()
-        # What readers see is what was acknowledged, whether the engine goes on or not.
+        # Readers see exactly the acknowledged commits, whether or not the engine still accepts writes.
         world.vfs = world.vfs.crash()
         self._reopen()
         self._settle_commit_under_way(before)
 
     def _settle_commit_under_way(self, before: bytes) -> None:
-        """The commit that nobody was told of is there whole, or not at all."""
+        """Check that the unacknowledged commit was applied completely or not at all."""
         world = self.world
         found = world.engine.store.state_hash()
         if found != before:
@@ -141,7 +141,7 @@ class Storage(RuleBasedStateMachine):
         world.under_way = None
         check(world.engine.snapshot(), world.model)
 
-    # --- what must be so
+    # --- invariants
 
     @invariant()
     def everything_agrees(self) -> None:

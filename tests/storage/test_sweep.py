@@ -1,4 +1,4 @@
-"""The sweep of all faults with a stride, so that it takes seconds; ``make sweep-storage`` visits every place."""
+"""A strided fault sweep that runs in seconds. ``make sweep-storage`` visits every fault point."""
 
 import pytest
 
@@ -10,7 +10,7 @@ from tests.storage.disk_sweep import Sweep
 
 @pytest.fixture(autouse=True)
 def segments_of_four_kilobytes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """So that the script fills many."""
+    """Use small log segments, so that the script fills many."""
     for name in ("SEGMENT_BYTES", "SEGMENT_BYTES_FIRST"):
         monkeypatch.setattr(f"memoradb.storage.log.open_segment.{name}", 4_096)
 
@@ -67,7 +67,7 @@ def test_a_changed_byte_is_found_or_does_no_harm() -> None:
 
 
 def test_the_sweep_would_notice(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A log that says it is durable and is not: the sweep has eyes."""
+    """The sweep detects a log that falsely reports durability."""
     monkeypatch.setattr("memoradb.storage.disk.vfs_memory.MemoryFile.sync", lambda self: None)
     sweep = Sweep(8, length=40)
     sweep.crashes(every=5, images=1)

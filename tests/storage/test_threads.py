@@ -1,7 +1,7 @@
-"""Readers on their snapshots while a writer writes: real threads, met at barriers inside the writer's steps.
+"""Snapshots stay stable while a writer runs, tested with real threads and barriers.
 
-The writer is stopped between publishing undo and writing, in the middle of growing arrays, and before it publishes; at
-each stop readers of several snapshots must see exactly what they saw when they began.
+The writer is paused between recording undo and writing, while growing arrays, and before publishing. At each pause,
+readers of several snapshots must see exactly what they saw at the start.
 """
 
 import gc
@@ -136,11 +136,11 @@ STOPS = [
     (GraphStore, "applied"),
     (GraphStore, "publish"),
 ]
-"""The writer's steps. It is stopped before each: undo is published and nothing written, or what came first is."""
+"""The writer's internal steps. The test pauses it before each one."""
 
 
 READS = 40
-"""Times that the writer is stopped in one test."""
+"""Number of times the writer is paused per test."""
 
 
 @pytest.mark.parametrize(("owner", "method"), STOPS)
@@ -248,7 +248,7 @@ def test_readers_and_a_writer_that_run_freely(monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_a_writer_whose_turn_comes_inside_a_step_of_the_interpreter() -> None:
-    """Until Python 3.12 the collector may run whenever an object is made, and with it other threads."""
+    """Before Python 3.12, any allocation can run the garbage collector and so switch threads."""
     engine = open_engine(MemoryVfs())
     seeded(engine)
     choice = random.Random(1)

@@ -1,4 +1,4 @@
-"""A system that neither reserves memory nor maps a file over it gives the same graph, from files read into arrays."""
+"""On platforms that cannot map files over reserved memory, reading them into arrays gives the same graph."""
 
 from pathlib import Path
 
@@ -13,7 +13,7 @@ from memoradb.storage.store.state_hash import state_hash
 from memoradb.storage.view import Element
 
 COUNT = CHUNK_ROWS + 1_000
-"""Nodes of two chunks, whose columns are large enough for regions."""
+"""Enough nodes for two chunks, and for columns to be allocated as regions."""
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""A fixed series of transactions that uses everything storage has, and what the graph is after each of them."""
+"""A fixed series of transactions that exercises all of storage, with the expected state after each."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ UUID = "0c6b5d5e-8f0a-4c55-9d4e-1f2a3b4c5d6e"
 PATH = "/db"
 
 Step = Callable[[Any], object]
-"""Changes a view."""
+"""A function that writes to a view."""
 
 
 def slots(*items: int) -> np.ndarray:
@@ -26,7 +26,7 @@ def slots(*items: int) -> np.ndarray:
 
 
 def open_engine(vfs: MemoryVfs, durability: str = "strict", path: str = PATH) -> Engine:
-    """The database on ``vfs``; nothing happens in the background."""
+    """Open the database on ``vfs`` without background threads."""
     return Engine.open(path, vfs=vfs, durability=durability, new_uuid=lambda: UUID, background=False)
 
 
@@ -107,7 +107,7 @@ STEPS: list[Step | str] = [
 
 
 def run(engine: Engine, committed: Callable[[Engine], None]) -> None:
-    """All steps; ``committed`` is called after each commit."""
+    """Run all steps, calling ``committed`` after each commit."""
     for step in STEPS:
         if step == "checkpoint":
             engine.checkpoint()
@@ -123,7 +123,7 @@ def run(engine: Engine, committed: Callable[[Engine], None]) -> None:
 
 
 def states() -> list[bytes]:
-    """The state hash before the first step and after each commit, with a disk that works."""
+    """Return the initial state hash and the hash after each commit of a fault-free run."""
     found: list[bytes] = []
     with_engine = open_engine(MemoryVfs())
     found.append(with_engine.store.state_hash())
@@ -133,7 +133,7 @@ def states() -> list[bytes]:
 
 
 def run_until_failure(vfs: MemoryVfs, durability: str = "strict") -> tuple[int, BaseException | None]:
-    """How many commits were acknowledged before the disk failed, and how it did."""
+    """Run the workload and return (number of acknowledged commits, disk error or None)."""
     done = 0
 
     def count(_: Engine) -> None:

@@ -1,4 +1,4 @@
-"""An engine and plain dictionaries that are changed together: for tests that compare the two after anything."""
+"""A test harness that applies the same changes to an engine and to a reference model."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ VALUES: tuple[Value, ...] = (0, 1, 1.0, 2.5, -3, "a", "ab", "b", True, None, [1]
 
 
 class World:
-    """An engine and its model, changed together by a seeded choice."""
+    """An engine and its model, driven by seeded random operations."""
 
     def __init__(self, seed: int) -> None:
         self.choice = random.Random(seed)
@@ -28,9 +28,9 @@ class World:
         self.engine: Engine = open_engine(self.vfs)
         self.model = Model()
         self.kept: list[tuple[Snapshot, Model]] = []
-        """Snapshots that were taken on the way, and what they must show for as long as they are held."""
+        """Earlier snapshots, each with the model that it must keep matching."""
         self.under_way: Model | None = None
-        """What the model is where the commit that is under way succeeds."""
+        """The expected model if the commit in flight succeeds."""
         self.past: list[tuple[int, bytes, Model]] = []
         """Position, state hash and model after each commit."""
 

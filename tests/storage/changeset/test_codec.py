@@ -1,4 +1,4 @@
-"""Changesets as bytes."""
+"""Encoding and decoding of changesets."""
 
 import contextlib
 from collections.abc import Mapping
@@ -131,7 +131,7 @@ def test_a_damaged_origin_is_corruption_or_another_one(at: int, change: int) -> 
 
 
 def shown(changeset: Changeset) -> object:
-    """All of a changeset as plain values that can be compared."""
+    """Convert a changeset to plain values for comparison."""
 
     def columns(properties: Mapping[str, Column]) -> object:
         return [(key, repr(column.values())) for key, column in sorted(properties.items())]

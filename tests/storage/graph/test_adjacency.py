@@ -19,7 +19,7 @@ sources = st.lists(st.integers(0, NODES + 3), max_size=20)
 
 
 def build(parts: list[tuple[list[tuple[int, int]], bool]]) -> tuple[Adjacency, list[tuple[int, int]]]:
-    """An adjacency of all edges in turn, folded where a part says so; slots are places in the list."""
+    """Append each part's edges, folding where it says so. An edge's slot is its index in the list."""
     adjacency, model = Adjacency(), []
     for part, fold in parts:
         if part:
@@ -60,7 +60,7 @@ def test_neighbour_sets_are_right_or_say_that_they_do_not_serve(
     adjacency, model = build(parts)
     state = adjacency.state
     live = {n for _, n, slot in expected(model, [node], outgoing) if slot < top and slot not in gone}
-    for _ in range(2):  # the second time from what was kept
+    for _ in range(2):  # the second pass hits the cache
         found = state.neighbours(node, outgoing, top, BitMap(gone))
         if found is None:
             base = {slot for _, _, slot in expected(model[: state.top], [node], outgoing)}
@@ -121,7 +121,7 @@ def test_what_comes_while_a_base_is_made_is_in_the_delta_after_it(parts: list, b
     last = None
     for made in steps:
         last = made
-        if during:  # in between, as a writer would
+        if during:  # simulate a concurrent writer
             ends = np.array(during[:1], np.int64)
             adjacency.append(ends[:, 0], ends[:, 1], np.array([len(model)]))
             model += during[:1]

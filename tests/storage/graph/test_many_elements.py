@@ -1,4 +1,4 @@
-"""What a view says of many elements at once, against what it says of each: committed, changed, deleted, from before."""
+"""Batch reads agree with single-element reads on committed, changed, deleted and older data."""
 
 import numpy as np
 from hypothesis import given, settings

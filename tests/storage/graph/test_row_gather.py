@@ -1,4 +1,4 @@
-"""Rows of compressed sparse rows: compiled and in numpy, they are what slices give."""
+"""The compiled and numpy CSR row gathers both agree with plain slicing."""
 
 import numpy as np
 import pytest
@@ -18,7 +18,7 @@ def test_rows_are_gathered_in_order_and_as_often_as_they_come(dtype, degrees, da
     node = (np.arange(offsets[-1]) * 7 % 31).astype(np.int32)
     relationship = np.arange(100, 100 + offsets[-1]).astype(np.int32)
     for array in (offsets, node, relationship):
-        array.flags.writeable = False  # as those that are mapped from a file
+        array.flags.writeable = False  # like arrays mapped from a file
     rows = data.draw(st.lists(st.integers(0, len(degrees) + 2), max_size=60))
     positions, nodes, relationships = Csr(offsets, node, relationship).follow(np.array(rows, np.int64))
     slices = [range(*offsets[row : row + 2].tolist()) if row < len(degrees) else range(0) for row in rows]

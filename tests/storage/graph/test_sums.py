@@ -1,4 +1,4 @@
-"""Sums over neighbours are what adding them up one by one gives: over base, delta, and any choice of sources."""
+"""Sums over neighbours agree with a plain loop, for any mix of base, delta and sources."""
 
 from unittest.mock import patch
 
@@ -22,7 +22,7 @@ sources = st.one_of(
 
 
 def state_of(pairs, in_base):
-    """The first of the relationships in the base, the others in the delta."""
+    """Build an adjacency with the first ``in_base`` relationships in the base and the rest in the delta."""
     source = np.array([a for a, _ in pairs], np.int32)
     target = np.array([b for _, b in pairs], np.int32)
 

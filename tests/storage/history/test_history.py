@@ -1,4 +1,4 @@
-"""Reading the past: any state that is kept, what led to it, and following what comes."""
+"""Time travel and the change feed."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def node(value: object, label: str = "A") -> Callable[..., object]:
 
 
 def numbers(engine: Engine, clock: ManualClock, count: int) -> list[int]:
-    """So many commits of one node each, a millisecond apart; their positions."""
+    """Commit ``count`` single nodes, one millisecond apart, and return their log positions."""
     found: list[int] = []
     for i in range(count):
         clock.advance(STEP_NS)
@@ -330,7 +330,7 @@ def test_large_transactions_in_memory_are_kept_as_they_are() -> None:
 
 
 def forgetful(vfs: MemoryVfs, monkeypatch: pytest.MonkeyPatch) -> tuple[Engine, ManualClock]:
-    """A database of small segments that keeps little of its past, with more than it keeps."""
+    """Create a database with small segments and more history than its retention allows."""
     monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES", 4_096)
     monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES_FIRST", 4_096)
     clock = ManualClock(STEP_NS)

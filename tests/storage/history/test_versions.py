@@ -121,7 +121,7 @@ def test_blocks_name_every_element_that_they_touch(changesets: list[Changeset]) 
 
 
 def touches(changeset: Changeset, element: Element, identity: int) -> bool:
-    """The slow twin of what a block knows."""
+    """Return whether the changeset affects the element: the reference for the change index."""
     ids = [p.ids for p in changeset.properties if p.element is element]
     if element is Element.NODE:
         made = [range(n.first_id, n.first_id + n.count) for n in changeset.new_nodes]

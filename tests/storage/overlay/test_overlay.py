@@ -1,4 +1,4 @@
-"""A transaction's own view: what it sees of itself, savepoints, and what becomes of it."""
+"""Overlays: reading own writes, savepoints, and the resulting changesets."""
 
 import numpy as np
 import pytest
@@ -51,7 +51,7 @@ def view(engine: Engine) -> Overlay:
     [{}, {"x": 1, "t": "cat", "v": [0.5, 1.0], "w": None}, {"x": float("nan"), "b": True}, {"": 1}, {"x": {"a": 1}}],
 )
 def test_one_node_of_plain_values_is_as_one_of_columns(properties: dict[str, object]) -> None:
-    """The same changeset, counters and accounting, or the same error."""
+    """``create_node`` and ``create_nodes`` give the same changeset, counters, accounting and errors."""
     found: list[object] = []
     for is_one in (True, False):
         engine = Engine.open(None)
@@ -86,7 +86,7 @@ def test_own_elements_are_seen_by_every_index_before_they_are_committed(view: Ov
 
 
 def test_many_rows_that_are_sought_and_created_in_turn_take_time_in_proportion(view: Overlay) -> None:
-    """MERGE over many rows: the private index grows with them; made anew for each row this would take minutes."""
+    """MERGE extends the private index. Rebuilding it for every row would take minutes."""
     for i in range(100, 3_100):
         assert not len(view.index_seek("by_x", [i])[1])
         made = view.create_nodes(1, ["A"], {"x": lift([i])})
@@ -362,7 +362,7 @@ def test_one_value_of_many_that_cannot_be_stored_is_found(view: Overlay) -> None
 
 
 def test_each_schema_of_a_transactions_own_has_a_number_of_its_own(engine: Engine) -> None:
-    """Plans are kept by it: one that was made for another index must not serve."""
+    """Plans are cached by schema version, and must not be reused for different indexes."""
     numbers: list[int] = [engine.snapshot().schema_version]
     for changes in ([("x", "own")], [("t", "own")], [("t", "other")], [("t", "own"), ("x", "other")]):
         view = engine.begin().overlay

@@ -1,4 +1,4 @@
-"""Notes of what was read: sets made late, keys by equivalence, and tests up to a bound."""
+"""Read sets: lazy bitmaps, equivalent keys, and the limit on predicates."""
 
 import numpy as np
 import pytest

@@ -1,4 +1,4 @@
-"""A recorder notes what every answer rests on; what it passes on without a note is known by name."""
+"""The recorder tracks every read method, except for those listed here."""
 
 import inspect
 
@@ -9,10 +9,10 @@ from memoradb.storage.overlay.recorder import Recorder
 from memoradb.storage.view import GraphView, GraphWriter
 
 UNCHANGING = {"relationship_type", "endpoints", "ids", "element_id"}
-"""What an element always was."""
+"""Methods that read immutable data."""
 
 FOR_PLANS = {"statistics", "generation", "schema_version", "index_state", "index_size", "nodes_top", "degree_max"}
-"""What no answer rests on."""
+"""Members that affect only plans, not results."""
 
 
 def members(protocol: type) -> set[str]:
@@ -24,7 +24,7 @@ def test_every_way_to_read_takes_a_note() -> None:
     assert reading <= vars(Recorder).keys(), "a new way to read: see storage/overlay/read_set.py"
     for name in reading:
         source = inspect.getsource(vars(Recorder)[name])
-        # What is computed from the recorder itself reads, and takes its notes, by the ways below.
+        # Statistics read through the recorder, so their reads are tracked indirectly.
         assert any(part in source for part in ("self._reads", "self._index_scan", "Statistics(self)")), name
 
 

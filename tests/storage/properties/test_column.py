@@ -69,7 +69,7 @@ NAME = "nodes/property-0"
 
 
 def dumped(column: PropertyColumn, count: int, position: int = 1 << 40) -> list[Section]:
-    """The first slots of a column in files."""
+    """Checkpoint the first ``count`` slots of a column and return the sections."""
     pin = column.pin()
     pin = replace(pin, length=min(count, pin.length))
     sections = column.dump(NAME, pin, position)
@@ -143,7 +143,7 @@ def test_a_few_misfits_are_kept_aside_and_many_make_it_a_list() -> None:
     for slot in range(10):
         column.put(slot, f"odd {slot}", 1)
     assert column.form is Form.INTEGER and len(column.state.misfits) == 10
-    assert type(column.gather(np.arange(20, 40), 1)) is TypedColumn  # a typo elsewhere costs these rows nothing
+    assert type(column.gather(np.arange(20, 40), 1)) is TypedColumn  # a misfit elsewhere leaves these rows typed
     assert column.gather(np.array([3, 500]), 1).values() == ["odd 3", 500]
     column.put(3, 33, 2)
     assert 3 not in column.state.misfits and column.newest(3) == 33
@@ -216,7 +216,7 @@ def test_a_list_of_dates_is_kept_as_integers_with_misfits_aside() -> None:
     assert column.form is Form.DATETIME
     column.put(3, "tomorrow", 1)
     column.put(4, Date(1), 2)
-    column.put(5, DateTime(1 << 70, 0, 0), 3)  # made by hand, beyond every year
+    column.put(5, DateTime(1 << 70, 0, 0), 3)  # out of range for the typed form
     assert column.form is Form.DATETIME and len(column.state.misfits) == 3
     assert type(column.gather(np.arange(10, 20), 3)) is TemporalColumn
     assert column.gather(np.arange(3, 7), 2).values() == ["tomorrow", Date(1), items[5], items[6]]

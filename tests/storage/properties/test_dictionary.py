@@ -1,4 +1,4 @@
-"""Codes of strings."""
+"""Dictionary encoding of strings."""
 
 import pytest
 from hypothesis import given

@@ -1,4 +1,4 @@
-"""A column at an old position: in arrays, and what the list of all its states would say."""
+"""Reads at old log positions stay typed and match a model that keeps every state."""
 
 from collections.abc import Callable
 

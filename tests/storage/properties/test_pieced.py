@@ -1,4 +1,4 @@
-"""A list in files behaves as a list does, and decodes only what is asked for."""
+"""A file-backed list behaves like a list and decodes only the pieces that are read."""
 
 import numpy as np
 import pytest

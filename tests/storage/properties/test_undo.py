@@ -1,4 +1,4 @@
-"""Undo is kept while a snapshot may ask for it, and no longer; a budget bounds what old readers can hold."""
+"""Undo is kept only while a snapshot needs it, and only within its budget."""
 
 import gc
 
@@ -63,7 +63,7 @@ def test_undo_goes_when_the_readers_have_gone(monkeypatch: pytest.MonkeyPatch) -
     for i in range(50):
         commit(engine, lambda view, i=i: view.set_property(Element.NODE, slots(0), "x", lift([i])))
     assert len(engine.store.undo) == 50 and kept[0].property(Element.NODE, slots(0), "x").values() == [0]
-    kept.clear()  # without the garbage collector: nothing that a transaction leaves may hold its snapshot
+    kept.clear()  # reference counting alone must release the snapshots
     for i in range(60):
         commit(engine, lambda view, i=i: view.set_property(Element.NODE, slots(0), "x", lift([i])))
     gc.enable()

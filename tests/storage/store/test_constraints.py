@@ -1,4 +1,4 @@
-"""Constraints: what they refuse, what they say of it, and what they leave alone."""
+"""Constraints reject invalid writes with clear messages and accept valid ones."""
 
 from __future__ import annotations
 

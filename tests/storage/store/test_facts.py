@@ -1,4 +1,4 @@
-"""Facts, degrees, sums and parts of expansions: exact with deletions, a delta, older snapshots, and own changes."""
+"""Facts, degrees, sums and partial expansions stay exact with deletes, deltas, old snapshots and overlays."""
 
 import numpy as np
 import pytest
@@ -23,7 +23,7 @@ steps = st.lists(
 
 
 def built(history):
-    """(database, snapshots kept on the way, the last of them the newest)."""
+    """Apply ``history`` and return (database, snapshots from oldest to newest)."""
     database = memoradb.open(None)
     database.execute(f"UNWIND range(0, {NODES - 1}) AS i CREATE (:A:N {{i: i, k: i}})")
     kept = []

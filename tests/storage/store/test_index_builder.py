@@ -1,4 +1,4 @@
-"""Indexes built online: nobody waits, nothing is missed, nobody asks one that is not complete."""
+"""Online index builds do not block writers, miss no change, and are not queried until complete."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ COUNT = 10_000
 
 
 class Gate:
-    """Holds a build up until it is opened."""
+    """Blocks a build until the gate is opened."""
 
     def __init__(self, engine: Engine) -> None:
         self.reached = threading.Event()
@@ -133,7 +133,7 @@ def test_a_snapshot_that_becomes_too_old_is_no_end_of_the_build(database: memora
     database.execute("CREATE TEXT INDEX letters FOR (n:P) ON (n.t)")
     assert gate.reached.wait(30)
     database.execute("MATCH (n:P) WHERE n.a > 5000 SET n.t = 'changed'")
-    engine.store.undo.horizon = engine.store.position  # as where the budget is used up
+    engine.store.undo.horizon = engine.store.position  # simulate an exhausted undo budget
     gate.opened.set()
     database.execute("CALL db.awaitIndexes(60)")
     assert engine.store.indexes["letters"].verify(engine.store) == []

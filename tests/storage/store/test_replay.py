@@ -1,4 +1,4 @@
-"""Equal logs give equal states, in any process, whatever order its hash tables have, one by one or many at once."""
+"""Equal logs give equal states, whatever the process, hash seed or batching."""
 
 import os
 import subprocess
@@ -86,7 +86,7 @@ def one_by_one(changesets: list[Changeset]) -> GraphStore:
 
 
 def together(changesets: list[Changeset], *, keep_undo: bool = False, store: GraphStore | None = None) -> GraphStore:
-    """Every run of changesets that can be merged as one."""
+    """Apply the changesets, merging each run of mergeable ones."""
     store = store or GraphStore(workload.UUID)
     batch = Batch()
     position = store.position
@@ -115,7 +115,7 @@ def together(changesets: list[Changeset], *, keep_undo: bool = False, store: Gra
 
 
 def seen(view: Snapshot) -> list[object]:
-    """All that a reader can tell, in the order in which it is told."""
+    """Return everything that a reader can observe, including order."""
     found: list[object] = [view.labels(), view.relationship_types(), sorted(view.nodes())]
     for element, slots in (
         (Element.NODE, np.array(sorted(view.nodes()), np.int64)),
@@ -144,7 +144,7 @@ def seen(view: Snapshot) -> list[object]:
 @settings(max_examples=200)
 def test_changesets_applied_together_are_what_they_are_one_by_one(changesets: list[Changeset], small: int) -> None:
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(compact, "ROWS_MAX", small)  # with 1 whatever has more than one element is merged as it is
+        patch.setattr(compact, "ROWS_MAX", small)  # 1 sends multi-row changesets down the non-compact path
         expected, found = one_by_one(changesets), together(changesets)
     assert found.state_hash() == expected.state_hash()
     assert seen(found.snapshot()) == seen(expected.snapshot())

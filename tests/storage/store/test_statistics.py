@@ -1,4 +1,4 @@
-"""Counts and summaries for the planner against counting."""
+"""Planner statistics agree with brute-force counts."""
 
 from collections import Counter
 from pathlib import Path
@@ -46,7 +46,7 @@ def test_relationships_between_labels_are_counted_and_brought_up_to_date(
 
     for part in (base, fresh):
         if asked:
-            check()  # what is counted now has to be brought up to date later
+            check()  # caches counts that must be updated incrementally later
         if part:
             ends = np.array(part, np.int64)
             commit(engine, lambda v, e=ends: v.create_relationships("R", e[:, 0].copy(), e[:, 1].copy(), {}))

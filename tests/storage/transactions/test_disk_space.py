@@ -1,4 +1,4 @@
-"""Low disk: no writes while there is still room, deletes from the reserve, and writes again by themselves."""
+"""On low disk space, writes are refused early, deletes use the reserve, and writes resume automatically."""
 
 import numpy as np
 import pytest
@@ -31,7 +31,7 @@ def test_a_disk_that_runs_low_takes_deletes_alone_and_writes_again_when_there_is
         commit(engine, lambda view: view.create_nodes(1, ["B"], {}))
     assert raised.value.code == "Neo.TransientError.General.OutOfDisk" and "deletes" in raised.value.message
     assert engine.store.state_hash() == state and engine.metrics()["disk_low"] == 1
-    assert engine.snapshot().node_count() == 5  # reads go on
+    assert engine.snapshot().node_count() == 5  # reads still work
     commit(engine, lambda view: view.delete_nodes(np.array([0, 1], np.int64), detach=True))
     commit(engine, lambda view: view.remove_labels(np.array([2], np.int64), ["A"]))
     with pytest.raises(DiskFull):

@@ -1,4 +1,4 @@
-"""Whose turn it is."""
+"""A busy writer pauses periodically for other threads."""
 
 import threading
 

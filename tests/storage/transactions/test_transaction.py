@@ -1,4 +1,4 @@
-"""The life of a transaction: its end, its time-out, and what it holds on to until then."""
+"""The transaction lifecycle: commit, rollback, timeouts and the release of resources."""
 
 import gc
 import threading
@@ -246,7 +246,7 @@ def test_undo_over_its_budget_goes_at_once_but_never_what_readers_get_now(engine
     with pytest.raises(SnapshotTooOld):
         old.view.property(Element.NODE, slots(0), "x")
 
-    # One statement that writes more than the budget: what is published before it stays readable while it is applied.
+    # The published snapshot stays readable even while one statement exceeds the undo budget.
     published = engine.snapshot()
     seen: list[object] = []
     applied = engine.store.applied

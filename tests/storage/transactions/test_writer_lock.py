@@ -1,4 +1,4 @@
-"""One writer at a time, and how many there will be."""
+"""The writer lock is exclusive and counts its waiters."""
 
 import threading
 
