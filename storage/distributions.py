@@ -94,10 +94,6 @@ class ValueSummary:
         """Share of the rows whose value is neither null nor frequent."""
         return max(0.0, 1.0 - self.null_share - self._sums[-1])
 
-    def one_share(self) -> float:
-        """Share of the rows that equal a value that is not known: the mean over the distinct values."""
-        return (1.0 - self.null_share) / max(1, self.distinct)
-
     def equal_share(self, value: Value) -> float:
         """Estimate the selectivity of equality with ``value``. An absent value counts as half a row."""
         least = 0.5 / max(1, self.rows)

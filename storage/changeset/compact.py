@@ -43,10 +43,9 @@ Action: TypeAlias = Literal[
     "node", "relationship", "set node", "set relationship", "label", "unlabel", "delete", "drop"
 ]
 """The operations, in apply order. ``delete`` removes relationships and ``drop`` removes nodes."""
-Code: TypeAlias = Literal["q", "d", "?", "s", "v", "-"]
-"""Value type codes: integer, float, boolean, string, any other value, null."""
 
 _FIXED: Final[dict[str, str]] = {"q": "q", "d": "d", "?": "?", "s": "i", "v": "i", "-": ""}
+"""The struct format for each type code: integer, float, boolean, string, any other value, null."""
 _CODES: Final[dict[type, str]] = {int: "q", float: "d", bool: "?", str: "s", type(None): "-"}
 _KINDS: Final[dict[str, Kind]] = {"q": Kind.INTEGER, "d": Kind.FLOAT, "?": Kind.BOOLEAN}
 _ACTIONS: Final[tuple[Action, ...]] = get_args(Action)

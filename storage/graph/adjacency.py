@@ -145,12 +145,6 @@ class Adjacency:
         self.state = state
         self._origin = None
 
-    def edges(self) -> tuple[NDArray[np.int32], NDArray[np.int32], NDArray[np.int32]]:
-        """Return unordered (source, target, slot) arrays of all relationships, including deleted ones."""
-        state = self.state
-        base = state.outgoing
-        return _joined((base.keys(), base.node, base.relationship), state.delta.edges())
-
     # --- dump and load
 
     def dump(self, name: str, state: AdjacencyState) -> Section:

@@ -49,7 +49,9 @@ def rows(found: tuple[IntArray, IntArray, IntArray]) -> list[tuple[int, ...]]:
 def test_following_finds_every_edge_in_order(parts: list, asked: list[int], outgoing: bool) -> None:
     adjacency, model = build(parts)
     assert rows(adjacency.state.follow(np.array(asked, np.int64), outgoing)) == expected(model, asked, outgoing)
-    found = sorted(zip(*(part.tolist() for part in adjacency.edges()), strict=True))
+    base = adjacency.state.outgoing
+    arrays = zip((base.keys(), base.node, base.relationship), adjacency.state.delta.edges(), strict=True)
+    found = sorted(zip(*(np.concatenate(pair).tolist() for pair in arrays), strict=True))
     assert found == sorted((s, t, slot) for slot, (s, t) in enumerate(model))
 
 
