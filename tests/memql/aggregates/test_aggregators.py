@@ -1,4 +1,4 @@
-"""Accumulators: the same answer however rows are cut into batches, typed or listed, weighted or written out."""
+"""Aggregator results do not depend on batch boundaries, column encoding or the use of weights."""
 
 import math
 from collections import defaultdict
@@ -31,7 +31,7 @@ def rows(items):
 
 
 def in_batches(data, items):
-    """``items`` cut anywhere."""
+    """Split ``items`` at random positions."""
     cuts = sorted(data.draw(st.lists(st.integers(0, len(items)), max_size=3)))
     return [items[a:b] for a, b in zip([0, *cuts], [*cuts, len(items)], strict=True)]
 

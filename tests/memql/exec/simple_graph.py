@@ -1,4 +1,4 @@
-"""A graph kept in lists: the slow, obvious GraphView that operators are tested over, and that oracles walk."""
+"""A naive, list-based GraphView for operator tests and their reference implementations."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ BOUNDS = (1, 2, 3, 16_384)
 
 
 class SimpleStatistics:
-    """The counts that operators ask for."""
+    """The statistics that operators read at run time."""
 
     def __init__(self, graph: SimpleGraph) -> None:
         self._graph = graph
@@ -38,9 +38,9 @@ class SimpleStatistics:
 
 
 class SimpleGraph:
-    """Nodes are (labels, properties), relationships (type, start, end, properties); a slot is a list position.
+    """A graph of (labels, properties) nodes and (type, start, end, properties) relationships.
 
-    Ids are slots plus 100, so that a mix-up of the two shows.
+    A slot is a list index. Ids are slots plus 100, so that confusing the two fails a test.
     """
 
     is_writable = False
@@ -53,10 +53,10 @@ class SimpleGraph:
         self.node_list = list(nodes)
         self.edges = list(edges)
 
-    # --- what oracles read
+    # --- for reference implementations
 
     def steps(self, slot: int, types: Sequence[str] | None, direction: Direction) -> Iterator[tuple[int, int]]:
-        """(relationship, node) pairs from one node, in relationship order."""
+        """Yield the (relationship, neighbour) pairs of one node, in relationship order."""
         for r, (type, start, end) in enumerate(self.edges):
             if types and type not in types:
                 continue
@@ -140,7 +140,7 @@ class SimpleGraph:
         return f"{element.value}:{slot + 100}"
 
     def index_seek(self, name: str, values: Sequence[Value]) -> tuple[Any, Any]:
-        """Every key is an index of its own name."""
+        """Seek by scanning, treating the index name as the property key."""
         pairs = [
             (i, s)
             for i, v in enumerate(values)
@@ -152,7 +152,7 @@ class SimpleGraph:
 
 
 def a_context(graph: Any, batch_rows: int | None = None, clock: Clock | None = None, **more: Any) -> Context:
-    """A context over ``graph`` with a clock that stands still."""
+    """Return a context for ``graph``, by default with a frozen clock."""
     clock = clock or ManualClock()
     return Context(
         view=graph,
@@ -168,14 +168,14 @@ def a_context(graph: Any, batch_rows: int | None = None, clock: Clock | None = N
 
 
 def a_frame(**columns: list[Value]) -> Frame:
-    """A frame whose argument has these columns."""
+    """Return a frame with the given argument columns."""
     lifted = {name: lift(items) for name, items in columns.items()}
     n = len(next(iter(lifted.values()))) if lifted else 1
     return Frame(Batch(lifted, n, None if n == 1 else np.arange(n)), n)
 
 
 def rows_of(batches: Iterator[Batch], *names: str, bound: int | None = None) -> list[tuple[Value, ...]]:
-    """(row, values of ``names``) of every row with weights made into rows; batches must keep the rules."""
+    """Check the batch invariants and return (argument row, *values) tuples, with weights expanded."""
     out: list[tuple[Value, ...]] = []
     for batch in batches:
         assert batch.length > 0, "an empty batch"
@@ -191,14 +191,14 @@ def rows_of(batches: Iterator[Batch], *names: str, bound: int | None = None) -> 
 def run(
     operator: Operator, graph: Any, *names: str, frame: Frame | None = None, bound: int | None = None
 ) -> list[tuple[Value, ...]]:
-    """The rows of one run."""
+    """Run the operator once and return its rows."""
     return rows_of(operator.run(frame or Frame.top(), a_context(graph, bound)), *names, bound=bound)
 
 
 def same_at_every_bound(
     make: Callable[[], Operator], graph: Any, *names: str, frame: Callable[[], Frame] = Frame.top
 ) -> list[tuple[Value, ...]]:
-    """The rows as a sorted list, once it is shown that they do not depend on the batch size."""
+    """Assert that the result is the same at every batch size and return it sorted."""
     found = [sorted(run(make(), graph, *names, frame=frame(), bound=b), key=repr) for b in BOUNDS]
     assert all(f == found[0] for f in found)
     return found[0]

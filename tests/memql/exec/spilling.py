@@ -1,4 +1,4 @@
-"""What tests of spilling share: temporary files in memory that count and fail, and a source of prepared batches."""
+"""Helpers for spill tests: in-memory temporary files with fault injection, and a source of fixed batches."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class MemoryFile:
 
 @dataclass
 class MemoryFiles:
-    """Makes them; ``room`` is how many bytes fit, ``lies`` whether what is read is not what was written."""
+    """Creates in-memory files. ``room`` is the capacity in bytes, and ``lies`` corrupts reads."""
 
     room: int | None = None
     lies: bool = False
@@ -54,7 +54,7 @@ class MemoryFiles:
 
 
 class Source(Operator):
-    """Gives prepared batches, then fails where told."""
+    """Emits fixed batches and then optionally raises an error."""
 
     batches: list[Batch] = field(default_factory=list)
     fails: bool = False

@@ -1,4 +1,4 @@
-"""Who stops at the first rows lets sources give few at a time: the same rows, and far fewer neighbours looked at."""
+"""If a consumer stops early, its sources return the same rows but examine far fewer neighbours."""
 
 import numpy as np
 import pytest
@@ -57,7 +57,7 @@ def test_exists_as_an_apply_and_as_a_value_is_whether_a_row_is_there(graph, dire
 
 
 def plan_over_all(plan):
-    """The rows that the inner plan has for every node."""
+    """Return the inner plan's rows for all nodes."""
     return Apply(NodeScan(ArgumentScan(), "a"), plan, ApplyKind.CROSS, ("b",), ("a",))
 
 
@@ -100,7 +100,7 @@ def test_rounds_show_every_neighbour_once_to_those_that_go_on_wanting(degrees, r
 
 
 class Counting(SimpleGraph):
-    """Counts the neighbours that expansions look at."""
+    """Counts the neighbours that expansions examine."""
 
     def __init__(self, nodes, edges):
         super().__init__(nodes, edges)

@@ -1,4 +1,4 @@
-"""Columns that nothing reads are not carried on, and what is read stays what it was."""
+"""Operators drop unused columns without changing the live ones."""
 
 from collections.abc import Iterator
 from dataclasses import field
@@ -18,7 +18,7 @@ from tests.memql.exec.simple_graph import SimpleGraph, a_context  # pyright: ign
 
 
 class Rows(Operator):
-    """Given batches."""
+    """Emits fixed batches."""
 
     batches: list[Batch] = field(default_factory=list)
 

@@ -1,4 +1,4 @@
-"""Look-ups without batches: the same answers, notes, errors and bounds as the plan that they stand for."""
+"""The fast path for point lookups behaves like the plan that it replaces, including errors and limits."""
 
 from __future__ import annotations
 

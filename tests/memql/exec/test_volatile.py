@@ -1,4 +1,4 @@
-"""What may differ each time is evaluated once for each row, although rows may stand for several by a weight."""
+"""Volatile expressions are evaluated once per logical row, even if rows are collapsed into weights."""
 
 import pytest
 

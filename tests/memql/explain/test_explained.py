@@ -1,4 +1,4 @@
-"""EXPLAIN and PROFILE as text and as plain maps: golden answers, and what holds of the plan of any query."""
+"""EXPLAIN and PROFILE as text and as maps: golden output, and invariants that hold for every query."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ PARAMETERS = {"id": 7, "name": "n7", "k": 3, "list": [1, 2], "vector": [1.0, 0.0
 
 
 class Explained:
-    """Answers ``graph``, ``show`` and ``tree`` cases; times and bytes are left out."""
+    """Runs the ``graph``, ``show`` and ``tree`` golden cases, omitting timings and byte counts."""
 
     def __init__(self) -> None:
         self._database: memoradb.Database | None = None

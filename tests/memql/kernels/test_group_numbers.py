@@ -1,4 +1,4 @@
-"""Numbers of groups over many batches are what a dict of equivalence keys would give, whatever the forms of columns."""
+"""Group numbers across batches match a dict of equivalence keys for every column encoding."""
 
 import numpy as np
 import pytest
@@ -27,7 +27,7 @@ packable = st.sampled_from(
 
 @st.composite
 def batches(draw):
-    """Batches of one to three keys, each of one kind throughout, or of whatever comes."""
+    """Draw batches with one to three key columns, each of a fixed type or of mixed types."""
     width = draw(st.integers(1, 3))
     kinds = [draw(packable) for _ in range(width)]
     out = []

@@ -1,4 +1,4 @@
-"""Grouping is equivalence, sorting orderability, whatever the form of the columns."""
+"""Grouping follows equivalence and sorting follows orderability for every column encoding."""
 
 import numpy as np
 import pytest

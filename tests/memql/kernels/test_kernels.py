@@ -1,4 +1,4 @@
-"""Every vectorised kernel against scalar semantics: a kernel declines, or says what the law says on every row."""
+"""Every vectorised kernel either declines its input or agrees with scalar evaluation on every row."""
 
 import math
 
@@ -33,7 +33,7 @@ mixed = st.one_of(integers, floats, st.booleans(), words, elements, dates, momen
 
 
 def coded(items: list) -> Column:
-    """A dictionary column, with strings in its dictionary that no row has, and some that a new one takes away."""
+    """Return a dictionary-encoded column whose dictionary also has unused strings."""
     distinct = sorted({s for s in items if s is not None} | {"unused", "a"}, reverse=True)
     codes = [-1 if s is None else distinct.index(s) for s in items]
     return StringColumn(np.array(codes, np.int32), DerivedDictionary(distinct))
@@ -41,7 +41,7 @@ def coded(items: list) -> Column:
 
 @st.composite
 def columns(draw, length: int) -> Column:
-    """A column in any form: typed, coded, constant, or a list of mixed values."""
+    """Draw a typed, dictionary-encoded, constant or mixed list column."""
     form = draw(st.sampled_from(["typed", "typed", "coded", "constant", "list"]))
     if form == "constant":
         return ConstantColumn(
@@ -123,7 +123,7 @@ def test_an_overflow_in_one_row_of_many_is_an_error(name, a, b):
 
 
 def test_kernels_do_serve_what_they_are_for():
-    """Declining is always right; this says where it would be a loss."""
+    """Declining is always correct, so check that kernels accept the inputs that matter for speed."""
     numbers, more, names = lift([1, 2, None]), lift([1.5, 2.0, 3.0]), coded(["a", None, "b"])
     three = ConstantColumn(3, 3)
     for name in ("=", "<>", "<", "<=", ">", ">="):

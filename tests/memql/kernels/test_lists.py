@@ -1,4 +1,4 @@
-"""Ragged columns of lists and paths against lists of Python values: the same answers, and no values made."""
+"""Ragged list and path columns give the same results as Python lists, without materialising values."""
 
 import numpy as np
 import pytest
@@ -41,7 +41,7 @@ X, Y, XS = Variable("x"), Variable("y"), Variable("xs")
 
 
 def ragged(values: list, padded: bool = False) -> Column:
-    """Lists as a ragged column; ``padded``: a null list has elements that nobody may see."""
+    """Build a ragged column. With ``padded``, null lists have hidden elements that must be ignored."""
     items, offsets = [], [0]
     for value in values:
         items.extend([9, 9] if value is None and padded else value or [])
@@ -93,7 +93,7 @@ def test_a_quantifier_counts_in_three_values(kind, values):
         possible = set()
         unknown = items.count(None)
         true = sum(x is not None and x < 2 for x in items)
-        for guessed in range(unknown + 1):  # null is either: the verdict is known where all guesses agree
+        for guessed in range(unknown + 1):  # the result is known only if all substitutions for null agree
             n = true + guessed
             possible.add(
                 {
@@ -150,7 +150,7 @@ GRAPH = SimpleGraph([((), {})] * 3, [("T", 0, 1), ("T", 1, 2), ("T", 2, 0), ("T"
 
 @st.composite
 def walks(draw):
-    """(node, relationship, node, list of relationships, node) of a walk over GRAPH; the list is null now and then."""
+    """Draw a walk over GRAPH as (node, relationship, node, relationship list or null, node)."""
     first = draw(st.integers(0, 2))
     slot, second = draw(st.sampled_from(list(GRAPH.steps(first, None, Direction.BOTH))))
     hops, here = [], second

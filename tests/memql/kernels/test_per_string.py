@@ -1,4 +1,4 @@
-"""What kernels remember of strings and constants during a run is what they would find out anew."""
+"""The results that kernels cache for strings and constants equal freshly computed ones."""
 
 import numpy as np
 import pytest
@@ -26,7 +26,7 @@ OF_STRINGS = {name: kernel for name, kernel in strings.KERNELS.items() if name.i
 
 
 def coded(items: list[str | None], dictionary: DerivedDictionary) -> StringColumn:
-    """A batch of a column whose dictionary grows as batches come."""
+    """Encode ``items``, adding new strings to the shared ``dictionary``."""
     texts = [item for item in items if item is not None]
     codes = iter(dictionary.intern_all(texts).tolist())
     return StringColumn(np.array([-1 if s is None else next(codes) for s in items], np.int32), dictionary)

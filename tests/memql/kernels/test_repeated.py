@@ -1,4 +1,4 @@
-"""Parts that an operator's expressions share: which they are, and that the law of selective evaluation stays."""
+"""Common subexpressions are detected, and sharing them preserves short-circuit evaluation."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Later operands are evaluated on the rows that need them, and on no others; three truth values throughout."""
+"""Short-circuit evaluation runs later operands only on undecided rows and follows three-valued logic."""
 
 import pytest
 from hypothesis import given

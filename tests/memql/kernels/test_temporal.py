@@ -1,4 +1,4 @@
-"""Kernels over dates and times against the law: equality, order, IN, null tests, grouping, sorting, components."""
+"""Temporal kernels match scalar semantics for comparison, IN, nulls, grouping, sorting and components."""
 
 import numpy as np
 import pytest
@@ -48,7 +48,7 @@ def by_kernel(name: str, *operands: Column) -> list[Value]:
 def test_two_columns_compare_as_the_law_says(name, pair):
     a, b = map(lift, pair)
     assert by_kernel(name, a, b) == law(name, a, b)
-    halves = concat([a, b])  # one dictionary of zones for both
+    halves = concat([a, b])  # makes both columns share one zone dictionary
     one, other = halves.slice(0, len(a)), halves.slice(len(a), len(halves))
     assert by_kernel(name, one, other) == law(name, a, b)
 

@@ -1,4 +1,4 @@
-"""Cheapest paths against all paths there are, on graphs with self-loops, parallels, zero weights and short cycles."""
+"""Cheapest paths match exhaustive search on graphs with self-loops, parallel edges, zero weights and cycles."""
 
 import math
 
@@ -34,7 +34,7 @@ def a_graph(edges):
 
 
 def every_path(edges, source, target, direction, types, default):
-    """(weight, numbers of relationships) of all paths that visit no node twice."""
+    """Enumerate all loopless paths as (weight, relationship numbers)."""
     found = []
 
     def go(node, visited, cost, numbers):
@@ -112,7 +112,7 @@ def test_a_star_finds_what_dijkstra_finds_whatever_nodes_lack_a_place(places, ed
             given = {"a": 0, "b": target}
             plain = [r["weight"] for r in database.execute(CHEAPEST, {**given, "options": {}})]
             by_place = [r["weight"] for r in database.execute(CHEAPEST, {**given, "options": {"place": "at"}})]
-            # Beside a node without a place a relationship may be shorter than it is far: then the estimate is wrong.
+            # A route through a node without a location can weigh less than its distance, which breaks the heuristic.
             if all(places):
                 assert by_place == pytest.approx(plain)
             halved = {"place": "at", "costPerUnit": 0}

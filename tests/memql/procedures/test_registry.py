@@ -1,4 +1,4 @@
-"""Procedures: signatures, arguments and what comes back."""
+"""Procedure signatures, argument checks and results."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""db.stats: every kind of row, of the state that the statement reads."""
+"""db.stats reports every kind of row for the graph state that the statement reads."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def db():
 
 
 def rows(db: memoradb.Database, kind: str, **of: Any) -> list[dict[str, Any]]:
-    """The rows of a kind, without what they do not say."""
+    """Return the rows of one kind, without their null columns."""
     found = [row for row in db.execute("CALL db.stats()").to_dicts() if row["kind"] == kind]
     found = [row for row in found if all(row[key] == value for key, value in of.items())]
     return [{key: value for key, value in row.items() if value is not None} for row in found]

@@ -1,4 +1,4 @@
-"""Expansion against a walk over lists, on graphs with self-loops, parallel relationships and short cycles."""
+"""Expansion matches a naive traversal on graphs with self-loops, parallel relationships and short cycles."""
 
 import numpy as np
 import pytest
@@ -70,7 +70,7 @@ def test_a_unique_relationship_is_none_of_those_before(graph, first, second):
 @given(graphs, some_types, directions, directions, st.sampled_from([(), ("A",)]))
 def test_a_dead_unique_hop_weighs_what_a_live_one_would_make(graph, types, first, last, labels):
     def plan(relationship, target):
-        # r and q may be one relationship: it must be taken off once.
+        # r and q can be the same relationship, which must be subtracted only once.
         hops = Expand(Expand(scan(), "a", "r", "b", (), first), "b", "q", "c", (), first)
         return lambda: Expand(hops, "c", relationship, target, types, last, labels, ("q", "r"))
 

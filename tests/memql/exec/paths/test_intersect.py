@@ -1,4 +1,4 @@
-"""Intersecting neighbours gives what following one relationship and testing the others gives."""
+"""Multiway intersection gives the same rows as expanding one relationship and checking the others."""
 
 import numpy as np
 import pytest
@@ -25,7 +25,7 @@ labels = st.sampled_from([(), ("A",), ("A", "B")])
 
 @pytest.fixture(params=["as it is", "by marks", "by search", "many tables"])
 def look_up(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Which way pairs are looked up."""
+    """Force each strategy for looking up node pairs in turn."""
     if request.param == "by marks":
         monkeypatch.setattr(between, "SORT_NS", 1_000_000)
     elif request.param == "by search":

@@ -1,4 +1,4 @@
-"""Reachability against trails: the ends are the same set, on graphs with self-loops, parallels and short cycles."""
+"""Reachability finds the same endpoints as trail enumeration, even with self-loops and parallel edges."""
 
 import numpy as np
 import pytest
@@ -55,7 +55,7 @@ def test_the_ends_are_those_of_trails_each_once(graph, types, direction, low, hi
 @few
 @given(graph=graphs, types=some_types, direction=directions, low=lows, high=highs)
 def test_a_bound_end_is_found_where_a_trail_leads_to_it(nodes_min, graph, types, direction, low, high):
-    reach.TWO_SIDED_NODES_MIN = nodes_min  # searched for from both sides, or from one
+    reach.TWO_SIDED_NODES_MIN = nodes_min  # selects bidirectional or one-sided search
     pairs = NodeScan(scan(), "b")
     ends = same_at_every_bound(lambda: Reach(pairs, "a", "b", types, direction, low, high, into=True), graph, "a", "b")
     trails = VarLengthExpand(pairs, "a", None, "b", types, direction, low, high, into=True)
@@ -77,7 +77,7 @@ def test_an_end_that_nothing_reads_leaves_one_row_where_there_is_any(graph, dire
 def test_whether_a_label_lies_within_reach_is_the_same_by_a_set_of_sources(graph, direction, low, high, labels, paid):
     plan = Reach(scan(), "a", None, ("T",), direction, low, high, target_labels=labels)
     context = a_context(graph, 2, unchanging=True)
-    context.kept(plan, Looks).relationships = paid  # from one more than there are on the set is made
+    context.kept(plan, Looks).relationships = paid  # the set is built once this exceeds the relationship count
     by_set = sorted(rows_of(plan.run(Frame.top(), context), "a", bound=2), key=repr)
     assert by_set == sorted(run(plan, graph, "a"), key=repr)
     assert by_set == sorted(
@@ -141,7 +141,7 @@ def test_who_wants_only_one_row_gets_at_least_that(graph, direction, high):
 
 
 def test_the_law_holds_for_no_fewest_hops_of_two():
-    # a-b back and forth is a walk of two and three hops, of which no trail is one.
+    # Going back and forth between a and b gives walks that are not trails.
     graph = SimpleGraph([((), {}), ((), {})], [("T", 0, 1), ("T", 1, 0)])
     trails = VarLengthExpand(scan(), "a", None, "b", (), Direction.OUT, 3, 3)
     assert run(trails, graph, "a", "b") == []
@@ -154,7 +154,7 @@ def test_the_law_holds_for_no_fewest_hops_of_two():
 
 
 class Watching(SimpleGraph):
-    """Notes how many relationships each step took."""
+    """Records the number of relationships that each step expands."""
 
     sizes: list[int]
 

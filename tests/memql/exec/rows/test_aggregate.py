@@ -1,4 +1,4 @@
-"""Aggregates against the obvious: over typed and mixed columns, in groups, with weights, in batches of any size."""
+"""Aggregates match naive implementations for typed and mixed columns, groups, weights and any batch size."""
 
 import math
 from typing import Any
@@ -24,7 +24,7 @@ rows_of_one_kind = st.sampled_from([numbers, floats, anything]).flatmap(
 
 
 def aggregated(function, rows, distinct=False, size=100, typed=True) -> Any:
-    """The results of groups 0 to 2, given in batches of ``size``; None for an overflow or a type error."""
+    """Aggregate groups 0 to 2 in batches of ``size``; return None on overflow or a type error."""
     state = aggregator(function, distinct)
     state.grow(3)
     try:

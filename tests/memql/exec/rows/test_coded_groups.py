@@ -1,4 +1,4 @@
-"""Groups by code are the groups that numbering them gives, whatever comes between the strings."""
+"""Grouping by dictionary code gives the same groups as the general hash table, even for mixed input."""
 
 from collections import Counter
 
@@ -15,7 +15,7 @@ TEXT = "MATCH (n:N) RETURN n.name AS name, count(*), count(n.x), sum(n.x), avg(n
 
 @pytest.fixture(autouse=True)
 def always(monkeypatch):
-    """Graphs here are so small that rows would be numbered."""
+    """Force the fast path, which these small graphs would not trigger."""
     monkeypatch.setattr(coded_groups, "ROWS_MIN", 0)
     monkeypatch.setattr(coded_groups, "CODES_SHARE", 1 << 20)
 

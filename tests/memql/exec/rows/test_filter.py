@@ -1,4 +1,4 @@
-"""A predicate that may fail is tested early, and again only where it did."""
+"""A predicate that can raise is tested early, and tested again only if it did raise."""
 
 import pytest
 
@@ -12,7 +12,7 @@ TEXT = """MATCH (i:Interest)<-[:LIKES]-(p:Person) WHERE lower(i.name) = 'chess' 
 
 
 def filters(database, text):
-    """The filters of the physical plan, from its root down."""
+    """Return the filters of the physical plan, from the root down."""
     waiting = [database.query_engine.prepare(text, database.storage.snapshot()).plan.root]
     while waiting:
         at = waiting.pop()

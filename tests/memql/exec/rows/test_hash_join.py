@@ -1,4 +1,4 @@
-"""Joining halves gives what nested loops over them give: on graphs with self-loops, parallel edges and short cycles."""
+"""Hash joins match nested-loop joins on graphs with self-loops, parallel edges and short cycles."""
 
 import random
 from collections import Counter
@@ -39,7 +39,7 @@ some_types = st.sampled_from([(), ("T",), ("T", "U")])
 
 @pytest.fixture(params=["by slot", "by hash"])
 def table(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Graphs here are small: without this no table would be one by hash."""
+    """Force each table layout in turn; these small graphs would always use direct addressing."""
     if request.param == "by hash":
         monkeypatch.setattr(hash_table, "DENSE_FACTOR", 0)
         monkeypatch.setattr(hash_table, "DENSE_PLACES", 0)
@@ -219,7 +219,7 @@ def test_equal_values_meet(kernels, mine, its):
         for i, x in enumerate(mine):
             for j, y in enumerate(its):
                 row = (0, NodeRef(i), NodeRef(len(mine) + j))
-                # A hash may be the same by chance, never different for what is equal.
+                # Hash collisions may add rows, but equal values must always match.
                 assert row in found or equals(x, y) is not True
                 assert row not in found or (x is not None and y is not None)
 
@@ -238,7 +238,7 @@ def test_dates_that_are_equal_meet_whatever_their_zone():
 
 
 class CountedFiles(SystemTemporaryFiles):
-    """Temporary files that are counted."""
+    """Counts the temporary files that it creates."""
 
     created = 0
 
@@ -249,7 +249,7 @@ class CountedFiles(SystemTemporaryFiles):
 
 @pytest.mark.parametrize("correlated", [False, True])
 def test_what_does_not_fit_into_memory_is_joined_part_by_part(correlated, monkeypatch):
-    monkeypatch.setattr(hash_table, "DENSE_PLACES", 0)  # what a table takes at least is much here
+    monkeypatch.setattr(hash_table, "DENSE_PLACES", 0)  # the default would be large for this memory limit
     count = 60
     graph = SimpleGraph([((), {})] * count, [("T", i, i * 7 % 20) for i in range(count)] * 3)
 
@@ -301,7 +301,7 @@ def test_a_kept_right_half_is_found_once_where_nothing_changes(unchanging):
 
 
 class Given(Operator):
-    """Rows of a node, a value and a number, in batches of three, each row as often as its number says."""
+    """Emits (node, value, number) rows in batches of three, weighted by the number."""
 
     names: tuple[str, str, str]
     rows: list[tuple[int | None, Value, int]]
@@ -318,7 +318,7 @@ class Given(Operator):
 @pytest.mark.parametrize("on", ["node", "value", "both", "number"])
 @pytest.mark.parametrize("seed", range(5))
 def test_a_join_on_disk_gives_what_one_in_memory_does(on, seed):
-    """Skewed keys, too: a part that one key fills is dealt out again in vain, and joined as it is."""
+    """Include skewed keys: a partition filled by one key cannot be split and is joined in memory."""
     chance = random.Random(f"{on} {seed}")
 
     def rows(count: int) -> list[tuple[int | None, Value, int]]:
@@ -345,7 +345,7 @@ def test_a_join_on_disk_gives_what_one_in_memory_does(on, seed):
         return found, CountedFiles.created - before
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(hash_table, "DENSE_PLACES", 0)  # what a table takes at least is much here
+        patch.setattr(hash_table, "DENSE_PLACES", 0)  # the default would be large for this memory limit
         found, files = joined(memory_bytes_max=20_000)
         plain, none = joined()
     assert found == plain

@@ -1,4 +1,4 @@
-"""Operators over rows: windows, sorts, groups, distinct rows and barriers, each per argument row."""
+"""SKIP, LIMIT, sorting, grouping, DISTINCT and Eager, each applied per argument row."""
 
 import numpy as np
 import pytest
@@ -152,7 +152,7 @@ def inverse(operator):
 
 
 def assert_fails_after(batches, values):
-    """Exactly ``values`` come out as ``y``, then the error."""
+    """Assert that column ``y`` yields exactly ``values`` before the error is raised."""
     got = []
 
     def drain():

@@ -1,4 +1,4 @@
-"""UNWIND of lists that are long together: part by part, so that memory stays bounded and it can be stopped."""
+"""UNWIND processes long lists in chunks, so that memory stays bounded and it can be cancelled."""
 
 import tracemalloc
 

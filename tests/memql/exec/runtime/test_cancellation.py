@@ -1,7 +1,7 @@
-"""Every heavy statement looks at its cancellation between bounded pieces of work, and ends where it is told to.
+"""Expensive statements check for cancellation between bounded chunks of work, and stop when cancelled.
 
-Nothing is timed: with pieces of ``BOUND`` rows a statement that handles so many rows must have looked so many times.
-How long the pieces take is what ``bench/cancellation.py`` measures.
+The tests count checks relative to chunks of ``BOUND`` rows instead of measuring time. ``bench/cancellation.py``
+measures the latency.
 """
 
 from collections.abc import Iterator
@@ -51,7 +51,7 @@ WRITES = {
 
 
 class Looks(Cancellation):
-    """Counts how often it is looked at, and cancels itself at the look ``at``."""
+    """Counts cancellation checks and cancels the statement at check number ``at``."""
 
     def __init__(self, at: int = 0) -> None:
         super().__init__(ManualClock())
@@ -77,7 +77,7 @@ def database() -> Iterator[memoradb.Database]:
 
 @pytest.fixture(autouse=True)
 def small_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Pieces that are not bounded by the batch, as small as batches are here."""
+    """Shrink the chunk sizes that do not follow the batch size."""
     monkeypatch.setattr(compiled, "CHECKED_ROWS", BOUND)
     monkeypatch.setattr(grouping, "KEYED_ROWS", BOUND)
     monkeypatch.setattr(per_string, "RUN_STRINGS", BOUND)

@@ -1,4 +1,4 @@
-"""References become values at the end, and only those that are returned."""
+"""Elements are materialised at the end of a query, and only if they are returned."""
 
 import numpy as np
 
@@ -18,7 +18,7 @@ from tests.memql.exec.simple_graph import SimpleGraph, run
 
 
 class Watched(SimpleGraph):
-    """Notes which keys are read, and of how many elements, and which elements are read whole."""
+    """Records property reads and the elements that are read in full."""
 
     def __init__(self, nodes, edges):
         super().__init__(nodes, edges)

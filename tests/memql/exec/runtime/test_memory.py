@@ -1,4 +1,4 @@
-"""A statement that holds more than its limit fails alone, with an error that says so, and gives back what it held."""
+"""A statement over its memory limit fails with a clear error, releases its memory and affects no other."""
 
 import pytest
 

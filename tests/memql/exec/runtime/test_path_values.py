@@ -1,4 +1,4 @@
-"""Many paths for a client: what each says is what its elements say that are returned beside it."""
+"""Lazily materialised paths agree with the same nodes and relationships returned directly."""
 
 import memoradb
 from memoradb.core.values import Path

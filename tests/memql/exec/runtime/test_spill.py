@@ -1,4 +1,4 @@
-"""Sorts, aggregations and DISTINCT that do not fit into memory give what they would give if they did."""
+"""Sorts, aggregations and DISTINCT give the same results when they spill as they do in memory."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ of_one_kind = st.sampled_from([st.integers(-9, 9), st.floats(-2, 2), st.integers
 
 @st.composite
 def tables(draw):
-    """(keys, second keys, rows, weights) of a table, and the batch bound."""
+    """Draw a table of (keys, second keys, rows, weights) and a batch size."""
     n = draw(st.integers(1, 40))
     first, second = draw(of_one_kind), draw(of_one_kind)
     return (
@@ -71,7 +71,7 @@ def tables(draw):
 
 
 def cut(table, per_row, weighted):
-    """The table as batches, typed where they can be."""
+    """Split the table into batches, with typed columns if possible."""
     first, second, rows, weights, bound = table
     out = []
     for start in range(0, len(first), bound):
@@ -88,7 +88,7 @@ def frame_of(per_row):
 
 
 def tight(table, **more):
-    """A context in which next to nothing fits into memory, but one batch does."""
+    """Return a context with just enough memory for one batch."""
     files = MemoryFiles()
     limit = 1_200 if table[4] < 4 else 20_000
     return a_context(
@@ -197,7 +197,7 @@ def test_groups_that_are_dealt_out_are_what_they_were(form, table, per_row, weig
     assert files.open == 0 and context.held_bytes == 0 and context.disk_bytes == 0
 
 
-# --- that they do go to disk --------------------------------------------------
+# --- operators do spill -------------------------------------------------------
 
 BIG = [[i * 7919 % 1_000, "x" * (i % 7)] for i in range(1_000)]
 
@@ -278,7 +278,7 @@ def test_files_are_gone_after_an_error_a_cancellation_and_an_early_end(name):
         Frame.top(), context := a_context(SimpleGraph([]), 16, memory_bytes_max=limit, temporary_files=files)
     )
     next(running)
-    context.close()  # the statement has ended, though its operators are still there
+    context.close()  # end the statement while its generators are still alive
     assert files.open == 0
 
 

@@ -1,4 +1,4 @@
-"""Updates mean the same at every batch size: a clause sees all effects of the clauses before it, row by row its own."""
+"""At every batch size, a clause sees all writes of earlier clauses and its own writes for earlier rows."""
 
 import math
 from collections import Counter
@@ -27,7 +27,7 @@ def a_graph() -> memoradb.Database:
 
 
 def state(database) -> Counter:
-    """The graph without ids."""
+    """Return the graph's contents without ids."""
     nodes = Counter(
         repr((r[0], sorted(r[1].items()))) for r in database.execute("MATCH (n) RETURN labels(n), properties(n)")
     )
@@ -41,7 +41,7 @@ def outcome(text: str, bound: int | None, parameters=None) -> tuple:
         return rows, state(database)
 
 
-# Each text with its rows: what a clause at a time, and within one row at a time, gives.
+# Each query with the rows expected from clause-by-clause, row-by-row execution.
 CASES = {
     "MATCH (a:P)-[:T]-(b) SET a.c = a.c + 1 RETURN a.i AS i, a.c AS c": [(1, 2)] * 2 + [(2, 2)] * 2,
     "MATCH (a:P), (b:P) SET a.x = 1, b.x = 2 RETURN a.x AS x, b.x AS y": [(2, 2)] * 4,
@@ -103,7 +103,7 @@ def test_a_limit_does_not_keep_an_update_from_its_end(text):
 
 def test_a_row_of_weight_two_is_updated_twice():
     with a_graph() as database:
-        # Nothing reads b: the hop is a weight, until rows are needed.
+        # The target is unused, so the hop becomes a weight that CREATE must expand.
         database.execute("MATCH (a:P {i: 1})-[:T]-() CREATE (:N)")
         assert database.execute("MATCH (n:N) RETURN count(*)").rows == [(2,)]
         database.execute("MATCH (a:P {i: 1})-[:T]-() CALL { CREATE (:M) RETURN 1 AS one } RETURN count(*)")
@@ -174,7 +174,7 @@ CLAUSES = [
 @settings(max_examples=50)
 @given(st.lists(st.sampled_from(CLAUSES), min_size=1, max_size=4))
 def test_sequences_of_clauses_mean_the_same_at_every_batch_size(clauses):
-    # Every second WITH would name a variable again: rows of the first n alone go on.
+    # Carry only n between clauses, so that their other variable names cannot clash.
     text = "MATCH (n) " + " WITH n ".join(clauses) + " RETURN count(*) AS rows, sum(n.c) AS c, sum(n.i) AS i"
     found = [outcome(text, bound) for bound in BOUNDS]
     assert all(f == found[0] for f in found), text

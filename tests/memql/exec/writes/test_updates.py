@@ -1,4 +1,4 @@
-"""What statements read inside a transaction that has changed the graph, and what they delete."""
+"""Reads and deletes inside a transaction that has uncommitted changes."""
 
 import pytest
 
