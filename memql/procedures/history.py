@@ -6,7 +6,7 @@ Neither reports anything later than the calling statement's snapshot or AS OF po
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -19,39 +19,14 @@ from memoradb.storage.view import Element
 
 from ..changes import Change, States, changes_of, who_and_why
 from ..past import Past, time_of, utc_ns
+from .registry import Rows, procedure
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
 
-Rows = Iterator[dict[str, Value]]
 
 WHO_AND_WHY: Final = [("principal", "STRING?"), ("tool", "STRING?"), ("reason", "STRING?")]
 """The output columns that describe a transaction's origin; see ``core.origin``."""
-HISTORY_OUTPUTS: Final = [
-    ("transaction", "INTEGER?"),
-    ("time", "DATETIME?"),
-    ("position", "INTEGER"),
-    ("change", "STRING"),
-    ("labels", "LIST?"),
-    ("type", "STRING?"),
-    ("properties", "MAP"),
-    ("before", "MAP"),
-    ("after", "MAP"),
-    *WHO_AND_WHY,
-]
-CHANGES_OUTPUTS: Final = [
-    ("transaction", "INTEGER"),
-    ("time", "DATETIME"),
-    ("position", "INTEGER"),
-    ("element", "STRING"),
-    ("kind", "STRING"),
-    ("change", "STRING"),
-    ("labels", "LIST?"),
-    ("type", "STRING?"),
-    ("before", "MAP?"),
-    ("after", "MAP?"),
-    *WHO_AND_WHY,
-]
 
 _ELEMENT_ID: Final = re.compile(r"([nr]):(.+):(\d{1,19})")
 
@@ -65,8 +40,29 @@ def _past(context: Context) -> Past:
 # --- one element
 
 
+@procedure(
+    "db.history",
+    inputs=[("element", "ANY")],
+    outputs=[
+        ("transaction", "INTEGER?"),
+        ("time", "DATETIME?"),
+        ("position", "INTEGER"),
+        ("change", "STRING"),
+        ("labels", "LIST?"),
+        ("type", "STRING?"),
+        ("properties", "MAP"),
+        ("before", "MAP"),
+        ("after", "MAP"),
+        *WHO_AND_WHY,
+    ],
+)
 def history(context: Context, element: Value) -> Rows:
-    """Every version of an element that is kept, oldest first."""
+    """List the retained versions of a node or relationship, oldest first.
+
+    Pass the element or its element id; the id also works for a deleted element. Each row gives the transaction and its
+    time, the element's state, and the properties that changed. `change` is `created`, `changed` or `deleted`, or `kept`
+    for the state at the start of the retained history.
+    """
     past = _past(context)
     kind, identity = _named(element, context, past)
     held: dict[str, Value] = {}
@@ -112,8 +108,31 @@ def _named(element: Value, context: Context, past: Past) -> tuple[Element, int]:
 # --- a range of transactions
 
 
+@procedure(
+    "db.changes",
+    inputs=[("from", "ANY"), ("to", "ANY")],
+    outputs=[
+        ("transaction", "INTEGER"),
+        ("time", "DATETIME"),
+        ("position", "INTEGER"),
+        ("element", "STRING"),
+        ("kind", "STRING"),
+        ("change", "STRING"),
+        ("labels", "LIST?"),
+        ("type", "STRING?"),
+        ("before", "MAP?"),
+        ("after", "MAP?"),
+        *WHO_AND_WHY,
+    ],
+    optional=1,
+)
 def changes(context: Context, start: Value, end: Value = None) -> Rows:
-    """What happened to each element from a transaction or a time to another, both included."""
+    """List the changes that a range of transactions made to each element.
+
+    `from` and `to` are inclusive transaction numbers or times; null means the oldest retained or the latest
+    transaction, respectively. `before` and `after` hold all properties of a created or deleted element, and otherwise
+    only the changed ones.
+    """
     past = _past(context)
     after = _before(start, past, context.position)
     upto = context.position if end is None else min(_upto(end, past, context.position), context.position)

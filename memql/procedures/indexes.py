@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.columns import Kind, TypedColumn
@@ -11,10 +10,11 @@ from memoradb.core.values import Value
 from memoradb.core.vectors import as_floats
 from memoradb.storage.view import Element, IndexKind, Scored
 
+from .registry import Rows, procedure
+
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
 
-Rows = Iterator[dict[str, Value]]
 
 WAIT_SECONDS: Final = 300
 """The default timeout for waiting on indexes, in seconds."""
@@ -23,13 +23,15 @@ _SLICE_SECONDS: Final = 0.1
 """The interval between cancellation checks while waiting, in seconds."""
 
 
+@procedure("db.awaitIndexes", inputs=[("timeOutSeconds", "INTEGER?")], optional=1)
 def await_indexes(context: Context, seconds: Value = None) -> Rows:
-    """``db.awaitIndexes([timeout])``."""
+    """Wait until all indexes are online. The default timeout is 300 seconds."""
     return _await(context, None, seconds)
 
 
+@procedure("db.awaitIndex", inputs=[("indexName", "STRING"), ("timeOutSeconds", "INTEGER?")], optional=1)
 def await_index(context: Context, name: Value, seconds: Value = None) -> Rows:
-    """``db.awaitIndex(name[, timeout])``."""
+    """Wait until an index is online. The default timeout is 300 seconds."""
     if name not in [definition.name for definition in context.view.indexes()]:
         raise SchemaError(f"There is no index `{name}`.", detail="IndexNotFound", hint="SHOW INDEXES lists them.")
     return _await(context, name, seconds)
@@ -61,8 +63,13 @@ def _check_failures(context: Context, name: str | None) -> None:
             raise index_failed(definition, state)
 
 
+@procedure(
+    "db.index.vector.queryNodes",
+    inputs=[("indexName", "STRING"), ("numberOfNearestNeighbours", "INTEGER"), ("query", "VECTOR")],
+    outputs=[("node", "NODE"), ("score", "FLOAT")],
+)
 def query_vector(context: Context, index: Value, count: Value, vector: Value, name: str = "node") -> Rows:
-    """``db.index.vector.queryNodes(index, k, vector)``."""
+    """Find the nodes most similar to a vector."""
     from ..exec.scans.search import find_index, wanted
 
     definition = find_index(context.view, index, IndexKind.VECTOR)
@@ -72,13 +79,24 @@ def query_vector(context: Context, index: Value, count: Value, vector: Value, na
     return _hits(hits, name)
 
 
+@procedure(
+    "db.index.vector.queryRelationships",
+    inputs=[("indexName", "STRING"), ("numberOfNearestNeighbours", "INTEGER"), ("query", "VECTOR")],
+    outputs=[("relationship", "RELATIONSHIP"), ("score", "FLOAT")],
+)
 def query_vector_relationships(context: Context, index: Value, count: Value, vector: Value) -> Rows:
-    """``db.index.vector.queryRelationships(index, k, vector)``."""
+    """Find the relationships most similar to a vector."""
     return query_vector(context, index, count, vector, "relationship")
 
 
+@procedure(
+    "db.index.fulltext.queryNodes",
+    inputs=[("indexName", "STRING"), ("queryString", "STRING"), ("options", "MAP?")],
+    outputs=[("node", "NODE"), ("score", "FLOAT")],
+    optional=1,
+)
 def query_text(context: Context, index: Value, text: Value, options: Value = None, name: str = "node") -> Rows:
-    """``db.index.fulltext.queryNodes(index, query[, options])``."""
+    """Find the nodes that match a full-text query."""
     from ..exec.scans.search import find_index, wanted
 
     definition = find_index(context.view, index, IndexKind.FULLTEXT)
@@ -88,8 +106,14 @@ def query_text(context: Context, index: Value, text: Value, options: Value = Non
     return _hits(hits, name)
 
 
+@procedure(
+    "db.index.fulltext.queryRelationships",
+    inputs=[("indexName", "STRING"), ("queryString", "STRING"), ("options", "MAP?")],
+    outputs=[("relationship", "RELATIONSHIP"), ("score", "FLOAT")],
+    optional=1,
+)
 def query_text_relationships(context: Context, index: Value, text: Value, options: Value = None) -> Rows:
-    """``db.index.fulltext.queryRelationships(index, query[, options])``."""
+    """Find the relationships that match a full-text query."""
     return query_text(context, index, text, options, "relationship")
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core import limits
@@ -12,39 +12,36 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, PathRef, Value
 from memoradb.storage.view import Direction
 
+from .registry import Rows, procedure
 from .weighted_search import NODES_BACK_MAX, CheapPath, Places, Remaining, Ways, cheapest, k_cheapest
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context, Held
 
-Rows = Iterator[dict[str, Value]]
 
 _OPTIONS_TEXT: Final = (
-    "`options`: `types`, a list of relationship types to follow (all); `direction`, 'OUT', 'IN' or 'BOTH' ('OUT'); "
-    "`defaultWeight`, what a relationship without the weight costs (without it, it is not followed); `maxWeight`, the "
-    "most that a path may cost; `place`, a property with points of nodes, and `costPerUnit`, the least that a "
-    "relationship costs for each unit of distance (1): then the search is A*, which looks towards the target first."
+    "`options` accepts: `types`, a list of relationship types to follow (default: all); `direction`, 'OUT' (default), "
+    "'IN' or 'BOTH'; `defaultWeight`, the weight of relationships that lack the property (by default they are "
+    "skipped); `maxWeight`, the maximum total weight of a path; `place`, a node property holding a point, which "
+    "enables A* search towards the target; and, with `place`, `costPerUnit`, the minimum weight per unit of distance "
+    "(default: 1)."
 )
-CHEAPEST_TEXT: Final = (
-    "The path from one node to another whose relationships weigh least in sum, by Dijkstra's search; no row where "
-    "there is none. `weight` is the property that holds the weight, a finite number that is not negative; anything "
-    "else on the way is an error. " + _OPTIONS_TEXT
-)
-K_CHEAPEST_TEXT: Final = (
-    "The `count` cheapest paths that visit no node twice, cheapest first, by Yen's algorithm; `index` counts from 1. "
-    f"At most {limits.CHEAPEST_PATHS_MAX:,}. With `weight` null each relationship weighs 1. " + _OPTIONS_TEXT
-)
-_ENDS: Final = [("source", "NODE"), ("target", "NODE")]
-CHEAPEST_INPUTS: Final = [*_ENDS, ("weight", "STRING"), ("options", "MAP?")]
-CHEAPEST_OUTPUTS: Final = [("path", "PATH"), ("weight", "FLOAT")]
-K_CHEAPEST_INPUTS: Final = [*_ENDS, ("count", "INTEGER"), ("weight", "STRING?"), ("options", "MAP?")]
-K_CHEAPEST_OUTPUTS: Final = [("index", "INTEGER"), ("path", "PATH"), ("weight", "FLOAT")]
-
 _OPTIONS: Final = ("types", "direction", "defaultWeight", "maxWeight", "place", "costPerUnit")
 
 
+@procedure(
+    "db.path.cheapest",
+    inputs=[("source", "NODE"), ("target", "NODE"), ("weight", "STRING"), ("options", "MAP?")],
+    outputs=[("path", "PATH"), ("weight", "FLOAT")],
+    optional=1,
+    notes=_OPTIONS_TEXT,
+)
 def cheapest_path(context: Context, source: NodeRef, target: NodeRef, weight: str, options: Value = None) -> Rows:
-    """``db.path.cheapest(source, target, weight[, options])``."""
+    """Find the path with the lowest total weight between two nodes, using Dijkstra's algorithm.
+
+    The result is empty if no path exists. `weight` names a relationship property that holds a finite, non-negative
+    number; the call fails if the search meets any other value.
+    """
     with context.held() as memory:
         asked = _Asked(context, memory, source, target, weight, options)
         found = cheapest(asked.ways, source.slot, target.slot, asked.remaining, asked.places, asked.cost_max)
@@ -52,10 +49,20 @@ def cheapest_path(context: Context, source: NodeRef, target: NodeRef, weight: st
             yield _row(found)
 
 
+@procedure(
+    "db.path.kCheapest",
+    inputs=[("source", "NODE"), ("target", "NODE"), ("count", "INTEGER"), ("weight", "STRING?"), ("options", "MAP?")],
+    outputs=[("index", "INTEGER"), ("path", "PATH"), ("weight", "FLOAT")],
+    optional=2,
+    notes=f"`count` can be at most {limits.CHEAPEST_PATHS_MAX:,}. {_OPTIONS_TEXT}",
+)
 def k_cheapest_paths(
     context: Context, source: NodeRef, target: NodeRef, count: int, weight: str | None = None, options: Value = None
 ) -> Rows:
-    """``db.path.kCheapest(source, target, count[, weight[, options]])``."""
+    """Find the `count` cheapest paths that repeat no node, cheapest first, using Yen's algorithm.
+
+    `index` starts at 1. If `weight` is null, every relationship weighs 1.
+    """
     if count < 1:
         raise ArgumentError(f"The number of paths is 1 or more, not {count}.")
     if count > limits.CHEAPEST_PATHS_MAX:

@@ -6,7 +6,7 @@ import re
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
-from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
 
 import numpy as np
 from msgspec import Struct
@@ -292,3 +292,36 @@ def make_procedure(
         wants_context,
         optional,
     )
+
+
+Rows: TypeAlias = Iterator[dict[str, Value]]
+"""The result of a built-in procedure: rows keyed by output name."""
+
+BUILTINS: Final[list[Procedure]] = []
+"""The procedures declared with ``@procedure``. The list is complete once ``builtin`` has been imported."""
+
+_Function = TypeVar("_Function", bound=Callable[..., Rows])
+
+
+def procedure(
+    name: str,
+    inputs: Sequence[tuple[str, str]] = (),
+    outputs: Sequence[tuple[str, str]] = (),
+    *,
+    optional: int = 0,
+    notes: str = "",
+) -> Callable[[_Function], _Function]:
+    """Declare a built-in, read-only procedure. The function takes the context, then the inputs.
+
+    The last ``optional`` inputs may be omitted. Users see the function's docstring, followed by ``notes``, as the
+    description.
+    """
+
+    def declare(function: _Function) -> _Function:
+        description = " ".join(f"{function.__doc__ or ''} {notes}".split())
+        BUILTINS.append(
+            make_procedure(name, inputs, outputs, function, "READ", description, wants_context=True, optional=optional)
+        )
+        return function
+
+    return declare

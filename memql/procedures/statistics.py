@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.values import Value
 from memoradb.storage.view import Direction, Element, Statistics, ValueSummary
 
+from .registry import Rows, procedure
+
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
 
-Rows = Iterator[dict[str, Value]]
 
 STATS_OUTPUTS: Final = [
     ("kind", "STRING"),
@@ -30,22 +31,6 @@ STATS_OUTPUTS: Final = [
     ("exact", "BOOLEAN"),
 ]
 
-STATS_DESCRIPTION: Final = (
-    "The statistics that the optimizer estimates by. What a row is of is its `kind`. "
-    "`nodes`: nodes, all or with a `label`. "
-    "`label pair`: those with `label` and `target`. "
-    "`relationships`: relationships, all or of a `type`, and whether one leads from a node to itself (`selfLoops`) or "
-    "two have the same ends (`parallelEdges`). "
-    "`pattern`: relationships of a `type` from nodes with `label` to nodes with `target`. "
-    "`degrees`: the relationships of a `type` that nodes with a `label` have in one `direction`: `mean`, `largest`, "
-    "how many nodes have none (`without`), and the degrees that one eighth of the nodes after the other do not exceed "
-    "(`quantiles`). "
-    "`node property` and `relationship property`: the values of a `key` over the nodes with `label`, or the "
-    "relationships of a `type`: how many are `distinct`, the share without one (`nullShare`), the values that stand "
-    "out, with their shares (`heavyHitters`), and the bounds of parts of equal size of all others (`histogram`). "
-    "`exact` is false where a part of the elements was looked at."
-)
-
 _EMPTY: Final[dict[str, Value]] = {name: None for name, _ in STATS_OUTPUTS}
 
 
@@ -53,8 +38,22 @@ def _row(kind: str, count: int, exact: bool = True, **more: Any) -> dict[str, Va
     return {**_EMPTY, "kind": kind, "count": count, "exact": exact, **more}
 
 
+@procedure("db.stats", outputs=STATS_OUTPUTS)
 def stats(context: Context) -> Rows:
-    """``db.stats()``."""
+    """List the statistics behind the optimizer's estimates. `kind` says what each row describes.
+
+    `nodes` counts all nodes, or those with a `label`.
+    `label pair` counts the nodes that have both `label` and `target`.
+    `relationships` counts all relationships, or those of a `type`, and reports whether any connects a node to itself
+    (`selfLoops`) or two have the same endpoints (`parallelEdges`).
+    `pattern` counts the relationships of a `type` from `label` nodes to `target` nodes.
+    `degrees` gives the degree distribution for a `label`, `type` and `direction`: the `mean`, the `largest`, the number
+    of nodes with degree zero (`without`), and the `quantiles` in steps of one eighth.
+    `node property` and `relationship property` describe the values of a `key` for a `label` or `type`: the `distinct`
+    count, the fraction of nulls (`nullShare`), the most common values with their frequencies (`heavyHitters`), and the
+    bounds of an equi-depth `histogram` of the other values.
+    `exact` is false if the row is based on a sample.
+    """
     view, statistics = context.view, context.view.measured()
     labels, types = view.labels(), view.relationship_types()
     yield _row("nodes", statistics.nodes())
