@@ -19,7 +19,7 @@ expands a bounded number of relationships, so that the statement can be cancelle
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
@@ -27,13 +27,13 @@ import numpy as np
 
 from memoradb.core.arrays import distinct, run_starts, slots_of
 from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray, node_column, ragged_positions, relationship_column
+from memoradb.core.columns import BoolArray, IntArray, node_column, ragged_positions
 from memoradb.storage.view import Direction
 
 from ...plan.expr import Expr
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import arrow, hop_test, labelled, with_nodes
+from ..runtime.traversal import HopTest, arrow, hop_test, labelled, with_nodes
 from .bidirectional import Bidirectional
 from .breadth_first import BreadthFirst
 from .closed_trails import Allowed
@@ -82,7 +82,7 @@ class Reach(Operator):
     hop_predicate: Expr | None = None
     target_labels: tuple[str, ...] = ()
     into: bool = False
-    _allowed: Callable[[Batch, Context], IntArray] | None = None
+    _allowed: HopTest | None = None
     _reads: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
@@ -179,16 +179,10 @@ class Reach(Operator):
 
     def allowed_on(self, batch: Batch, context: Context) -> Allowed | None:
         """Bind the hop predicate to the rows of ``batch``; return None if there is no predicate."""
-        predicate, hop = self._allowed, self.hop_variable
-        if predicate is None:
+        test = self._allowed
+        if test is None:
             return None
-        assert hop is not None
-
-        def allowed(relationships: IntArray, rows: IntArray) -> IntArray:
-            inner = Batch({n: batch.columns[n].take(rows) for n in self._reads}, len(rows))
-            return predicate(inner.with_columns({hop: relationship_column(relationships)}), context)
-
-        return allowed
+        return lambda relationships, rows: test(batch, relationships, rows, context)
 
     @property
     def adjacency(self) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import closing
 
 import numpy as np
@@ -14,7 +14,7 @@ from memoradb.storage.view import Direction
 from ...plan.expr import Expr
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import arrow, hop_test, with_nodes
+from ..runtime.traversal import HopTest, arrow, hop_test, with_nodes
 from .bidirectional import Allowed, Bidirectional
 from .var_expand import gathered
 
@@ -37,11 +37,10 @@ class ShortestPath(Operator):
     hop_variable: str | None = None
     hop_predicate: Expr | None = None
     reversed: bool = False
-    _allowed: Callable[[Batch, Context], IntArray] | None = None
-    _reads: tuple[str, ...] = ()
+    _allowed: HopTest | None = None
 
     def __post_init__(self) -> None:
-        self._allowed, self._reads = hop_test(self.hop_predicate, self.hop_variable)
+        self._allowed, _ = hop_test(self.hop_predicate, self.hop_variable)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
@@ -79,17 +78,10 @@ class ShortestPath(Operator):
         return batch.take(np.full(count, row, np.int64)).with_columns({self.relationship: column})
 
     def _filter(self, batch: Batch, row: int, context: Context) -> Allowed | None:
-        predicate, hop = self._allowed, self.hop_variable
-        if predicate is None:
+        test = self._allowed
+        if test is None:
             return None
-        assert hop is not None
-
-        def allowed(relationships: IntArray) -> IntArray:
-            rows = np.full(len(relationships), row, np.int64)
-            inner = Batch({n: batch.columns[n].take(rows) for n in self._reads}, len(relationships))
-            return predicate(inner.with_columns({hop: relationship_column(relationships)}), context)
-
-        return allowed
+        return lambda relationships: test(batch, relationships, np.full(len(relationships), row, np.int64), context)
 
     @property
     def adjacency(self) -> str:

@@ -6,7 +6,7 @@ relationship, so each new hop is compared with every earlier one.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 import numpy as np
 from msgspec import Struct
@@ -18,7 +18,15 @@ from memoradb.storage.view import Direction
 from ...plan.expr import Expr
 from ..runtime.context import Context
 from ..runtime.operator import Demand, Frame, Operator
-from ..runtime.traversal import arrow, counted_rows, degree_slices, hop_test, relationship_conflicts, with_nodes
+from ..runtime.traversal import (
+    HopTest,
+    arrow,
+    counted_rows,
+    degree_slices,
+    hop_test,
+    relationship_conflicts,
+    with_nodes,
+)
 
 
 class _Chunk(Struct):
@@ -54,11 +62,10 @@ class VarLengthExpand(Operator):
     target_labels: tuple[str, ...] = ()
     into: bool = False
     backwards: bool = False
-    _allowed: Callable[[Batch, Context], IntArray] | None = None
-    _reads: tuple[str, ...] = ()
+    _allowed: HopTest | None = None
 
     def __post_init__(self) -> None:
-        self._allowed, self._reads = hop_test(self.hop_predicate, self.hop_variable)
+        self._allowed, _ = hop_test(self.hop_predicate, self.hop_variable)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
@@ -141,10 +148,7 @@ class VarLengthExpand(Operator):
                 hops.take(kept, axis=0),
             )
         if self._allowed is not None and len(origin):
-            assert self.hop_variable is not None
-            inner = Batch({n: batch.columns[n].take(origin) for n in self._reads}, len(origin))
-            inner = inner.with_columns({self.hop_variable: relationship_column(relationships)})
-            kept = self._allowed(inner, context)
+            kept = self._allowed(batch, relationships, origin, context)
             origin, nodes, relationships, hops = (
                 origin.take(kept),
                 nodes.take(kept),

@@ -13,7 +13,16 @@ from pyroaring import BitMap
 from memoradb.core.arithmetic import checked
 from memoradb.core.arrays import distinct, run_starts
 from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, Column, IntArray, Kind, RaggedColumn, TypedColumn, ragged_positions
+from memoradb.core.columns import (
+    BoolArray,
+    Column,
+    IntArray,
+    Kind,
+    RaggedColumn,
+    TypedColumn,
+    ragged_positions,
+    relationship_column,
+)
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, NodeRef, RelationshipRef
@@ -26,6 +35,9 @@ from .operator import DEMAND_GROWTH
 
 Predicate: TypeAlias = Callable[[Batch, Context], IntArray]
 """A compiled predicate, which returns the positions of the matching rows of a batch."""
+
+HopTest: TypeAlias = Callable[[Batch, IntArray, IntArray, Context], IntArray]
+"""A filter that takes a batch, relationships and the batch row of each, and returns the positions to keep."""
 
 
 def element_slots(column: Column, kind: Kind) -> tuple[IntArray, IntArray | None]:
@@ -71,11 +83,19 @@ def labelled(labels: Sequence[str], view: GraphView) -> BitMap:
     return reduce(and_, map(view.nodes_with_label, labels))
 
 
-def hop_test(predicate: Expr | None, variable: str | None) -> tuple[Predicate | None, tuple[str, ...]]:
+def hop_test(predicate: Expr | None, variable: str | None) -> tuple[HopTest | None, tuple[str, ...]]:
     """Compile an optional per-hop predicate and return it with the names of the outer columns that it reads."""
     if predicate is None:
         return None, ()
-    return compile_predicate(predicate), tuple(sorted(free_variables(predicate) - {variable or ""}))
+    assert variable is not None
+    holds, reads = compile_predicate(predicate), tuple(sorted(free_variables(predicate) - {variable}))
+
+    def test(batch: Batch, relationships: IntArray, rows: IntArray, context: Context) -> IntArray:
+        columns = {name: batch.columns[name].take(rows) for name in reads}
+        columns[variable] = relationship_column(relationships)
+        return holds(Batch(columns, len(rows)), context)
+
+    return test, reads
 
 
 def relationship_conflicts(batch: Batch, name: str, relationships: IntArray, positions: IntArray) -> BoolArray:
