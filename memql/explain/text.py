@@ -18,9 +18,6 @@ WIDTH_MAX: Final = 120
 TREE_WIDTH: Final = {False: 90, True: 60}
 """The maximum tree width in terminal columns, keyed by whether PROFILE's figures are shown beside it."""
 
-PROFILE_WIDTH: Final = 150
-"""The maximum width of a tree line including PROFILE's figures, in terminal columns."""
-
 DEPTH_SHOWN: Final = 16
 """The maximum indentation level; deeper operators show their depth as a number."""
 

@@ -17,7 +17,6 @@ from memoradb.core.columns import Column, ConstantColumn, FloatArray, IntArray, 
 from memoradb.core.limits import GROUPING_ROWS_MIN
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal_columns import TemporalColumn
-from memoradb.core.values import Value
 
 INTEGER_64_MAX: Final = np.iinfo(np.int64).max
 _NULL: Final = INTEGER_64_MAX
@@ -329,11 +328,3 @@ def least_positions(keys: Sequence[tuple[Column, bool]], count: int) -> IntArray
     kept = np.concatenate([*chosen, pool[:count]])
     kept.sort()
     return kept.take(sort_positions([(column.take(kept), descending) for column, descending in keys], None))
-
-
-def distinct_values(values: Sequence[Value]) -> list[Value]:
-    """The first of each class of equivalent values, in order."""
-    seen: dict[Any, Value] = {}
-    for value in values:
-        seen.setdefault(equivalence_key(value), value)
-    return list(seen.values())

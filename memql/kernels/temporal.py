@@ -79,12 +79,3 @@ def in_values(a: TemporalColumn, values: Sequence[Any]) -> Column | None:
         return None
     codes = column_codes(concat([a, wanted]))
     return TypedColumn(Kind.BOOLEAN, np.isin(codes[: len(a)], codes[len(a) :]), a.mask)
-
-
-def extreme_position(column: TemporalColumn, largest: bool) -> int:
-    """Where the largest or smallest value first stands, in a column without nulls that is not empty."""
-    positions = np.arange(len(column))
-    for array in column.order_arrays():
-        part = array.take(positions)
-        positions = positions.compress(part == (part.max() if largest else part.min()))
-    return int(positions[0])

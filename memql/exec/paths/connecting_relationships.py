@@ -23,8 +23,6 @@ from memoradb.storage.view import Direction
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
 
-BACK: Final = {Direction.OUT: Direction.IN, Direction.IN: Direction.OUT, Direction.BOTH: Direction.BOTH}
-
 CELLS: Final = 1 << 20
 """The number of four-byte cells in a mark table, chosen to stay in the L2 cache."""
 
@@ -98,7 +96,7 @@ def between(
     if sides[0].cost(top) <= 2 * (TABLE_NS + MARK_NS * len(starts)):
         yield from _found(sides[0], types, top, context)  # near the minimum cost: the other side cannot gain much
         return
-    sides.append(_Side.of(ends, starts, types, BACK[direction], context))
+    sides.append(_Side.of(ends, starts, types, direction.reversed, context))
     costs = [side.cost(top) for side in sides]
     best = 0 if costs[0] <= costs[1] else 1
     if costs[best] > 4 * SORT_NS * len(starts):

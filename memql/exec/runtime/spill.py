@@ -201,11 +201,6 @@ class Spill:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    @property
-    def used(self) -> bool:
-        """Whether anything was written."""
-        return self._file is not None
-
     def write(self, batch: Batch) -> Place:
         """Append ``batch`` and return its location. It is read back whole, so its size must be bounded.
 

@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 
 import memoradb
-from memoradb.memql.explain.text import PROFILE_WIDTH
 from memoradb.memql.explain.tree import NESTING_MAX
 from memoradb.memql.explain.wording import clean, rule_in_words, width_of, wrapped
 from memoradb.memql.rewrite.driver import RULES
@@ -21,6 +20,9 @@ from tests.golden import DIRECTORY, Case, GoldenFile, check
 _MEASURED = re.compile(r"( +[\d.]+ [kMG]?B)? +\d+\.\d{3} +\d+\.\d{3}$|(?<=^Held in memory at most: ).*", re.MULTILINE)
 _JSON_MEASURED = re.compile(r'("(?:time_ms|total_ms|bytes_held)": )[0-9.e-]+')
 PARAMETERS = {"id": 7, "name": "n7", "k": 3, "list": [1, 2], "vector": [1.0, 0.0]}
+
+PROFILE_WIDTH = 150
+"""The maximum width of a tree line including PROFILE's figures, in terminal columns."""
 
 
 class Explained:

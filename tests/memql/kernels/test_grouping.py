@@ -8,7 +8,6 @@ from hypothesis import strategies as st
 from memoradb.core.columns import Kind, TypedColumn, concat, lift
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.memql.kernels.grouping import (
-    distinct_values,
     group_rows,
     least_positions,
     ranks,
@@ -75,7 +74,8 @@ def test_distinct_keeps_the_first_of_each_class(column):
     naive = {}
     for value in column.values():
         naive.setdefault(equivalence_key(value), value)
-    assert [repr(v) for v in distinct_values(column.values())] == [repr(v) for v in naive.values()]
+    _, first = group_rows([column], None, len(column))
+    assert [repr(v) for v in column.take(first).values()] == [repr(v) for v in naive.values()]
 
 
 @given(

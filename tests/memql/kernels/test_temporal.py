@@ -11,11 +11,11 @@ from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal import Date, LocalTime, at_instant
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
+from memoradb.memql.aggregates.extremes import Extreme
 from memoradb.memql.functions.registry import lookup
 from memoradb.memql.kernels.compare import KERNELS
 from memoradb.memql.kernels.compile import apply_scalar, compile_expression
 from memoradb.memql.kernels.grouping import group_rows, ranks, row_keys, sort_positions
-from memoradb.memql.kernels.temporal import extreme_position
 from memoradb.memql.plan.expr import IsNull, Property, Variable
 from tests.core.temporal_values import (  # pyright: ignore[reportMissingImports]
     STRATEGIES,
@@ -110,8 +110,11 @@ def test_sorting_and_ranks_are_by_the_order_of_values(items, descending):
 def test_the_extremes_are_those_of_the_order(items):
     column = lift(items)
     assert isinstance(column, TemporalColumn)
-    assert items[extreme_position(column, True)] == max(items, key=order_key)
-    assert items[extreme_position(column, False)] == min(items, key=order_key)
+    for largest, pick in ((True, max), (False, min)):
+        extreme = Extreme(largest)
+        extreme.grow(1)
+        extreme.update(None, [column], None, len(column))
+        assert extreme.result().item(0) == pick(items, key=order_key)
 
 
 def test_equal_moments_in_different_zones_are_two_groups_in_a_fixed_order():
