@@ -1,4 +1,7 @@
-"""Relationship access by type or id, which starts plans that have no selective node."""
+"""Relationship access by type or id.
+
+The planner does not generate these operators; index searches use ``with_ends``.
+"""
 
 from __future__ import annotations
 
