@@ -436,7 +436,7 @@ def test_a_statement_that_waited_for_the_writer_is_planned_again_where_its_index
 
     thread = threading.Thread(target=update)
     thread.start()
-    thread.join(0.1)  # the checkpoint is planned and now blocked
+    thread.join(0.1)  # the statement is planned and waits for the writer lock
     assert done == []
     blocker.commit()
     thread.join(10)
