@@ -525,7 +525,7 @@ class ConnectionLost(ProtocolError):
 
 
 class LocalProtocolError(ProtocolError):
-    """We would have broken it."""
+    """This side of the connection would have violated the protocol."""
 
 
 class RemoteProtocolError(ProtocolError):

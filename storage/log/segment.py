@@ -1,4 +1,6 @@
-"""Log segments: preallocated files of records, numbered from 1. The header is:
+"""Log segments: preallocated files of records, numbered from 1.
+
+The header layout is:
 
     magic 8 | version 4 | flags 4 | number 8 | database uuid 16 | previous sequence 8 | previous checksum 4 | bytes 8
     group count 4 | each group's state (see ``_GROUP``) and hard state | crc32c 4

@@ -45,7 +45,7 @@ class _Identity(msgspec.Struct, frozen=True):
     format: int
     uuid: str
     crc32c: int | None = None
-    """Checksum of the format and UUID; absent in files written by older versions."""
+    """Checksum of the format and UUID; absent in files written by older versions or by salvage."""
 
     @property
     def checksum(self) -> int:

@@ -66,7 +66,7 @@ scalars = st.one_of(
 
 
 def nested(leaves):
-    """``leaves``, and lists and maps of them."""
+    """Return a strategy for ``leaves`` and nested lists and maps of them."""
     return st.recursive(
         leaves,
         lambda inner: st.one_of(
@@ -77,10 +77,10 @@ def nested(leaves):
 
 
 storable = nested(scalars)
-"""Everything but references."""
+"""Values of every type except node, relationship and path references."""
 
 values = nested(st.one_of(scalars, references))
-"""Everything the engine computes with."""
+"""Values of every type that the engine uses."""
 
 alike = nested(st.one_of(st.none(), st.integers(-1, 1), st.sampled_from([0.0, -0.0, 1.0, float("nan")]), st.booleans()))
-"""Few values, so that equal pairs are common."""
+"""A small set of values, so that equal pairs are common."""

@@ -1,4 +1,4 @@
-"""Strategies for dates and times of one kind in which equal values, equal moments and far years are common."""
+"""Strategies for temporal values, biased towards equal values, equal instants and extreme years."""
 
 from hypothesis import strategies as st
 
@@ -33,7 +33,7 @@ one_kind = kinds.map(STRATEGIES.__getitem__)
 
 
 def columns_of(kind, length):
-    """Lists of ``length`` values of one kind, some of them null, at least one not."""
+    """Return a strategy for lists of ``length`` nullable values of one kind, at least one of them non-null."""
     items = st.lists(st.one_of(st.none(), STRATEGIES[kind], STRATEGIES[kind]), min_size=length, max_size=length)
     return items.filter(lambda values: any(v is not None for v in values))
 

@@ -1,4 +1,4 @@
-"""Arithmetic: 64 bits without silent wrapping, IEEE floats, the other types that `+` takes."""
+"""Arithmetic: 64-bit overflow checks, IEEE floats, and `+` on non-numeric types."""
 
 import math
 

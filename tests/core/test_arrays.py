@@ -1,4 +1,4 @@
-"""Arrays against what numpy's own functions give."""
+"""The array helpers agree with their numpy equivalents."""
 
 import numpy as np
 from hypothesis import given

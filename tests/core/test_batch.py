@@ -1,4 +1,4 @@
-"""Batches: rows, weights and frames stay together through every operation."""
+"""Batch operations keep columns, weights and argument rows aligned."""
 
 import numpy as np
 from hypothesis import given

@@ -1,4 +1,4 @@
-"""Caches: both policies against plain models, and what TinyLFU is for."""
+"""Both cache policies compared with simple models, and TinyLFU's hit rate."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class ModelLru:
         self.entries: list[tuple[int, int]] = []
 
     def run(self, operation: Operation) -> bool:
-        """Whether a get hits."""
+        """Apply an operation to the model and return whether it was a hit."""
         what, key, size = operation
         held = [e for e in self.entries if e[0] == key]
         if what == "get":
@@ -113,7 +113,7 @@ def test_a_sketch_forgets_what_is_asked_for_no_more() -> None:
 
 
 def zipf(rng: random.Random, keys: int, count: int) -> list[int]:
-    """Draws of 0 to keys - 1, the i-th with a probability in proportion to 1 / (i + 1)."""
+    """Draw ``count`` keys from ``range(keys)``, where key i has a probability proportional to 1 / (i + 1)."""
     bounds = list(itertools.accumulate(1 / (i + 1) for i in range(keys)))
     return [bisect.bisect(bounds, rng.random() * bounds[-1]) for _ in range(count)]
 

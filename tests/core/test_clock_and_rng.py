@@ -1,4 +1,4 @@
-"""Time and chance as arguments."""
+"""Injectable clocks and random sources."""
 
 import uuid
 

@@ -1,4 +1,4 @@
-"""Conversions, and that what is formatted reads back."""
+"""Type conversions, including round trips through text."""
 
 import math
 

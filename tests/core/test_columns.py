@@ -1,4 +1,4 @@
-"""Every form of column against the plain list that it stands for."""
+"""Every column representation behaves like the equivalent Python list."""
 
 import numpy as np
 import pytest

@@ -1,4 +1,4 @@
-"""Errors: one table of faults, positions, carets, what protocols send."""
+"""Errors: the status table, source positions, carets and the wire representation."""
 
 from __future__ import annotations
 
@@ -100,8 +100,8 @@ def test_a_caret_stands_under_its_span_whatever_stands_before() -> None:
     assert caret("'日本' x", 5, 6) == ["  '日本' x", "         ^"]
     assert caret("'e\u0301' x", 5, 6) == ["  'e\u0301' x", "      ^"]
     assert caret("one\ntwo three\nfour", 8, 13) == ["  two three", "      ^^^^^"]
-    assert caret("ab\ncd", 0, 5)[1] == "  ^^"  # a span over lines: its first line
-    assert caret("RETURN", 6, 6)[1] == "        ^"  # behind the end
+    assert caret("ab\ncd", 0, 5)[1] == "  ^^"  # a multi-line span shows its first line
+    assert caret("RETURN", 6, 6)[1] == "        ^"  # past the end of the text
 
 
 def test_a_long_line_is_cut_around_its_span() -> None:

@@ -1,4 +1,4 @@
-"""Deferred garbage collection: off while many objects are made, on again whatever happens, and never turned on."""
+"""Deferred garbage collection always restores the collector's previous state."""
 
 import gc
 

@@ -1,4 +1,4 @@
-"""What the heap does with freed memory, in processes of their own: it is a setting of the whole process."""
+"""Allocator tuning, tested in subprocesses because the settings are process-wide."""
 
 import subprocess
 import sys
@@ -28,7 +28,7 @@ def test_arrays_that_come_and_go_get_the_same_memory_again() -> None:
     if done.returncode and "no glibc" in done.stderr:
         pytest.skip("The C library is not glibc.")
     assert not done.returncode, done.stderr
-    assert int(done.stdout) < 200  # without it each round faults about 1,600 times
+    assert int(done.stdout) < 200  # without tuning, each round causes about 1,600 page faults
 
 
 @pytest.mark.parametrize("name", ["MALLOC_TRIM_THRESHOLD_", "MALLOC_MMAP_THRESHOLD_", "GLIBC_TUNABLES"])

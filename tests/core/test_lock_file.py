@@ -1,4 +1,4 @@
-"""The lock file as Windows has it, played: its locks refuse to read what they cover, and no file has a mode."""
+"""The lock file on a simulated Windows, where locked bytes are unreadable and files have no mode."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from memoradb.core import lock_file
 
 
 class Msvcrt(ModuleType):
-    """Locks of bytes, by file and place."""
+    """A fake ``msvcrt`` that tracks byte locks by file and offset."""
 
     LK_NBLCK, LK_UNLCK = 2, 0
 
@@ -36,7 +36,7 @@ class Msvcrt(ModuleType):
 
 
 class Library:
-    """``advapi32`` and ``kernel32``: remember what a file's security was set to."""
+    """A fake ``advapi32`` and ``kernel32`` that records the security descriptors set on files."""
 
     security: dict[str, str]
 
@@ -58,7 +58,7 @@ class Library:
 
 @pytest.fixture
 def windows(monkeypatch: pytest.MonkeyPatch) -> Any:
-    """The module as it is on Windows."""
+    """Load the lock file module as if running on Windows."""
     import ctypes
 
     Library.security = {}

@@ -1,4 +1,4 @@
-"""The types that properties can be required to have."""
+"""Parsing and checking of the types in property type constraints."""
 
 import pytest
 

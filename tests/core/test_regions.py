@@ -1,4 +1,4 @@
-"""Large arrays with memory of their own, and plain ones where the system has no such thing."""
+"""Region allocation, and the fallback to ordinary arrays on systems without it."""
 
 import mmap
 import sys

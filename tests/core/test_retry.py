@@ -1,4 +1,4 @@
-"""Optimistic work is done again, as often as it may, where it lost."""
+"""Conflicting transactions are retried up to the attempt limit."""
 
 from contextlib import nullcontext
 

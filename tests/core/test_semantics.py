@@ -1,4 +1,4 @@
-"""The four relations over values, and three-valued logic, as laws."""
+"""Properties of equality, comparability, orderability, equivalence and three-valued logic."""
 
 import itertools
 import math
@@ -219,7 +219,7 @@ def test_points_compare_only_where_all_coordinates_agree(a, b):
 
 
 def _sorted_from_the_end(items: list) -> list:
-    """Sorting is stable: what ties would come out the wrong way round."""
+    """Sort the reversed list, so that the stable sort exposes any unintended tie."""
     backwards = items[::-1]
     backwards.sort(key=order_key)
     return backwards
@@ -360,7 +360,7 @@ def test_a_regular_expression_matches_the_whole_string():
         semantics.matches("a", 1)
 
 
-# --- what may be stored
+# --- storable values
 
 
 @given(storable)

@@ -1,4 +1,4 @@
-"""Values and columns as bytes and back, and what damaged bytes say."""
+"""Serialisation round trips for values and columns, and errors for damaged input."""
 
 import contextlib
 import math
@@ -32,7 +32,7 @@ from tests.core.core_values import (
 
 
 def same(a: object, b: object) -> bool:
-    """Equal to the last bit and type: stricter than equivalence."""
+    """Return whether two values have identical types and bits, which is stricter than equivalence."""
     if type(a) is not type(b):
         return False
     if isinstance(a, float) and isinstance(b, float):

@@ -194,7 +194,7 @@ def test_time_is_added_on_the_clock_of_utc(value, ns):
 def test_days_are_added_on_the_local_calendar(value, day):
     moved = value.plus(Duration(0, day))
     local = (value.days + day, value.ns)
-    # Where the clocks never show that time, they show it as much later as they jumped.
+    # A local time in a daylight saving gap moves forward by the length of the gap.
     assert (moved.days, moved.ns) >= local
     if value.zone is None:
         assert (moved.days, moved.ns, moved.offset) == (*local, value.offset)

@@ -1,4 +1,4 @@
-"""Temporal values from maps and from each other."""
+"""Construction of temporal values from maps and from other temporal values."""
 
 import pytest
 from hypothesis import given

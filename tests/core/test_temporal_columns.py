@@ -1,4 +1,4 @@
-"""Typed columns of dates and times against the values they stand for: exact, ordered and equal as the law says."""
+"""Temporal columns round-trip their values and agree with the scalar order and equality."""
 
 import numpy as np
 import pytest
@@ -120,7 +120,7 @@ def test_columns_out_of_bounds_are_told():
 
     zones = ZoneDictionary([(0, None), (OFFSET_MAX, None)])
     assert not column(TemporalKind.DATE, DAY_MAX + 1).in_range()
-    assert column(TemporalKind.DATE, DAY_MAX + 1, mask=np.array([True])).in_range()  # nobody looks under a null
+    assert column(TemporalKind.DATE, DAY_MAX + 1, mask=np.array([True])).in_range()  # null rows are not checked
     assert not column(TemporalKind.LOCAL_DATETIME, (1 << 63) - 1, 0).in_range()
     assert not column(TemporalKind.LOCAL_DATETIME, 0, 1_000_000_000).in_range()
     assert column(TemporalKind.DATETIME, (DAY_MAX + 1) * 86_400 - OFFSET_MAX - 1, 0, 1, zones=zones).in_range()

@@ -1,4 +1,4 @@
-"""Components of whole columns against those of single values."""
+"""Vectorised component extraction agrees with the scalar version."""
 
 import numpy as np
 import pytest

@@ -1,4 +1,4 @@
-"""Temporal text: every form that openCypher reads, and that nothing else gets through."""
+"""The temporal parsers accept every openCypher format and reject other text."""
 
 import pytest
 from hypothesis import given

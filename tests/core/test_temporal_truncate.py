@@ -47,7 +47,7 @@ def test_truncation_goes_back_and_twice_is_once(unit, value):
     cut = truncate(kind, unit, value, None, NOW)
     assert truncate(kind, unit, cut, None, NOW) == cut
     if unit in TIME_UNITS and kind == "datetime" and value.zone:
-        return  # an hour may begin before a change of clocks in it
+        return  # a zone transition may fall inside the hour
     assert (cut.days, cut.ns) <= (value.days, value.ns)
 
 

@@ -1,4 +1,4 @@
-"""Values as handed out: equal by identity, readable like mappings."""
+"""Result elements compare by id and expose their properties like mappings."""
 
 import pickle
 
@@ -40,7 +40,7 @@ def test_references_are_values_of_their_kind():
 
 
 class OneHop:
-    """Paths from node i to node i + 1; notes whose elements were asked for."""
+    """A source of paths from node i to node i + 1 that records which paths were materialised."""
 
     def __init__(self):
         self.asked = []

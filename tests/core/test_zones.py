@@ -1,6 +1,6 @@
-"""The zones of a column, and the fact about time zones that their offsets at many moments rest on."""
+"""Zone dictionaries, and the assumption that a zone has at most one transition per day."""
 
-import zoneinfo._zoneinfo as python_zoneinfo  # its zones, unlike those in C, say when their clocks change
+import zoneinfo._zoneinfo as python_zoneinfo  # unlike the C version, it exposes the transitions
 from importlib.resources import files
 from itertools import pairwise
 

@@ -1,4 +1,4 @@
-"""Checkpoints while everything goes on: what is written is the pinned state, what is read is what it was."""
+"""A checkpoint written during concurrent commits holds the pinned state and does not affect readers."""
 
 import threading
 from collections.abc import Iterator
@@ -27,7 +27,7 @@ from tests.storage.workload import PATH, STEPS, commit, open_engine, slots
 
 @pytest.fixture
 def small_chunks(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Data files of four rows, regions of any size: everything is cut, and put in the place of memory."""
+    """Use four-row chunks and regions of any size, so that every column is chunked and remapped."""
     with monkeypatch.context() as patch:
         _make_small(patch, 4, 1)
         yield
@@ -59,7 +59,7 @@ steps = st.lists(
 
 
 class Machine:
-    """One engine, what its snapshots are to show, and a script that goes on inside its checkpoints."""
+    """An engine, the expected contents of its snapshots, and a script that also runs during checkpoints."""
 
     def __init__(self, script: list[tuple[Any, ...]]) -> None:
         self.vfs = MemoryVfs()
@@ -89,9 +89,9 @@ class Machine:
         self.check()
 
     def _between(self, _: int) -> None:
-        """Before an operation of a checkpoint on the disk: go on with the script, a step at a time."""
+        """Run one script step before each disk operation of a checkpoint."""
         if self.inside > 0 and self.script and self.script[0][0] != "checkpoint":
-            left, self.inside = self.inside, 0  # the step has operations of its own
+            left, self.inside = self.inside, 0  # avoid recursing on the step's own disk operations
             self.step(*self.script.pop(0))
             self.inside = left - 1
 
@@ -262,7 +262,7 @@ def test_what_is_older_than_the_history_setting_goes(monkeypatch: pytest.MonkeyP
         commit(engine, lambda v: v.create_nodes(1, ["A"], {}))
         engine.checkpoint()
         clock.advance(25 * 60 * 10**9)
-    # The newest that is older than an hour, and all after it.
+    # The newest checkpoint older than an hour is kept, along with all later ones.
     assert manifest_numbers(vfs, PATH) == [3, 4, 5, 6]
 
 
@@ -296,7 +296,7 @@ def test_a_thread_writes_checkpoints_while_writers_and_readers_go_on(
     assert engine.checkpointer is not None
     for i in range(5_000):
         if i >= 120 and engine.checkpointer.count >= 3:
-            break  # the thread made one, too, however late it got its turn
+            break  # the background thread has written a checkpoint too
         some = np.unique(rng.integers(0, rows, 5))
 
         def change(view: Overlay, some: Any = some, i: int = i) -> None:

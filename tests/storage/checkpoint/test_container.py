@@ -1,4 +1,4 @@
-"""Data files: what is written is mapped back; any damage to what is used is noticed."""
+"""Section files round-trip, and damage to any data in use is detected."""
 
 import struct
 

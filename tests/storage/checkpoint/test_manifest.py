@@ -1,4 +1,4 @@
-"""Manifests and data files: sharing, collecting, verifying."""
+"""Manifests and their data files: sharing, garbage collection and verification."""
 
 import numpy as np
 import pytest
@@ -76,7 +76,7 @@ def test_any_damage_to_a_manifest_is_noticed() -> None:
         if isinstance(found, CorruptionError):
             assert found.file == path
         else:
-            assert found == right  # a blank became another blank
+            assert found == right  # only whitespace changed
 
 
 def test_a_manifest_under_another_number_is_not_believed() -> None:

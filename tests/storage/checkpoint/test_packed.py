@@ -1,4 +1,4 @@
-"""Compressed data files: a part is what it was, damage is noticed, and what nobody reads stays as it is."""
+"""Compressed data files: random access, damage detection and lazy decompression."""
 
 import numpy as np
 import pytest

@@ -1,4 +1,4 @@
-"""How much of the past is kept."""
+"""The history retention policy."""
 
 from typing import Any
 

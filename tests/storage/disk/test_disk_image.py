@@ -1,4 +1,4 @@
-"""What may be left of a file is what a real disk may leave of it, and each of these comes up."""
+"""The power failure model produces exactly the file states that a real disk can leave."""
 
 import random
 
@@ -20,7 +20,7 @@ def test_each_sector_of_an_unsynced_write_is_as_before_or_as_after(sector: int) 
         parts = [left[100:sector], left[sector : 2 * sector], left[2 * sector : 2 * sector + 100]]
         assert all(len(set(part)) == 1 for part in parts)
         seen.add(tuple(part[:1] == b"+" for part in parts))
-    assert len(seen) == 8  # any of the three sectors, with any others
+    assert len(seen) == 8  # every subset of the three sectors
 
 
 @pytest.mark.parametrize("filler", Filler)

@@ -1,4 +1,4 @@
-"""A file of another version is refused by every part that reads one, whichever is the newer."""
+"""Every file reader rejects both older and newer format versions."""
 
 import struct
 from collections.abc import Callable
@@ -20,11 +20,11 @@ def the_identity(directory: Path, step: int) -> None:
 
 def a_segment(directory: Path, step: int) -> None:
     for manifest in (directory / "metadata").iterdir():
-        manifest.unlink()  # which would begin after the segment's only record
+        manifest.unlink()  # otherwise reading would start after the segment's only record
     path = directory / "log" / "wal-00000001.log"
     raw = bytearray(path.read_bytes())
     struct.pack_into("<I", raw, len(MAGIC), VERSION + step)
-    raw[64] ^= 1  # something else is otherwise, too, or it would be ours and damaged
+    raw[64] ^= 1  # if only the version differed, the header would count as damaged
     path.write_bytes(raw)
 
 

@@ -1,4 +1,4 @@
-"""The operating system's file system behind the interface, and that nothing goes past it."""
+"""The real file system implementation, and that no storage code bypasses ``Vfs``."""
 
 import ast
 import errno
@@ -87,9 +87,9 @@ def test_writing_at_an_offset_into_preallocated_zeros(tmp_path: Path) -> None:
     file = vfs.open(path, create=True)
     file.append(b"head")
     file.preallocate(3 << 20)
-    file.preallocate(10)  # it is longer already
+    file.preallocate(10)  # the file is already longer
     assert file.size() == 3 << 20 == os.path.getsize(path)
-    assert os.stat(path).st_blocks * 512 >= 3 << 20  # it has its place on the disk
+    assert os.stat(path).st_blocks * 512 >= 3 << 20  # the blocks are allocated
     file.write_at(4, b"tail")
     file.sync()
     assert file.size() == 3 << 20 and vfs.read(path) == b"headtail" + bytes((3 << 20) - 8)
@@ -199,7 +199,7 @@ def test_a_file_size_limit_is_a_full_disk(tmp_path: Path) -> None:
         resource.setrlimit(resource.RLIMIT_FSIZE, (1_000, before[1]))
         with pytest.raises(DiskFull):
             file.append(bytes(2_000))
-        assert file.size() == 1_000  # a part may be there: the log takes it back
+        assert file.size() == 1_000  # a partial write remains; the log erases it
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, before)
         signal.signal(signal.SIGXFSZ, handler)
@@ -219,7 +219,7 @@ def a_file_of_pages(tmp_path: Path) -> str:
 def test_a_file_takes_the_place_of_memory_and_what_is_written_there_later_stays_in_memory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, maps: bool
 ) -> None:
-    if not maps:  # as on a system that cannot
+    if not maps:  # simulate a system without fixed mappings
         monkeypatch.setattr("memoradb.storage.disk.vfs._mapped_over", lambda *_: 0)
     path = a_file_of_pages(tmp_path)
     before = Path(path).read_bytes()

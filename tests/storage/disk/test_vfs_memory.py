@@ -1,4 +1,4 @@
-"""The failing disk keeps its own promises: what was synced stays, what was not may be anything legal."""
+"""The in-memory file system keeps synced data, and leaves unsynced data in any legal state."""
 
 import pytest
 
@@ -12,7 +12,7 @@ SEEDS = range(60)
 
 
 def outcomes(make: object, path: str, filler: Filler = Filler.ZEROS, sector: int = SECTOR) -> set[bytes | None]:
-    """What a file may be after a crash, over many seeds."""
+    """Return the contents that a file has after a crash, collected over many seeds."""
     found: set[bytes | None] = set()
     for seed in SEEDS:
         vfs = MemoryVfs(seed)
@@ -102,7 +102,7 @@ def test_a_failed_sync_loses_what_was_pending() -> None:
     with pytest.raises(StorageError):
         file.sync()
     vfs.faults.fail_syncs = False
-    file.sync()  # succeeds, and helps nobody: the pages are marked clean
+    file.sync()  # succeeds but writes nothing, because the pages are marked clean
     assert vfs.read("/f") == b"lost"
     after = {vfs.image(filler=Filler.ZEROS).read("/f") for _ in range(20)}
     assert len(after) == 1 and after <= {b"", bytes(4), b"lost"}
@@ -164,7 +164,7 @@ def test_preallocated_zeros_take_room_and_are_durable_with_the_next_sync() -> No
     assert file.size() == 600 and vfs.read("/f") == bytes(600) and vfs.free_bytes("/") == 400
     file.sync()
     file.write_at(10, b"data")
-    file.preallocate(100)  # it is longer already
+    file.preallocate(100)  # the file is already longer
     assert vfs.free_bytes("/") == 400
     for data in {vfs.image(filler=Filler.NOISE).read("/f") for _ in range(20)}:
         assert data in (bytes(600), bytes(10) + b"data" + bytes(586))
@@ -179,7 +179,7 @@ def test_a_file_is_written_in_parts_whole_or_not_at_all() -> None:
     vfs.faults.capacity_bytes = vfs.used_bytes() + 5
     with pytest.raises(DiskFull):
         vfs.write_parts("/f", iter([b"1234", b"5678"]))
-    assert vfs.files() == {"/f": b"one two"}  # and nothing temporary keeps the room
+    assert vfs.files() == {"/f": b"one two"}  # no temporary file is left
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Composite indexes: what the laws of all indexes do not come upon by themselves."""
+"""Composite index cases that the property tests in ``test_index_laws`` do not reach."""
 
 import pytest
 
@@ -11,7 +11,7 @@ def test_an_index_that_was_emptied_finds_what_comes_then(keys: str) -> None:
         db.execute(f"CREATE INDEX place FOR (a:A) ON ({keys})")
         db.execute("UNWIND range(1, 40) AS i CREATE (:A {c: i, d: i})")
         found = "MATCH (a:A) WHERE a.c >= 1 RETURN count(*)"
-        assert db.execute(found).value() == 40  # sorts what is there
+        assert db.execute(found).value() == 40  # builds the sort order
         db.execute("MATCH (a:A) DELETE a")
         db.execute("UNWIND [1, 2] AS i CREATE (:A {c: i, d: 99})")
         assert db.execute(found).value() == 2

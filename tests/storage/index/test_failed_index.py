@@ -1,4 +1,4 @@
-"""An index that cannot be made is ``FAILED``, wherever its definition comes from, and all else goes on."""
+"""An index that cannot be built is marked ``FAILED``, and the rest of the database keeps working."""
 
 import pytest
 
@@ -24,7 +24,7 @@ def add(engine: Engine, text: str) -> None:
 
 
 def check_engine(engine: Engine, nodes: int) -> None:
-    """The data are there, the good index answers, the bad one says why it does not."""
+    """Check that the data is intact, the good index works, and the failed one reports its error."""
     view = engine.snapshot()
     state = view.index_state("bad")
     assert state.name == "FAILED" and state.failure
@@ -52,7 +52,7 @@ def test_an_index_that_cannot_be_made_never_stands_between_a_user_and_the_data(b
         engine.close()
         assert check(path, vfs).problems == []
         engine = open_engine(vfs, path=path)
-        check_engine(engine, 3)  # out of a checkpoint
+        check_engine(engine, 3)  # after loading a checkpoint
         add(engine, "a text")
         commit(engine, lambda view: view.drop_index("bad"))
         assert [definition.name for definition in engine.snapshot().indexes()] == ["good"]

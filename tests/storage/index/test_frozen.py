@@ -1,4 +1,4 @@
-"""Runs and what changes beside them, against a plain list of values; and indexes of databases that were opened."""
+"""Sorted runs with later updates, compared with a list model, and indexes of reopened databases."""
 
 from itertools import pairwise
 from typing import Any
@@ -65,7 +65,7 @@ def column(items: list[Value], dictionary: StringDictionary | None) -> Any:
 
 
 def build(script: list, coded: bool) -> tuple[RangeIndex, dict[int, Value]]:
-    """What a script gives, and what it should: changes of values, and values that come together."""
+    """Run a script of updates and bulk inserts; return the index and the expected value of each slot."""
     made, held = RangeIndex(DEFINITION), {}
     dictionary = StringDictionary() if coded else None
     for position, step in enumerate(script, 1):

@@ -1,4 +1,4 @@
-"""The law of every index: it finds what a scan finds, now, at old snapshots and inside transactions."""
+"""Every index agrees with a scan: on the latest state, at old snapshots and inside transactions."""
 
 from __future__ import annotations
 
@@ -131,7 +131,7 @@ def row(values: dict[str, Value]) -> dict[str, ListColumn]:
 
 
 def chosen(slots: BitMap | np.ndarray, number: int) -> np.ndarray:
-    """One of them, if there is any."""
+    """Return an array with one of ``slots``, or an empty array if there are none."""
     found = np.asarray(slots.to_array() if isinstance(slots, BitMap) else slots, np.int64)
     return found[number % len(found) :][:1] if len(found) else found
 
@@ -176,7 +176,7 @@ def test_an_index_finds_what_a_scan_finds_now_then_and_inside_a_transaction(
 
 
 def check_script(script: list, created_at: int, asked: list, opened_at: int | None) -> None:
-    """Run transactions and compare after every step; ``opened_at``: close and open the database before that one."""
+    """Run transactions and compare after every step. Reopen the database before step ``opened_at``."""
     disk = None if opened_at is None else MemoryVfs()
     engine, old = opened(disk), []
     for number, (actions, commits) in enumerate(script):
@@ -297,7 +297,7 @@ unique_steps = st.one_of(
 
 
 def breaks(view: View, kind: IndexKind) -> bool:
-    """Whether two nodes with the label have the same values, or, for a key, one lacks any: by looking at all."""
+    """Return whether a full scan finds duplicate values or, for a key constraint, a missing one."""
     slots = np.asarray(view.nodes_with_label("A").to_array(), np.int64)
     rows = list(zip(*(view.property(NODE, slots, key).values() for key in "xy"), strict=True))
     if kind is IndexKind.KEY and any(value is None for values in rows for value in values):

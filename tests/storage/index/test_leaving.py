@@ -1,4 +1,4 @@
-"""A node that left an index is found no more, however long ago, and by a reader of the time before it is."""
+"""A node removed from an index is invisible to later readers but visible to older snapshots."""
 
 from collections.abc import Callable
 
@@ -84,7 +84,7 @@ def test_a_node_that_leaves_while_it_is_sought_is_found(kind: str, monkeypatch: 
     def since(self: Removals, position: int) -> list[int]:
         gone = original(self, position)
         if leaving:
-            leaving.pop()()  # just after the reader asked who left
+            leaving.pop()()  # just after the reader has fetched the removals
         return gone
 
     monkeypatch.setattr(Removals, "since", since)

@@ -1,4 +1,4 @@
-"""The point index where the Earth is round: the seam, the poles, heights, and distances that mean everything."""
+"""The point index on the sphere: the antimeridian, the poles, heights, and radii that cover everything."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_candidates_hold_all_that_are_near_or_in_a_box(points: tuple, radius: fl
     index = PointIndex(DEFINITION)
     index.add(np.arange(len(held)), [ListColumn(held)], 1)
     if packed:
-        # So many others that all of them are packed.
+        # Add enough other points to trigger packing.
         far = [Point(held[0].srid, (1.0, 1.0, *((0.0,) * (len(held[0].coordinates) - 2))))] * 300
         index.add(np.arange(100, 400), [ListColumn(far)], 1)
         assert not index._fresh
@@ -58,7 +58,7 @@ def test_points_that_move_are_found_where_they_are_and_by_older_readers_where_th
     there = Near(points[77], 10.0, True)
     index.replace(77, [points[77]], [Point(WGS_84, (0.0, 0.0))], 5)
     assert 77 in index.candidates(there, 4) and 77 in index.candidates(Near(Point(WGS_84, (0.0, 0.0)), 1.0, True), 5)
-    for i in range(1_000):  # packs everything again
+    for i in range(1_000):  # triggers repacking
         index.replace(i, [points[i]], [Point(WGS_84, (0.0, 0.0))], 6 + i) if i != 77 else None
     assert 77 not in index.candidates(there, 9_999) and len(index) == 2_000
     index.prune(None)

@@ -1,4 +1,4 @@
-"""The range index against a scan: seeks, ranges and prefixes, now and as of older positions."""
+"""Seeks, ranges and prefixes of the range index agree with a scan, at current and older positions."""
 
 import numpy as np
 from hypothesis import given
@@ -42,7 +42,7 @@ def build(script: list) -> tuple[RangeIndex, dict[int, Value]]:
             index.add(np.array([slot]), [ListColumn([step])], position)
             held[slot] = step
         if position % 7 == 0:
-            index.range(RangeBound(0, True), None, position)  # sorts what is there
+            index.range(RangeBound(0, True), None, position)  # builds the sort order
     return index, held
 
 

@@ -1,4 +1,4 @@
-"""Full-text and vector indexes on relationships: now, then, inside transactions, and after reopening."""
+"""Full-text and vector indexes on relationships: at old snapshots, inside transactions and after reopening."""
 
 from __future__ import annotations
 

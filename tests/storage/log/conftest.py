@@ -1,4 +1,4 @@
-"""Logs of small segments, so that a few records fill many."""
+"""Shrinks log segments, so that a few records fill several."""
 
 import pytest
 

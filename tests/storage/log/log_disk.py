@@ -1,4 +1,4 @@
-"""A log on a disk in memory, for the tests of its parts. Segments are small there: see ``conftest``."""
+"""Helpers for testing a log on the in-memory file system. ``conftest`` makes the segments small."""
 
 from collections.abc import Callable
 
@@ -36,13 +36,13 @@ def a_writer(vfs: MemoryVfs, durability: str = "strict", pause: Callable[[float]
 
 
 def written(vfs: MemoryVfs, path: str = FIRST) -> bytes:
-    """A segment's bytes up to the end of its last record, whose payload ends in no zero."""
+    """Return a segment's bytes up to the end of its last record, whose payload must not end in a zero."""
     data = vfs.read(path).rstrip(b"\0")
     return data.ljust(padded(len(data)), b"\0")
 
 
 def same(one: LogPlace, other: LogPlace) -> bool:
-    """Whether two places are one; what was known to be committed there may differ."""
+    """Return whether two log positions are equal, ignoring their commit indexes."""
     forget = [replace(p, groups=tuple(replace(g, committed=0) for g in p.groups)) for p in (one, other)]
     return forget[0] == forget[1]
 
@@ -57,13 +57,13 @@ def writer_path(writer: LogWriter) -> str:
 
 
 def a_consensus_writer(vfs: MemoryVfs) -> LogWriter:
-    """What commits is somebody else, who says so."""
+    """Return a writer whose commit index is set by the caller, as in a replicated log."""
     reader, _ = read(vfs)
     return LogWriter(vfs, "/log", UUID, reader, "strict", "/super", commits_durable=False)
 
 
 def audits(vfs: MemoryVfs) -> list[GroupState]:
-    """Where the log stands after each of its entries."""
+    """Return the group's state after each entry of the log."""
     reader = LogReader(vfs, "/log", UUID)
     return [reader.group().state for record in reader.stream() if record.is_entry]
 

@@ -1,4 +1,4 @@
-"""Any series of appends, cuts, syncs, upkeep, restarts and crashes, against a plain list of what was written."""
+"""Random appends, truncations, syncs, maintenance, restarts and crashes, checked against a list model."""
 
 from dataclasses import dataclass, field
 
@@ -20,10 +20,10 @@ GROUPS: tuple[int, ...] = (0, 3)
 
 @dataclass
 class Group:
-    """What one group's log must be."""
+    """The expected state of one group's log."""
 
     entries: list[tuple[int, int, int, bytes]] = field(default_factory=list)
-    """Kind, term, time, payload."""
+    """The (kind, term, time, payload) of each entry."""
     hard_state: bytes = b""
 
     def audit(self) -> bytes:
@@ -35,7 +35,7 @@ class Group:
 
 
 Event = tuple[str, int, int, int, int, bytes]
-"""What one record did: what, group, kind or index, term, time, payload."""
+"""One record's effect: (operation, group, kind or index, term, time, payload)."""
 
 
 def outcome(events: list[Event]) -> dict[int, Group]:
@@ -58,7 +58,7 @@ def opened(vfs: MemoryVfs) -> LogWriter:
 
 
 def check(vfs: MemoryVfs, events: list[Event]) -> int:
-    """The log is what a number of events made it; returns that number. From every segment on it reads the same."""
+    """Check that the log, read from any segment, matches a prefix of ``events``; return that prefix's length."""
     reader = LogReader(vfs, "/log", UUID, read_superblock(vfs, "/super"), verify=True)
     list(reader.stream())
     expected = outcome(events[: reader.sequence])

@@ -1,4 +1,4 @@
-"""Full segments: compressed, and removed when nobody needs them."""
+"""Compression and removal of full segments."""
 
 import contextlib
 import threading
@@ -163,7 +163,7 @@ def test_forgetting_removes_segments_that_no_group_needs() -> None:
     writer.sync()
     count = len(vfs.list("/log"))
     writer.forget(16)
-    assert len(vfs.list("/log")) == count  # the other group has not forgotten
+    assert len(vfs.list("/log")) == count  # the other group still needs the segments
     writer.forget(3, group=1)
     assert 1 < len(vfs.list("/log")) < count
     for place in places[15:]:
@@ -174,7 +174,7 @@ def test_forgetting_removes_segments_that_no_group_needs() -> None:
     assert len(read(vfs, place_of(oldest))[1]) == 20 - place_of(oldest).index
     writer.forget(10**9)
     writer.forget(10**9, group=1)
-    assert len(vfs.list("/log")) == 1  # never the newest
+    assert len(vfs.list("/log")) == 1  # the active segment is never removed
     writer.append(b"z")
     writer.close()
 

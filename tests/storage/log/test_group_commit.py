@@ -1,4 +1,4 @@
-"""Many wait, one syncs. Real threads; a disk that is slow as long as the test says so."""
+"""Group commit with real threads and a disk whose syncs the test can block."""
 
 import threading
 from collections.abc import Callable
@@ -11,7 +11,7 @@ from memoradb.storage.log.group_commit import GroupCommit
 
 
 class Disk:
-    """Counts syncs; each lets go of ``begun`` and waits for ``gate``."""
+    """A fake disk that counts syncs. Each sync releases ``begun`` and then waits for ``gate``."""
 
     def __init__(self) -> None:
         self.appended = 0
@@ -127,7 +127,7 @@ def test_a_leader_waits_for_nobody_for_long() -> None:
 def test_one_alone_is_told_from_one_with_company() -> None:
     disk = Disk()
     commits = GroupCommit(0, disk.sync)
-    assert not commits.is_lone  # nobody is on the way
+    assert not commits.is_lone  # no writer is about to append
     coming = 1
     commits.coming = lambda: coming
     assert commits.is_lone
@@ -136,7 +136,7 @@ def test_one_alone_is_told_from_one_with_company() -> None:
     coming, disk.appended = 1, 1
     thread = start(lambda: commits.wait(1))
     assert disk.begun.acquire(timeout=10)
-    assert not commits.is_lone  # somebody is at the disk
+    assert not commits.is_lone  # a sync is in progress
     disk.gate.release()
     thread.join(10)
     assert commits.is_lone
@@ -174,7 +174,7 @@ def test_a_pause_comes_before_each_sync() -> None:
 
 
 class Interrupted(BaseException):
-    """As Ctrl-C in the main thread."""
+    """Simulates Ctrl-C in the main thread."""
 
 
 def test_one_who_is_interrupted_while_it_waits_leaves_nobody_behind(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -187,7 +187,7 @@ def test_one_who_is_interrupted_while_it_waits_leaves_nobody_behind(monkeypatch:
         disk.appended = 2
 
         class Lock:
-            """Where the interrupt arrives: while it sleeps, or when it has just been woken to lead."""
+            """Raises the interrupt while the waiter sleeps, or just after it is woken to lead."""
 
             def acquire(
                 self, disk: Disk = disk, threads: list[threading.Thread] = threads, leads: bool = leads

@@ -61,7 +61,7 @@ def test_a_payload_can_be_erased_and_everything_still_holds() -> None:
     data[at : at + 6] = bytes(6)
     vfs.overwrite(FIRST, bytes(data))
     with pytest.raises(CorruptionError):
-        read(vfs)  # zeros alone are damage
+        read(vfs)  # a zeroed payload without the erased flag is corruption
     data[at - RECORD_HEADER_BYTES + 4] = 1
     vfs.overwrite(FIRST, bytes(data))
     reader, found = read(vfs)

@@ -1,4 +1,4 @@
-"""What happens when nothing happens, driven by a clock in hand."""
+"""Background maintenance of the log, driven by a manual clock."""
 
 import threading
 from pathlib import Path
@@ -34,7 +34,7 @@ def test_after_a_moment_of_idleness_the_superblock_says_what_is_durable() -> Non
     assert read_superblock(vfs, PATH).durable == 1
     operations = vfs.operations
     engine.rest()
-    assert vfs.operations == operations  # nothing new to say
+    assert vfs.operations == operations  # the superblock is already up to date
     # Now losing the record is damage, not a torn tail.
     (segment,) = vfs.list(f"{PATH}/log")
     damaged = vfs.crash()

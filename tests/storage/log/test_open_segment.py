@@ -1,4 +1,4 @@
-"""The newest segment and the one after it: room for records, full disks, growth."""
+"""The active segment and rollover: record sizes, full disks and segment growth."""
 
 import contextlib
 

@@ -1,4 +1,4 @@
-"""Places in the log, and the segments that lead to the newest without a gap."""
+"""Log positions, and listing the latest gap-free series of segments."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Reading back: the torn tail told from corruption."""
+"""The log reader distinguishes a torn tail from corruption."""
 
 import pytest
 
@@ -111,7 +111,7 @@ def test_a_bad_record_that_a_later_one_calls_durable_is_corruption_with_file_and
     with pytest.raises(CorruptionError) as raised:
         read(vfs)
     assert raised.value.file == FIRST and raised.value.offset_bytes == HEADER_BYTES
-    assert vfs.read(FIRST) == bytes(data)  # reported, never mended
+    assert vfs.read(FIRST) == bytes(data)  # damage is reported but never repaired
 
 
 def test_a_bad_record_that_the_superblock_calls_durable_is_corruption() -> None:
@@ -120,7 +120,7 @@ def test_a_bad_record_that_the_superblock_calls_durable_is_corruption() -> None:
     write(writer, b"one", b"two")
     data = written(vfs)
     vfs.overwrite(FIRST, data[:-8])
-    assert read(vfs)[1] == [b"one"]  # without it nobody can tell
+    assert read(vfs)[1] == [b"one"]  # without the superblock, this looks like a torn tail
     vfs.overwrite(FIRST, data)
     writer.mark()
     vfs.overwrite(FIRST, data[:-8])
@@ -175,7 +175,7 @@ def test_a_damaged_header_of_a_segment_that_was_begun_is_corruption() -> None:
         vfs = a_disk()
         writer = a_writer(vfs)
         write(writer, *PAYLOADS)
-        writer.mark()  # else nobody could tell it from one that was never begun
+        writer.mark()  # otherwise the segment would look as if it was never started
         path = writer_path(writer)
         data = bytearray(vfs.read(path))
         data[at] ^= 0x40
@@ -195,7 +195,7 @@ def test_old_garbage_after_the_end_of_a_segment_is_never_read() -> None:
     assert found == [b"one"] and reader.torn_bytes
     write(a_writer(vfs), b"two")
     reader, found = read(vfs)
-    assert found == [b"one", b"two"] and not reader.torn_bytes  # it was wiped
+    assert found == [b"one", b"two"] and not reader.torn_bytes  # the torn tail was zeroed
 
 
 def test_entries_are_given_when_they_are_known_to_be_committed_and_the_others_at_the_end() -> None:

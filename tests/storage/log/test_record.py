@@ -1,4 +1,4 @@
-"""Records: what is written is read; what is anything else is no record."""
+"""Log records round-trip, and damaged records are rejected."""
 
 import msgspec
 from hypothesis import given
@@ -28,7 +28,7 @@ records = st.builds(
 
 
 def encoded(record: Record, seed: int) -> tuple[bytes, int]:
-    """Its bytes and its checksum."""
+    """Return a record's encoding and checksum."""
     r = record
     positions = r.sequence, r.index, r.term, r.time_us, r.transaction, r.durable, r.committed, r.previous
     return encode(seed, r.payload, r.digest, r.kind, r.group, *positions)
@@ -73,7 +73,7 @@ def test_a_payload_can_be_erased_and_the_header_still_holds(record: Record) -> N
     if record.payload.strip(b"\0"):
         assert found is not None and found.erased and found.digest == record.digest
     else:
-        assert found is None  # nothing was there to erase: the flag is damage
+        assert found is None  # there was no payload to erase, so the flag is corruption
 
 
 @given(records)

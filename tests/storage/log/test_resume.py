@@ -1,4 +1,4 @@
-"""Going on after a crash: what is behind the end is wiped, what is before it becomes durable."""
+"""Resuming after a crash zeroes the torn tail and makes the valid records durable."""
 
 import pytest
 
@@ -33,7 +33,7 @@ def test_what_is_known_to_be_durable_is_not_written_again() -> None:
     again.close()
     operations = vfs.operations
     a_writer(vfs)
-    assert vfs.operations == operations  # a log that was closed is as it should be
+    assert vfs.operations == operations  # a cleanly closed log needs no repair
 
 
 def test_after_a_sync_that_failed_what_was_lost_unnoticed_is_written_again() -> None:
@@ -45,7 +45,7 @@ def test_after_a_sync_that_failed_what_was_lost_unnoticed_is_written_again() -> 
     with pytest.raises(StorageError):
         writer.wait(index)
     vfs.faults.fail_syncs = False
-    found = read(vfs)[1]  # the pages may still show it
+    found = read(vfs)[1]  # the page cache may still hold the record
     a_writer(vfs)
     assert read(vfs.crash())[1] == found
 
@@ -76,7 +76,7 @@ def test_a_log_whose_newest_segment_is_compressed_goes_on_in_the_next() -> None:
     writer.close()
     newest = vfs.list("/log")[-1]
     kept = [r.payload for r in LogReader(vfs, "/log", UUID).records()]
-    vfs.overwrite(f"/log/{newest}", b"")  # begun, and lost with all that was in it
+    vfs.overwrite(f"/log/{newest}", b"")  # the segment was started, then lost entirely
     vfs.remove("/super/superblock-0.json")
     vfs.remove("/super/superblock-1.json")
     found = read(vfs)[1]

@@ -1,4 +1,4 @@
-"""Segment headers, names, and segments made small."""
+"""Segment headers, file names and compression."""
 
 import struct
 
@@ -106,7 +106,7 @@ def test_a_format_from_the_future_or_the_past_is_named() -> None:
     for version in (VERSION + 1, VERSION - 1):
         raw = bytearray(encode_header(HEADER))
         struct.pack_into("<I", raw, 8, version)
-        with pytest.raises(CorruptionError):  # all else is as in our version: it is none, but damaged
+        with pytest.raises(CorruptionError):  # only the version field differs, which means corruption
             decode_header(memoryview(raw), "f")
         struct.pack_into("<I", raw, len(raw.rstrip(b"\0")) - 4, 0)
         with pytest.raises(ForeignDirectory, match=f"format {version}") as raised:

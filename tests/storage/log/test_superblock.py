@@ -1,4 +1,4 @@
-"""The two superblocks."""
+"""Writing, reading and repairing the two superblock files."""
 
 import pytest
 

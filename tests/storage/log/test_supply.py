@@ -1,4 +1,4 @@
-"""Segments ahead of need."""
+"""Preallocation of log segments."""
 
 from tests.storage.log.log_disk import a_disk, a_writer, read, write
 

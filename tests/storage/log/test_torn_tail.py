@@ -1,4 +1,4 @@
-"""What stands behind the last good record, by its bytes alone."""
+"""Inspection of the bytes after the last valid record."""
 
 import pytest
 
@@ -30,7 +30,7 @@ def test_only_a_later_record_that_is_whole_can_claim_that_a_missing_one_was_dura
     def claimed(missing: int) -> bool:
         return claims_durable(memoryview(data), second, header.seed, missing)
 
-    # The third was appended when the second was durable, and nothing says so of itself.
+    # Record 3 states that record 2 was durable, but no record states that about record 3.
     assert claimed(2) and not claimed(3)
     data[third + HEADER_BYTES] ^= 1
     assert not claimed(2)

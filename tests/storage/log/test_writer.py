@@ -1,4 +1,4 @@
-"""What the writer does: full disks, cutting, groups that share a stream, durability."""
+"""The log writer: full disks, truncation, groups that share a stream, and durability modes."""
 
 import threading
 
@@ -46,7 +46,7 @@ def test_a_record_that_cannot_be_written_is_taken_back() -> None:
     with pytest.raises(StorageError):
         writer.append(b"x" * 200)
     vfs.faults.since = None
-    assert writer.is_failed  # it could not be taken back
+    assert writer.is_failed  # the partial record could not be erased
     assert read(vfs)[1] == [b"one", b"2", b"three"]
 
 
@@ -77,7 +77,7 @@ def test_what_is_committed_cannot_be_cut() -> None:
         with pytest.raises(ConfigurationError, match="committed"):
             writer.cut(index)
     assert read(vfs)[1] == PAYLOADS
-    local = a_writer(vfs)  # commits what is durable
+    local = a_writer(vfs)  # treats durable entries as committed
     with pytest.raises(ConfigurationError, match="committed"):
         local.cut(11)
 
@@ -134,7 +134,7 @@ def test_groups_share_the_stream_and_each_has_a_log_of_its_own() -> None:
         assert [r.index for r in found] == list(range(1, len(payloads) + 1))
         assert reader.group(7).hard_state == b"vote" and reader.group(7).term == 8
         assert reader.group(7).committed == 2 and reader.group(300).committed == 0
-    # Every segment begins with where all groups stand: reading can begin at each of them.
+    # Every segment header holds all group states, so reading can start at any segment.
     for header, _ in segments(vfs, "/log"):
         reader = LogReader(vfs, "/log", UUID, start=place_of(header))
         tail = [r.payload for r in reader.records(300)]

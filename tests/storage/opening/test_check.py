@@ -1,4 +1,4 @@
-"""``check``: a sound database is found sound, and what is wrong is named."""
+"""``check`` accepts an intact database and reports each kind of damage."""
 
 import numpy as np
 import pytest
@@ -22,7 +22,7 @@ def test_a_sound_database_is_described() -> None:
     report = check(PATH, vfs)
     assert report.ok and report.records == 10 and report.checkpoints == 2 and report.files > 10
     assert report.state_hash == states()[-1].hex()
-    assert vfs.files() == before  # it changes nothing
+    assert vfs.files() == before  # the check is read-only
     assert report.to_dict()["ok"] is True and "no problem found" in report.text()
 
 
@@ -70,7 +70,7 @@ def test_a_checkpoint_that_says_something_else_than_the_log_is_reported() -> Non
     vfs = MemoryVfs()
     engine = open_engine(vfs)
     commit(engine, lambda view: view.create_nodes(2, ["A"], {}))
-    engine.store.nodes.dead = engine.store.nodes.dead | BitMap([1])  # a bug of the future, say
+    engine.store.nodes.dead = engine.store.nodes.dead | BitMap([1])  # simulate a bug
     engine.close()
     report = check(PATH, vfs)
     assert not report.ok and "another graph than the log" in report.problems[0].message

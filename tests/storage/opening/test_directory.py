@@ -1,4 +1,4 @@
-"""Whose directory it is: foreign files, half-made databases, two openers."""
+"""Opening a data directory: foreign files, interrupted creation and concurrent opens."""
 
 import errno
 import json
@@ -99,7 +99,7 @@ def test_a_damaged_identity_is_corruption(tmp_path: Path) -> None:
 
 
 def test_whatever_bit_of_an_identity_is_wrong_it_is_corruption_and_mended_where_others_know_it() -> None:
-    """Of the format, too: it must not pass for a newer one."""
+    """A flipped bit in the format field must not be mistaken for a newer version."""
     vfs = MemoryVfs()
     open_engine(vfs).close()
     good = vfs.files()[f"{PATH}/memoradb.json"]
@@ -151,13 +151,13 @@ def test_a_second_process_on_the_directory_is_told_who_has_it(tmp_path: Path) ->
         assert str(os.getpid()) in error["message"] and error["hint"]
         with pytest.raises(DatabaseLocked):
             check(str(path))
-        database.execute("CREATE (:B)")  # the refused opener did no harm
+        database.execute("CREATE (:B)")  # the rejected open did no harm
     with memoradb.open(path) as database:
         assert len(database.execute("MATCH (n) RETURN n").rows) == 2
 
 
 class DeniedVfs(MemoryVfs):
-    """A disk on which the lock cannot be written any more once there is a ``denial``, an error number."""
+    """A file system on which locking fails once ``denial`` is set to an errno value."""
 
     denial: int | None = None
 
@@ -179,7 +179,7 @@ def test_a_database_that_may_not_be_written_is_not_opened_and_not_called_damaged
 
 
 def test_a_lock_that_another_process_has_is_never_passed_over(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """On Windows the system says of it that permission is denied."""
+    """Windows reports a held lock as permission denied."""
     path = str(tmp_path / "db")
     memoradb.open(path).close()
 

@@ -1,4 +1,4 @@
-"""A log that others order: not all of it is committed, what is damaged they have, and several groups share it."""
+"""Replicated logs: uncommitted entries, repair after damage, and several groups in one stream."""
 
 from __future__ import annotations
 
@@ -37,18 +37,18 @@ def _small_segments(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def a_node(id: int) -> bytes:
-    """A changeset that makes one."""
+    """Return an encoded changeset that creates one node."""
     return encode(Changeset(new_nodes=(NewNodes(id, 1, ("Value",), {"value": lift([id])}),)))
 
 
 def append(writer: LogWriter, count: int, term: int = 1) -> None:
-    """So many more transactions."""
+    """Append ``count`` transactions in ``term``."""
     for _ in range(count):
         writer.append(a_node(writer.group().index), term=term)
 
 
 def terms(found: Recovered) -> str:
-    """The newest entries of the log, as the paper draws it."""
+    """Return the terms of the recovered entries, as in the Raft paper's figures."""
     return "".join(str(record.term) for record in found.entries)
 
 
@@ -71,7 +71,7 @@ def test_the_store_has_what_is_committed_and_the_rest_is_given_to_who_orders_it(
 
 
 def test_a_suffix_that_was_replaced_is_gone() -> None:
-    """Though its records are still in the file."""
+    """Truncated entries are not recovered, although their records are still in the file."""
     vfs = MemoryVfs()
     writer = recover(vfs, PATH, UUID).writer
     append(writer, 4)
@@ -88,7 +88,7 @@ def test_a_suffix_that_was_replaced_is_gone() -> None:
 @given(st.lists(st.integers(1, 4), min_size=1, max_size=12), st.integers(0, 1_000))
 @settings(max_examples=30)
 def test_who_reads_beside_a_writer_that_cuts_sees_what_is_committed(rounds: list[int], seed: int) -> None:
-    """Leaders come and go: each leaves entries that the next one replaces. A reader sees none of them at any time."""
+    """Each leader leaves uncommitted entries that the next one replaces. A reader never sees them."""
     vfs = MemoryVfs(seed)
     writer = recover(vfs, PATH, UUID).writer
     committed: list[int] = []
@@ -96,7 +96,7 @@ def test_who_reads_beside_a_writer_that_cuts_sees_what_is_committed(rounds: list
         append(writer, count, term)
         writer.sync()
         reading = read_entries(vfs, PATH, UUID, 1, len(committed))
-        before = [next(reading).term for _ in committed[:1]]  # it has begun, and goes on after the cut
+        before = [next(reading).term for _ in committed[:1]]  # the read spans the truncation
         kept = len(committed) + count // 2
         writer.commit(kept)
         committed += [term] * (kept - len(committed))
@@ -111,7 +111,7 @@ def test_who_reads_beside_a_writer_that_cuts_sees_what_is_committed(rounds: list
 
 
 def a_used_directory() -> MemoryVfs:
-    """Several segments, a vote, everything durable, and the superblock knows."""
+    """Return a directory with several durable segments, a vote and an up-to-date superblock."""
     vfs = MemoryVfs()
     writer = recover(vfs, PATH, UUID).writer
     writer.append(VOTE, HARD_STATE)
@@ -125,7 +125,7 @@ def a_used_directory() -> MemoryVfs:
 
 
 def damaged(whole: MemoryVfs, place: float) -> MemoryVfs:
-    """The same with one bit of the log changed; ``place`` goes from 0 at its beginning to 1 at its end."""
+    """Return a copy with one log bit flipped at the relative position ``place``, from 0 to 1."""
     vfs = whole.copy()
     logs = [(path, data.rstrip(b"\0")) for path, data in vfs.files().items() if "/log/" in path and data.strip(b"\0")]
     at = int(place * (sum(len(data) for _, data in logs) - 1))
@@ -140,7 +140,7 @@ def damaged(whole: MemoryVfs, place: float) -> MemoryVfs:
 
 
 def check_mended(found: Recovered) -> None:
-    """A first part is left, the member knows that there was more, and it has forgotten no vote."""
+    """Check that a prefix of the log survived, the loss is recorded, and the vote is preserved."""
     assert "1111111111112".startswith(terms(found))
     assert found.committed <= len(found.entries)
     assert found.writer.doubts == (len(found.entries) < 13)
@@ -153,7 +153,7 @@ def test_a_log_ends_before_what_is_damaged_and_says_that_there_was_more(place: f
     vfs = damaged(a_used_directory(), place)
     found = recover(vfs, PATH, UUID)
     check_mended(found)
-    append(found.writer, 2, term=4)  # the others send it again
+    append(found.writer, 2, term=4)  # other members resend the entries
     found.writer.sync()
     found.writer.trust()
     again = recover(vfs.crash(), PATH, UUID)
@@ -162,7 +162,7 @@ def test_a_log_ends_before_what_is_damaged_and_says_that_there_was_more(place: f
 
 
 def test_a_crash_while_a_log_is_mended_hides_nothing() -> None:
-    """Whoever finds the directory in between finds the damage again, or a log that is known to be too short."""
+    """After a crash during repair, recovery finds the same damage or a log known to be incomplete."""
     whole = a_used_directory()
     for place in (0.1, 0.6):
         for at in range(1, 100):
@@ -179,7 +179,7 @@ def test_a_crash_while_a_log_is_mended_hides_nothing() -> None:
 
 
 def test_without_superblocks_a_log_is_not_trusted() -> None:
-    """It may have been longer, and nothing tells."""
+    """Without a superblock, lost entries at the end of the log cannot be detected."""
     vfs = a_used_directory()
     for number in (0, 1):
         vfs.overwrite(f"{PATH}/superblock-{number}.json", b"{}")
@@ -191,7 +191,7 @@ def test_without_superblocks_a_log_is_not_trusted() -> None:
 
 
 class Follower:
-    """Remembers the commands of one group, whose log is all there is."""
+    """A state machine that only records the commands of one group."""
 
     def __init__(self, writer: LogWriter, group: int, held: Sequence[Entry] = (), committed: int = 0) -> None:
         self.applied: list[bytes] = []
@@ -201,12 +201,12 @@ class Follower:
         self.member = Member(core, writer, self, group)  # type: ignore[arg-type]
 
     def apply(self, entries: Sequence[Entry], _: Any) -> None:
-        """See ``StateMachine``."""
+        """Record the commands of committed entries."""
         self.applied += [entry.payload for entry in entries if entry.kind is EntryKind.COMMAND]
 
 
 def test_one_sync_serves_all_groups_that_share_a_log(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES", 1 << 16)  # each new one costs a sync
+    monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES", 1 << 16)  # each new segment costs a sync
     vfs = MemoryVfs()
     writer = recover(vfs, PATH, UUID).writer
     groups = [Follower(writer, number) for number in range(3)]
@@ -231,7 +231,7 @@ def test_one_sync_serves_all_groups_that_share_a_log(monkeypatch: pytest.MonkeyP
 
 
 def test_a_quiet_group_keeps_its_log_while_another_one_grows_and_is_cut() -> None:
-    """Its few records stand far back in the stream, and its vote in the head of each segment."""
+    """The quiet group's records are far back in the stream, and its vote is in every segment header."""
     vfs = MemoryVfs()
     writer = recover(vfs, PATH, UUID).writer
     writer.append(VOTE, HARD_STATE, group=1)

@@ -1,4 +1,4 @@
-"""Salvage: what can be proven good goes into another directory, and what was lost is said exactly."""
+"""Salvage copies all verifiable data and reports exactly what was lost."""
 
 from pathlib import Path
 
@@ -21,13 +21,13 @@ TARGET = "/saved"
 
 @pytest.fixture(autouse=True)
 def small_segments(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Segments of 2 KiB, so that a few commits fill several."""
+    """Use 2 KiB segments, so that a few commits fill several."""
     monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES", 2_048)
     monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES_FIRST", 2_048)
 
 
 def a_database(commits: int = 60) -> tuple[MemoryVfs, list[bytes]]:
-    """One with a checkpoint in the middle and more log after it, and its state after each commit."""
+    """Return a database with a checkpoint in the middle of its log, and its state after each commit."""
     vfs = MemoryVfs()
     engine = open_engine(vfs)
     found = [engine.store.state_hash()]
@@ -37,7 +37,7 @@ def a_database(commits: int = 60) -> tuple[MemoryVfs, list[bytes]]:
         if i == commits // 2:
             engine.checkpoint()
     engine._idle = None
-    engine._sequencer.close()  # a crash after an idle moment: a superblock, no checkpoint at the end
+    engine._sequencer.close()  # like a crash while idle: a superblock but no final checkpoint
     assert engine._lock is not None
     engine._lock.release()
     return vfs, found
@@ -63,7 +63,7 @@ def test_a_sound_database_is_copied_whole_with_its_history() -> None:
     assert check(TARGET, vfs).ok
     engine = open_engine(vfs, path=TARGET)
     assert engine.store.state_hash() == states()[-1]
-    assert engine.uuid == open_engine(vfs).uuid  # ids of elements stay what they are
+    assert engine.uuid == open_engine(vfs).uuid  # element ids are preserved
 
 
 def test_damage_in_the_newest_log_saves_everything_before_it_and_says_what_is_lost() -> None:
@@ -145,7 +145,7 @@ def test_an_open_source_and_a_full_target_are_refused() -> None:
 
 
 def checkpointed(vfs: MemoryVfs) -> str:
-    """The newest segment of the log, after a checkpoint of all that is in it."""
+    """Checkpoint the whole log and return the path of its last segment."""
     engine = open_engine(vfs)
     engine.checkpoint()
     engine.close()
@@ -186,7 +186,7 @@ def test_opening_names_the_byte_at_which_the_log_was_cut_off() -> None:
 
 
 def test_a_checkpoint_is_saved_where_others_ordered_the_log_and_it_does_not_lead_up_to_it() -> None:
-    """The place that such a checkpoint remembers is before it."""
+    """In a replicated log, a checkpoint's replay start lies before its own position."""
     vfs, found = a_database()
     number = manifest_numbers(vfs, PATH)[-1]
     manifest = read_manifest(vfs, PATH, number)

@@ -1,4 +1,4 @@
-"""Text to terms."""
+"""Tokenising, case folding and stemming."""
 
 import threading
 

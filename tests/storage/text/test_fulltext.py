@@ -39,12 +39,12 @@ def fields(document: Document) -> list[list[str]]:
 
 
 def naive_scores(texts: dict[int, Document], query: list[str]) -> dict[int, float]:
-    """Robertson and Zaragoza 2009, equations (3.15) to (3.17), from the texts themselves; fields weigh the same."""
+    """Score the raw texts by Robertson and Zaragoza 2009, equations (3.15) to (3.17), with equal field weights."""
     held = {i: fields(d) for i, d in texts.items() if d != (None, None)}
     count = len(held)
     means = [sum(len(d[f]) for d in held.values()) / count or 1.0 if count else 1.0 for f in range(2)]
     found: dict[int, float] = {}
-    for word in query:  # a word that is asked for twice counts twice
+    for word in query:  # a repeated query word counts twice
         holding = sum(any(word in f for f in d) for d in held.values())
         idf = math.log(1 + (count - holding + 0.5) / (holding + 0.5))
         for i, document in held.items():
@@ -174,7 +174,7 @@ def test_english_finds_words_by_their_stem_and_identifiers_by_their_parts() -> N
 
 
 def old_stem(word: str) -> str:
-    """As Snowball's English stemmer had it before its third version."""
+    """Imitate Snowball's English stemmer before version 3."""
     return {"university": "univers", "added": "ad"}.get(word, word)
 
 
@@ -182,7 +182,7 @@ def old_stem(word: str) -> str:
 def test_an_index_is_made_again_where_its_words_come_from_another_stemmer(
     is_known: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """``is_known``: whether the checkpoint says what made them."""
+    """``is_known`` is whether the checkpoint records the analyzer's fingerprint."""
     vfs = MemoryVfs()
     with monkeypatch.context() as patch:
         patch.setattr("memoradb.storage.text.analyzer._stem", old_stem)
@@ -203,7 +203,7 @@ def test_an_index_is_made_again_where_its_words_come_from_another_stemmer(
     engine.close()
     engine = open_engine(vfs)
     kept = engine.store.indexes["words"]
-    commit(engine, lambda view: view.create_nodes(1, ["N"], {"t": lift(["a university"])}))  # before anybody asks
+    commit(engine, lambda view: view.create_nodes(1, ["N"], {"t": lift(["a university"])}))  # before the first search
     assert set(engine.snapshot().text_search("words", "university").slots.tolist()) == {0, 2, 3}
     assert kept is engine.store.indexes["words"] and kept.verify(engine.store) == []
 

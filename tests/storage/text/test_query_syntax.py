@@ -1,4 +1,4 @@
-"""The query language of full-text search: any text is a query or an error that says where."""
+"""Any text either parses as a full-text query or raises an error with a position."""
 
 import contextlib
 

@@ -35,7 +35,7 @@ def an_index(rows: list[list[float]], similarity: str, position: int = 1) -> Vec
 
 
 def similarity_of(a: list[float], b: list[float], kind: str) -> float | None:
-    """Neo4j's scores, by the book; None where a vector has no direction."""
+    """Compute Neo4j's similarity score from its definition; return None for the cosine of a zero vector."""
     if kind == "euclidean":
         return 1 / (1 + sum((x - y) ** 2 for x, y in zip(a, b, strict=True)))
     norms = math.hypot(*a) * math.hypot(*b)
@@ -126,7 +126,7 @@ def recall(
 
 
 def small_graphs(patch: pytest.MonkeyPatch, scanned_a_hit: int = 1) -> None:
-    """Have graphs built of few rows, and asked as if a scan cost much."""
+    """Lower the thresholds, so that HNSW graphs are built and used for few rows."""
     patch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 300)
     patch.setattr("memoradb.storage.vector.vector_index.EXACT_CANDIDATES_MAX", 50)
     patch.setattr("memoradb.storage.vector.vector_index.SCANNED_A_HIT", scanned_a_hit)
@@ -142,7 +142,7 @@ def test_hnsw_finds_nearly_what_an_exact_scan_finds(kind: str, monkeypatch: pyte
         one.add(np.arange(1_800), [ListColumn(rows[:1_800].tolist())], 1)
     index.seal()
     assert (index.search_mode, oracle.search_mode) == ("hnsw", "exact")
-    for one in (index, oracle):  # a fresh part, deletions and overwrites on top of the graph
+    for one in (index, oracle):  # insert, delete and overwrite after the graph is built
         one.add(np.arange(1_800, 2_000), [ListColumn(rows[1_800:].tolist())], 2)
         for slot in range(0, 600, 2):
             one.replace(slot, [rows[slot].tolist()], None, 3)
@@ -156,7 +156,7 @@ def test_hnsw_finds_nearly_what_an_exact_scan_finds(kind: str, monkeypatch: pyte
     assert recall(index, oracle, queries, 10, few) == 1.0
     exact_hit = index.search(rows[1_900].tolist(), 1, 5)
     assert exact_hit.slots.tolist() == [1_900]  # an insert is found at once
-    assert index.search(rows[0].tolist(), 1, 2).slots.tolist() == [0]  # and by an older snapshot what was deleted since
+    assert index.search(rows[0].tolist(), 1, 2).slots.tolist() == [0]  # an older snapshot still finds deleted rows
 
 
 @needs_hnswlib
@@ -203,7 +203,7 @@ def test_a_search_gives_as_many_as_there_are_however_few_the_graph_leads_to(
     index, living = an_index(rows.tolist(), "cosine"), len(rows)
     index.seal()
     assert index.search_mode == "hnsw"
-    if shape == "renewed":  # as with another embedding model
+    if shape == "renewed":  # as after switching the embedding model
         for slot, row in enumerate(random_rows(1_500, 8, 8).tolist()):
             index.replace(slot, [rows[slot].tolist()], [row], 2)
     if shape == "deleted":
@@ -227,7 +227,7 @@ def test_a_graph_whose_rows_are_mostly_dead_is_built_again_and_older_snapshots_m
     for slot, row in enumerate(after.tolist()):
         assert index.is_worn is (slot > 500)
         index.replace(slot, [before[slot].tolist()], [row], 2)
-    index.seal(lambda: False)  # not wanted
+    index.seal(lambda: False)  # the build is cancelled
     assert index.is_worn
     index.seal()
     assert not index.is_worn
