@@ -28,8 +28,6 @@ class CacheStatistics(Struct, frozen=True):
 
     hits: int
     misses: int
-    evictions: int
-    """Entries that were kept for a while and had to go; those that never got in are not counted."""
     entries: int
     bytes: int
 
@@ -73,7 +71,7 @@ class Cache(Generic[K, V]):
         self._entries: dict[K, tuple[V, int]] = {}
         self._loading: dict[K, threading.Event] = {}
         self._bytes = 0
-        self._hits = self._misses = self._evictions = 0
+        self._hits = self._misses = 0
 
     def get(self, key: K) -> V | None:
         """Return the value of ``key``, or None on a miss."""
@@ -100,7 +98,6 @@ class Cache(Generic[K, V]):
             self._bytes += size
             for gone in self._policy.add(key, size):
                 self._bytes -= self._entries.pop(gone)[1]
-                self._evictions += gone != key
 
     def get_or_load(self, key: K, load: Callable[[], tuple[V, int]]) -> V:
         """Return the value of ``key``; on a miss, call ``load`` for the value and its size.
@@ -155,7 +152,7 @@ class Cache(Generic[K, V]):
     def statistics(self) -> CacheStatistics:
         """The current counters and size."""
         with self._lock:
-            return CacheStatistics(self._hits, self._misses, self._evictions, len(self._entries), self._bytes)
+            return CacheStatistics(self._hits, self._misses, len(self._entries), self._bytes)
 
 
 class _Queue(Generic[K]):

@@ -16,7 +16,6 @@ conversion in ``core.coercion``.
 
 from __future__ import annotations
 
-import math
 import re
 from collections.abc import Callable
 from functools import lru_cache
@@ -303,12 +302,6 @@ def order_key(value: Value) -> tuple[Any, ...]:
     return (rank, value.sort_key())
 
 
-def compare_order(a: Value, b: Value) -> int:
-    """-1, 0 or 1 by orderability."""
-    x, y = order_key(a), order_key(b)
-    return (x > y) - (x < y)
-
-
 # --- equivalence -------------------------------------------------------------
 
 
@@ -435,8 +428,3 @@ def check_storable(value: Value) -> None:
     else:
         what = type_name(value)
     raise TypeMismatch(f"A property cannot hold {what}.", detail="InvalidPropertyType")
-
-
-def finite(value: float) -> bool:
-    """Whether a float is neither NaN nor infinite."""
-    return math.isfinite(value)

@@ -132,11 +132,6 @@ def _pieces(array: NDArray[Any]) -> Iterator[memoryview]:
         yield raw[start : start + PIECE_BYTES]
 
 
-def encode_section(section: Section) -> bytes:
-    """The file's bytes."""
-    return b"".join(EncodedSection(section).parts())
-
-
 class MappedArrays(PlacedArrays):
     """A file's arrays, each verified on first access. Those of a compressed file are rebuilt on every access."""
 

@@ -77,12 +77,6 @@ class VectorIndex:
         self._pending_lock = threading.Lock()
 
     @property
-    def search_mode(self) -> str:
-        """``hnsw`` where a graph serves, else ``exact``."""
-        self._read_pending()
-        return "exact" if self._graph is None else "hnsw"
-
-    @property
     def state(self) -> IndexState:
         """The build state, which is always online."""
         return ONLINE

@@ -13,7 +13,6 @@ from memoradb.core.semantics import (
     and_,
     check_storable,
     compare,
-    compare_order,
     equals,
     equivalence_key,
     greater,
@@ -35,6 +34,12 @@ from tests.core.core_values import alike, numbers, points, storable, temporals, 
 NAN = float("nan")
 TRUTHS = (True, False, None)
 pairs = st.one_of(st.tuples(values, values), st.tuples(alike, alike), values.map(lambda v: (v, v)))
+
+
+def compare_order(a: object, b: object) -> int:
+    """Return -1, 0 or 1 according to orderability."""
+    x, y = order_key(a), order_key(b)
+    return (x > y) - (x < y)
 
 
 def has_null_or_nan(value: object) -> bool:

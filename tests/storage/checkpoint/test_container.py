@@ -9,8 +9,9 @@ from hypothesis import strategies as st
 
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import CorruptionError, ForeignDirectory
-from memoradb.storage.checkpoint.container import ALIGNMENT, MAGIC, decode_section, encode_section
+from memoradb.storage.checkpoint.container import ALIGNMENT, MAGIC, decode_section
 from memoradb.storage.disk.section import Section
+from tests.storage.internals import encode_section
 
 arrays = st.dictionaries(
     st.text("abc-0", min_size=1, max_size=5),

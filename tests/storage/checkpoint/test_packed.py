@@ -9,12 +9,13 @@ from hypothesis import strategies as st
 from memoradb.core.columns import lift
 from memoradb.core.errors import CorruptionError
 from memoradb.storage.checkpoint import packed
-from memoradb.storage.checkpoint.container import decode_section, encode_section
+from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.checkpoint.manifest import open_checkpoint, read_manifest
 from memoradb.storage.checkpoint.packed import PackedBytes, cold_cache, pack
 from memoradb.storage.disk.section import Section
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.view import Element
+from tests.storage.internals import encode_section
 from tests.storage.workload import PATH, commit, open_engine, slots
 
 

@@ -7,10 +7,11 @@ from hypothesis import strategies as st
 from pyroaring import BitMap
 
 from memoradb.core.columns import IntArray
-from memoradb.storage.checkpoint.container import decode_section, encode_section
+from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.graph.adjacency import Adjacency, fresh_section
 from memoradb.storage.graph.csr import EMPTY_CSR, Csr, fold_csr
 from memoradb.storage.graph.delta import COUNTED_MIN, Delta
+from tests.storage.internals import encode_section
 
 NODES = 12
 edges = st.lists(st.tuples(st.integers(0, NODES - 1), st.integers(0, NODES - 1)), max_size=40)

@@ -5,9 +5,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pyroaring import BitMap
 
-from memoradb.storage.checkpoint.container import decode_section, encode_section
+from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
 from memoradb.storage.graph.slots import ElementTable, RelationshipTable
+from tests.storage.internals import encode_section
 
 
 @given(st.permutations(range(30)), st.lists(st.integers(1, 8), max_size=6))

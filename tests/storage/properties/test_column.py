@@ -12,11 +12,12 @@ from memoradb.core.duration import Duration
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
-from memoradb.storage.checkpoint.container import decode_section, encode_section
+from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
 from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.properties.forms import Form
 from memoradb.storage.properties.undo import UndoLog
+from tests.storage.internals import encode_section
 
 ZONES = (0, 3600, "Europe/Stockholm", "Europe/Berlin", "America/New_York")
 

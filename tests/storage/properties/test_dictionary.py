@@ -4,9 +4,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.storage.checkpoint.container import decode_section, encode_section
+from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
 from memoradb.storage.properties.dictionary import StringDictionary, pack, unpack
+from tests.storage.internals import encode_section
 
 
 @given(st.lists(st.text(max_size=3)), st.lists(st.text(max_size=3)))

@@ -18,6 +18,7 @@ from memoradb.storage.store.index_builder import IndexBuilder
 from memoradb.storage.vector.hnsw import available
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
+from tests.storage.internals import search_mode
 
 COUNT = 10_000
 
@@ -106,7 +107,7 @@ def test_a_worn_vector_graph_is_renewed_while_others_write(monkeypatch: pytest.M
         db.execute("UNWIND range(1, 1500) AS i CREATE (:M {i: i, e: [sin(i), cos(i), i % 7]})")
         db.execute("CREATE VECTOR INDEX v FOR (m:M) ON (m.e) OPTIONS {indexConfig: {`vector.dimensions`: 3}}")
         index = db.storage.store.indexes["v"]
-        assert isinstance(index, VectorIndex) and index.search_mode == "hnsw"
+        assert isinstance(index, VectorIndex) and search_mode(index) == "hnsw"
         db.execute("MATCH (m:M) SET m.e = [cos(m.i), m.i % 5, sin(m.i)]")
         assert index.is_worn
         db.execute("CREATE (:M)")

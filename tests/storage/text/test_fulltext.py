@@ -11,12 +11,13 @@ from pyroaring import BitMap
 from memoradb.core.columns import ListColumn, lift
 from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
-from memoradb.storage.checkpoint.container import decode_section, encode_section
+from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.opening.check import check
 from memoradb.storage.text.analyzer import origin_of_words
 from memoradb.storage.text.fulltext import K1, B, FulltextIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
+from tests.storage.internals import encode_section
 from tests.storage.workload import PATH, commit, index, open_engine
 
 KEYS = ("title", "body")

@@ -12,10 +12,11 @@ from memoradb.core.columns import ListColumn
 from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
-from memoradb.storage.checkpoint.container import decode_section, encode_section
+from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.vector.hnsw import available
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
+from tests.storage.internals import encode_section, search_mode
 
 numbers = st.integers(-4, 4).map(float)
 vectors = st.lists(st.lists(numbers, min_size=3, max_size=3), max_size=25)
@@ -141,7 +142,7 @@ def test_hnsw_finds_nearly_what_an_exact_scan_finds(kind: str, monkeypatch: pyte
     for one in (index, oracle):
         one.add(np.arange(1_800), [ListColumn(rows[:1_800].tolist())], 1)
     index.seal()
-    assert (index.search_mode, oracle.search_mode) == ("hnsw", "exact")
+    assert (search_mode(index), search_mode(oracle)) == ("hnsw", "exact")
     for one in (index, oracle):  # insert, delete and overwrite after the graph is built
         one.add(np.arange(1_800, 2_000), [ListColumn(rows[1_800:].tolist())], 2)
         for slot in range(0, 600, 2):
@@ -168,7 +169,7 @@ def test_a_graph_is_loaded_as_it_was_dumped(monkeypatch: pytest.MonkeyPatch) -> 
     (section,) = index.dump("vectors/index-0")
     loaded = VectorIndex(definition("cosine", 8))
     assert loaded.load({"vectors/index-0": decode_section(memoryview(encode_section(section)), "f")}, "vectors/index-0")
-    assert loaded.search_mode == "hnsw"
+    assert search_mode(loaded) == "hnsw"
     for query in random_rows(10, 8, 4).tolist():
         one, other = index.search(query, 5, 1), loaded.search(query, 5, 1)
         assert one.slots.tolist() == other.slots.tolist() and one.scores.tolist() == other.scores.tolist()
@@ -185,7 +186,7 @@ def test_without_hnswlib_a_graph_in_a_checkpoint_is_not_needed(monkeypatch: pyte
     monkeypatch.setattr("memoradb.storage.vector.vector_index.available", lambda: False)
     loaded = VectorIndex(definition("euclidean", 4))
     loaded.load({"vectors/index-0": section}, "vectors/index-0")
-    assert loaded.search_mode == "exact" and loaded.search(rows[7].tolist(), 1, 1).slots.tolist() == [7]
+    assert search_mode(loaded) == "exact" and loaded.search(rows[7].tolist(), 1, 1).slots.tolist() == [7]
 
 
 @needs_hnswlib
@@ -202,7 +203,7 @@ def test_a_search_gives_as_many_as_there_are_however_few_the_graph_leads_to(
         rows = rows * 1e-3 + np.repeat(random_rows(5, 8, 7), 300, axis=0)
     index, living = an_index(rows.tolist(), "cosine"), len(rows)
     index.seal()
-    assert index.search_mode == "hnsw"
+    assert search_mode(index) == "hnsw"
     if shape == "renewed":  # as after switching the embedding model
         for slot, row in enumerate(random_rows(1_500, 8, 8).tolist()):
             index.replace(slot, [rows[slot].tolist()], [row], 2)
@@ -246,7 +247,7 @@ def test_a_graph_that_another_hnswlib_wrote_is_left_out(monkeypatch: pytest.Monk
     section.metadata["graph"]["ser_version"] += 1
     loaded = VectorIndex(definition("cosine", 8))
     loaded.load({"vectors/index-0": section}, "vectors/index-0")
-    assert loaded.search(rows[7].tolist(), 1, 1).slots.tolist() == [7] and loaded.search_mode == "exact"
+    assert loaded.search(rows[7].tolist(), 1, 1).slots.tolist() == [7] and search_mode(loaded) == "exact"
     loaded.replace(3, [rows[3].tolist()], [rows[4].tolist()], 2)
     loaded.seal()
-    assert loaded.search_mode == "hnsw"
+    assert search_mode(loaded) == "hnsw"

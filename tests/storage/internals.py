@@ -1,0 +1,16 @@
+"""Access to storage internals that only tests need."""
+
+from memoradb.storage.checkpoint.container import EncodedSection
+from memoradb.storage.disk.section import Section
+from memoradb.storage.vector.vector_index import VectorIndex
+
+
+def encode_section(section: Section) -> bytes:
+    """Return the complete contents of a section's file."""
+    return b"".join(EncodedSection(section).parts())
+
+
+def search_mode(index: VectorIndex) -> str:
+    """Return ``hnsw`` if the index has an HNSW graph, otherwise ``exact``."""
+    index._read_pending()
+    return "exact" if index._graph is None else "hnsw"
