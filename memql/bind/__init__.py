@@ -1,1 +1,11 @@
-"""Names to meanings."""
+"""The binder: resolves names, checks types and translates a syntax tree into a logical plan.
+
+Start with ``statement.plan_statement``. Errors that do not depend on the data are raised in this stage.
+
+- Clauses: ``patterns`` and ``labels`` (MATCH), ``projection`` (WITH, RETURN), ``updates``, ``call`` (procedures),
+  ``subquery`` and ``arguments``.
+- Expressions: ``expressions``, ``functions``, ``aggregation``, ``iteration``.
+- Schema commands: ``schema``, ``definitions``, ``index_options``.
+- Name lookup: ``scope`` for variables, ``catalog`` for everything else.
+- ``remarks`` produces notifications for statements that are valid but suspicious.
+"""

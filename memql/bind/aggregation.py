@@ -1,4 +1,4 @@
-"""Which expressions aggregate, and what a projection collects of them."""
+"""Detect aggregate calls and collect them while a projection is bound."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ AGGREGATES = frozenset(
 
 
 class Aggregation(Struct):
-    """What a projection's aggregating items need: their aggregates, and the grouping keys they may name."""
+    """Binding state of an aggregating projection: its grouping keys and the aggregates found so far."""
 
     keys: Sequence[tuple[e.Expression, BoundVariable]] = ()
     found: list[Aggregate] = field(default_factory=list)
 
 
 def contains_aggregate(expr: e.Expression) -> bool:
-    """Whether an expression has an aggregate function outside subqueries."""
+    """Return whether ``expr`` calls an aggregate function outside of subqueries."""
     return any(isinstance(x, e.FunctionCall) and x.name.lower() in AGGREGATES for x in walk(expr, _OF_THEIR_OWN))
 
 

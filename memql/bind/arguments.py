@@ -1,4 +1,4 @@
-"""What an inner plan asks of the rows around it."""
+"""Narrow the set of outer columns that is passed into a subquery."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ..plan.transform import children, map_children
 
 
 def with_arguments_read(plan: LogicalNode) -> LogicalNode:
-    """An inner plan whose argument passes only what it reads: what nothing reads is never computed outside."""
+    """Restrict the plan's Argument to the columns it reads, so the outer plan need not compute the others."""
     wanted = argument_variables(plan)
     read = _read_in(plan)
 
@@ -21,7 +21,7 @@ def with_arguments_read(plan: LogicalNode) -> LogicalNode:
             case nodes.Argument():
                 return nodes.Argument(tuple(v for v in wanted if v in read))
             case nodes.Apply():
-                # Its inner side has arguments of its own.
+                # The inner side has its own Argument.
                 return replace(node, outer=narrowed(node.outer))
             case _:
                 return map_children(node, narrowed)
@@ -30,7 +30,7 @@ def with_arguments_read(plan: LogicalNode) -> LogicalNode:
 
 
 def _read_in(plan: LogicalNode, outermost: bool = True) -> frozenset[str]:
-    """The columns that any node of a plan reads; of the inner side of an Apply also those of its argument."""
+    """Return the columns read anywhere in ``plan``, including those passed to the inner side of an Apply."""
     found = frozenset[str]().union(*map(b.free_variables, expressions_of(plan)))
     match plan:
         case nodes.Match(_, graph):

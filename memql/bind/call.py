@@ -1,4 +1,4 @@
-"""CALL of a procedure to the logical algebra: arguments checked against the signature, YIELD into the scope."""
+"""Bind procedure calls: check the arguments against the signature and add the YIELD items to the scope."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ class CallBuilder:
         return plan, columns or None, scope
 
     def _yields(self, clause: a.Call, procedure: Procedure, scope: Scope) -> list[tuple[str, str, str]]:
-        """(output field, shown name, column) of each YIELD item; the scope gains them."""
+        """Add the YIELD items to ``scope`` and return (output field, visible name, column) for each."""
         outputs = {o.name: o for o in procedure.outputs}
         found = []
         for item in clause.yields or ():
@@ -128,7 +128,7 @@ class CallBuilder:
             raise SemanticError("YIELD * stands in a standalone CALL only.", span=clause.span)
         bound = self._arguments(clause, procedure, scope)
         if clause.yields is None and procedure.outputs:
-            # Without YIELD its rows still multiply; its fields stay unnamed.
+            # Without YIELD the call still multiplies rows, but its fields are not in scope.
             hidden = tuple((o.name, self._builder.names.fresh("field")) for o in procedure.outputs)
             return _called(plan, procedure, bound, hidden, clause)
         before = scope.copy()

@@ -1,4 +1,4 @@
-"""What the binder may ask: functions, procedures, names in use, indexes."""
+"""The binder's view of the database: functions, procedures, indexes, labels, types and property keys."""
 
 from __future__ import annotations
 
@@ -14,57 +14,58 @@ from ..procedures.registry import Procedure, ProcedureRegistry
 
 
 class Catalog(Protocol):
-    """Names and what they mean."""
+    """The lookups that the binder needs to resolve names."""
 
     def function(self, name: str) -> FunctionDefinition | None:
-        """A function by name, in any case."""
+        """Look up a function by case-insensitive name."""
         ...
 
     def function_names(self) -> Sequence[str]:
-        """For suggestions."""
+        """Return all function names, for spelling suggestions."""
         ...
 
     def procedure(self, name: str) -> Procedure | None:
-        """A procedure by name, in any case."""
+        """Look up a procedure by case-insensitive name."""
         ...
 
     def procedure_names(self) -> Sequence[str]:
-        """For suggestions."""
+        """Return all procedure names, for spelling suggestions."""
         ...
 
     def indexes(self) -> Sequence[IndexDefinition]:
-        """All indexes."""
+        """Return all index and constraint definitions."""
         ...
 
     def labels(self) -> frozenset[str]:
-        """Labels that the graph has seen."""
+        """Return the labels known to the graph."""
         ...
 
     def relationship_types(self) -> frozenset[str]:
-        """Likewise."""
+        """Return the relationship types known to the graph."""
         ...
 
     def property_keys(self) -> frozenset[str]:
-        """Likewise."""
+        """Return the property keys known to the graph."""
         ...
 
     def nodes_with_label(self, label: str) -> int:
-        """How many there are."""
+        """Return the number of nodes with ``label``."""
         ...
 
 
 class GraphCatalog:
-    """The catalog of one database at one view."""
+    """A ``Catalog`` backed by a graph view and a database's function and procedure registries."""
 
     def __init__(self, view: GraphView, functions: FunctionRegistry, procedures: ProcedureRegistry) -> None:
-        self._held = weakref.ref(view)  # binders refer to each other: the view must not wait for the garbage collector
+        # Binders form reference cycles; a strong reference would pin the view until garbage collection.
+        self._held = weakref.ref(view)
         self._functions = functions
         self._procedures = procedures
 
     @property
     def _view(self) -> GraphView:
         view = self._held()
-        assert view is not None, "whoever compiles holds the view"
+        assert view is not None, "the caller must keep the view alive while binding"
         return view
 
     def function(self, name: str) -> FunctionDefinition | None:

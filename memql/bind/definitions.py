@@ -1,4 +1,4 @@
-"""What CREATE INDEX and CREATE CONSTRAINT declare: definitions for storage, or what is amiss."""
+"""Validate CREATE INDEX and CREATE CONSTRAINT and turn them into storage definitions."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ _SEVERAL_KEYS: Final = (IndexKind.RANGE, IndexKind.UNIQUE, IndexKind.KEY, IndexK
 
 
 def schema_name(name: str | e.Parameter | None, command: e.Syntax) -> str:
-    """The name of an index or constraint, "" where none is given."""
+    """Return the name of an index or constraint, or "" if none was given."""
     if isinstance(name, e.Parameter):
         raise UnsupportedFeature("The name of an index cannot be a parameter yet.", span=command.span)
     return name or ""
 
 
 def index_definition(command: a.CreateIndex) -> IndexDefinition:
-    """What CREATE INDEX declares."""
+    """Validate a CREATE INDEX command and return its definition."""
     kind = _INDEX_KINDS[command.kind]
     element = Element.RELATIONSHIP if command.on_relationships else Element.NODE
     name = schema_name(command.name, command)
@@ -70,7 +70,7 @@ def _lookup(command: a.CreateIndex, name: str, element: Element) -> IndexDefinit
 
 
 def constraint_definition(command: a.CreateConstraint) -> IndexDefinition:
-    """What CREATE CONSTRAINT declares."""
+    """Validate a CREATE CONSTRAINT command and return its definition."""
     kind = _CONSTRAINT_KINDS[command.kind]
     element = Element.RELATIONSHIP if command.on_relationship else Element.NODE
     keys = _keys(command.properties, command.variable)

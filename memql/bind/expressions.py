@@ -1,7 +1,7 @@
-"""Expressions: names resolved, static types inferred, faults that need no row found.
+"""Bind expressions: resolve names, infer static types and report static errors.
 
-``bind`` gives the bound expression and the static type. A parameter or property may be anything, so what is wrong with
-it comes at run time; what can never be right is an error here, even on an empty graph.
+Parameters and properties can have any type, so their type errors surface at run time. An expression that can never be
+valid is rejected here, even on an empty graph.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ class ExpressionBinder:
     def bind(
         self, expr: e.Expression, scope: Scope, aggregation: Aggregation | None = None, predicate: bool = False
     ) -> Bound:
-        """``expr`` in ``scope``. ``predicate``: a pattern may stand here as a truth value."""
+        """Return the bound expression and its static type. ``predicate`` allows a pattern to be used as a boolean."""
         if aggregation is not None and isinstance(expr, (e.Variable, e.Property)):
             for key, variable in aggregation.keys:
                 if key == expr:
@@ -131,7 +131,7 @@ class ExpressionBinder:
                 return self._subquery(expr, scope)
 
     def predicate(self, expr: e.Expression, scope: Scope, what: str = "WHERE") -> b.Expr:
-        """A condition: boolean or unknown until it runs."""
+        """Bind a condition, rejecting aggregates and expressions that cannot be boolean."""
         if contains_aggregate(expr):
             raise SemanticError(
                 f"{what} cannot hold an aggregate.",
@@ -143,7 +143,7 @@ class ExpressionBinder:
         require(kind, Type.BOOLEAN, f"stand in {what}", expr.span)
         return bound
 
-    # --- one kind each
+    # --- individual expression types
 
     def _literal(self, expr: e.Literal) -> Bound:
         value = expr.value
@@ -285,7 +285,7 @@ class ExpressionBinder:
 
 
 def _chain(expr: e.Binary) -> list[e.Expression]:
-    """The operands of a chain of one operator: a OR b OR c. Programs write chains that are deeper than the stack."""
+    """Flatten a chain such as ``a OR b OR c`` iteratively; generated queries can exceed the recursion limit."""
     operands: list[e.Expression] = []
     at: e.Expression = expr
     while isinstance(at, e.Binary) and at.operator == expr.operator:

@@ -1,4 +1,4 @@
-"""Function calls and aggregates: looked up by name, checked against their signatures."""
+"""Resolve scalar and aggregate function calls and check them against their signatures."""
 
 from __future__ import annotations
 
@@ -109,7 +109,7 @@ class FunctionBinder:
 
 
 def arity(least: int, most: int) -> str:
-    """A number of arguments in words: "no argument", "1 to 3 arguments"."""
+    """Format an argument count for messages: "no argument", "1 to 3 arguments"."""
     if least == most:
         return "no argument" if most == 0 else "one argument" if most == 1 else f"{most} arguments"
     return f"{least} to {most} arguments"

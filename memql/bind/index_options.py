@@ -1,8 +1,8 @@
-"""What OPTIONS of an index or a constraint may say, checked before the statement runs.
+"""Validate the OPTIONS of an index or constraint at compile time.
 
-A definition is logged before the index is made, so nothing that cannot be made may get there. Settings that Neo4j knows
-and that change nothing here are accepted with a notification: schema scripts from there go on working. All others are
-errors, since a misspelt setting that is ignored shows only in wrong results.
+A definition is logged before its index is built, so an invalid one must never reach the log. Neo4j settings that have
+no effect here are accepted with a notification, so that existing schema scripts keep working. Any other setting is an
+error, because ignoring a misspelt one would silently give wrong results.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from ..syntax.suggest import did_you_mean
 
 
 class _Setting(Struct, frozen=True):
-    """One key of ``indexConfig``."""
+    """The specification of one ``indexConfig`` key."""
 
     takes: str
-    """Its values, for errors."""
+    """Description of the accepted values, for error messages."""
     accepts: Callable[[Value], bool]
     option: str | None = None
     """The name in ``IndexDefinition.options``; None for a setting without effect."""
@@ -72,16 +72,16 @@ _SETTINGS: Final[dict[IndexKind, dict[str, _Setting]]] = {
 }
 
 _SAME_ANALYZER: Final = {"standard-no-stop-words": "simple"}
-"""Analyzers of Neo4j that have another name here."""
+"""Neo4j analyzer names mapped to their equivalents here."""
 
 Command: TypeAlias = a.CreateIndex | a.CreateConstraint
 
 
 def index_options(command: Command, kind: IndexKind) -> tuple[tuple[str, Value], ...]:
-    """The options of an ``IndexDefinition``, out of those of a command.
+    """Convert the OPTIONS of a command to the options of an ``IndexDefinition``.
 
     Raises:
-        SemanticError: an unknown key, or a value that its setting does not take.
+        SemanticError: a key is unknown or a value is invalid.
     """
     config = _config(command)
     known = _SETTINGS.get(kind, {})
@@ -122,7 +122,7 @@ def _not_taken(name: str, value: Value, setting: _Setting, command: Command) -> 
 
 
 def remarks_on_options(command: a.SchemaCommand) -> tuple[Remark, ...]:
-    """What of the options of a command that is right has no effect."""
+    """Return a remark for each setting that is valid but has no effect."""
     if not isinstance(command, Command) or command.options is None:
         return ()
     settings = (setting for of_kind in _SETTINGS.values() for setting in of_kind.items())
@@ -135,9 +135,9 @@ def remarks_on_options(command: a.SchemaCommand) -> tuple[Remark, ...]:
 
 
 def _config(command: Command) -> dict[str, Value]:
-    """The settings of a command.
+    """Return the ``indexConfig`` map of a command.
 
-    ``indexProvider`` names which of several implementations Neo4j takes; there is one of each kind here.
+    ``indexProvider`` selects an implementation in Neo4j. It is ignored, since each index kind has only one here.
     """
     options = _constant(command.options)
     if not isinstance(options, dict):
@@ -160,7 +160,7 @@ def _no_map(command: Command) -> SemanticError:
 
 
 def _constant(expr: e.Expression | None) -> Value:
-    """The value of a constant option."""
+    """Evaluate an option, which must be constant."""
     match expr:
         case None:
             return {}

@@ -1,4 +1,4 @@
-"""Forms that bring a variable for each element of a list: comprehensions, quantifiers, reduce."""
+"""Bind expressions that iterate over a list: comprehensions, quantifiers and reduce."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class IterationBinder:
-    """Binds the list forms of one statement."""
+    """Binds the list comprehensions, quantifiers and reduce calls of one statement."""
 
     def __init__(self, expressions: ExpressionBinder) -> None:
         self._expressions = expressions
@@ -32,7 +32,7 @@ class IterationBinder:
         return inner, columns
 
     def _element_scope(self, source: e.Expression, scope: Scope, name: str) -> tuple[Scope, str]:
-        """A scope for the elements of ``source``; of a list of relationships they are relationships."""
+        """Return a scope that declares the loop variable, typed from ``source`` if possible, and its column."""
         inner, (column,) = self._inner(scope, name)
         if isinstance(source, e.Variable):
             known = scope.get(source.name)
@@ -89,11 +89,11 @@ class IterationBinder:
 
 
 class LocalScope(Scope):
-    """Variables of a comprehension, quantifier or fold: always allowed inside an aggregating item."""
+    """The scope of loop variables, which an aggregating item may use although they are not grouping keys."""
 
 
 def is_local(scope: Scope, name: str) -> bool:
-    """Whether ``name`` is a variable of a list form around, rather than of a clause."""
+    """Return whether ``name`` is a loop variable of an enclosing expression, rather than declared by a clause."""
     at: Scope | None = scope
     while isinstance(at, LocalScope):
         if name in at._variables:

@@ -1,4 +1,4 @@
-"""Label expressions, bound: what a pattern graph takes as plain names, and the test for the rest."""
+"""Bind label expressions, splitting them into plain names for the pattern graph and a residual test."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ..syntax import ast_pattern as p
 
 
 def label_test(labels: p.LabelExpression) -> b.LabelTest:
-    """A label expression, bound."""
+    """Convert a label expression to a bound label test."""
     match labels:
         case p.LabelName(name):
             return b.LabelTest(b.LabelOperator.NAME, name)
@@ -26,7 +26,7 @@ def label_test(labels: p.LabelExpression) -> b.LabelTest:
 
 
 def plain_labels(labels: p.LabelExpression | None) -> tuple[tuple[str, ...], b.LabelTest | None]:
-    """Labels that must all hold, and what else a label expression asks."""
+    """Return the plain labels that a node must have, and a test for the rest of the expression, if any."""
     if labels is None:
         return (), None
     operands = labels.operands if isinstance(labels, p.LabelAnd) else (labels,)
@@ -38,7 +38,7 @@ def plain_labels(labels: p.LabelExpression | None) -> tuple[tuple[str, ...], b.L
 
 
 def plain_types(types: p.LabelExpression | None) -> tuple[tuple[str, ...], b.LabelTest | None]:
-    """Alternative types, or a test where the expression is anything else."""
+    """Return the type names if the expression is a plain disjunction, otherwise a test."""
     if types is None:
         return (), None
     operands = types.operands if isinstance(types, p.LabelOr) else (types,)

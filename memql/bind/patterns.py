@@ -1,4 +1,4 @@
-"""Patterns to pattern graphs, and patterns that stand in expressions."""
+"""Bind the patterns in MATCH clauses and expressions to pattern graphs."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from .scope import BoundVariable, Names, Scope, type_conflict
 
 
 def _check_size(patterns: tuple[p.PathPattern, ...], before: int) -> int:
-    """How many relationships the patterns have, a lone node for one; ``before`` are those of the statement so far."""
+    """Count relationships and lone nodes and enforce their limits; ``before`` is the statement's count so far."""
     count = 0
     for pattern in patterns:
         for element in pattern.elements:
@@ -52,7 +52,7 @@ _NO_NEW_NAMES = "A pattern as a condition brings no new names: leave the name ou
 
 
 class GraphBuilder(Struct):
-    """A pattern graph in the making; ``declared`` are the variables that this MATCH brings."""
+    """Accumulates a pattern graph. ``declared`` holds the variables that this MATCH introduces."""
 
     nodes: dict[str, PatternNode] = field(default_factory=dict)
     relationships: list[PatternRelationship] = field(default_factory=list)
@@ -61,10 +61,10 @@ class GraphBuilder(Struct):
     arguments: set[str] = field(default_factory=set)
     declared: dict[str, BoundVariable] = field(default_factory=dict)
     written: set[str] = field(default_factory=set)
-    """Names of relationship variables in this MATCH: none may stand twice."""
+    """Relationship variables used in this MATCH; each may appear only once."""
 
     def graph(self) -> PatternGraph:
-        """The finished graph; relationships of one MATCH are all different, but for those of shortest paths."""
+        """Build the graph. All relationships except those of shortest paths form one uniqueness group."""
         group = frozenset(r.variable for r in self.relationships if r.shortest is None)
         return PatternGraph(
             tuple(self.nodes.values()),
@@ -84,13 +84,13 @@ class PatternBinder:
         self._relationships = 0
 
     def bind_all(self, patterns: tuple[p.PathPattern, ...], scope: Scope, fixed: bool = False) -> GraphBuilder:
-        """All patterns of one MATCH. ``scope`` gains their variables; ``fixed``: new ones are an error."""
+        """Bind the patterns of one MATCH and add their variables to ``scope``; ``fixed`` forbids new variables."""
         self._relationships += _check_size(patterns, self._relationships)
         builder = GraphBuilder()
         later: list[tuple[e.Expression | e.MapLiteral, str, bool]] = []
         for pattern in patterns:
             self._path(pattern, scope, builder, later, fixed)
-        # Inline maps and WHERE may name any variable of the whole MATCH.
+        # Bound last, because inline maps and WHERE may refer to any variable of the MATCH.
         for source, column, is_map in later:
             if is_map:
                 assert isinstance(source, e.MapLiteral)
@@ -177,7 +177,7 @@ class PatternBinder:
         later: list[tuple[e.Expression | e.MapLiteral, str, bool]],
         fixed: bool = False,
     ) -> str:
-        """The column of a node pattern."""
+        """Add a node pattern to ``builder`` and return its column."""
         column = self._node_column(pattern.variable, scope, builder, fixed)
         labels, test = plain_labels(pattern.labels)
         known = builder.nodes.get(column)
@@ -331,7 +331,7 @@ class PatternBinder:
     # --- patterns in expressions
 
     def matched(self, builder: GraphBuilder, outer: Scope, extra: b.Expr | None = None) -> nodes.LogicalNode:
-        """A plan that matches ``builder`` from the outer columns it needs, with its paths and a predicate."""
+        """Build a subplan that matches the pattern, projects its named paths and filters by ``extra``."""
         graph = builder.graph()
         made = {v.column for v in builder.declared.values()} | set(builder.nodes)
         made |= {r.variable for r in builder.relationships}
@@ -354,13 +354,13 @@ class PatternBinder:
         return plan
 
     def exists(self, pattern: p.PathPattern, scope: Scope) -> b.Expr:
-        """A pattern as a predicate; it brings no names."""
+        """Bind a pattern predicate as an EXISTS subquery; it may not introduce variables."""
         builder = self.bind_all((pattern,), Scope(scope), fixed=True)
         plan = self.matched(builder, scope)
         return b.Subquery(SubqueryKind.EXISTS, plan, argument_variables(plan))
 
     def comprehension(self, expr: e.PatternComprehension, scope: Scope) -> Bound:
-        """``[(a)-->(b) WHERE p | x]``."""
+        """Bind ``[(a)-->(b) WHERE p | x]`` as a COLLECT subquery."""
         inner = Scope(scope)
         builder = self.bind_all((expr.pattern,), inner)
         test = None if expr.predicate is None else self._expressions.predicate(expr.predicate, inner)
@@ -374,7 +374,7 @@ class PatternBinder:
         return b.Subquery(SubqueryKind.COLLECT, plan, argument_variables(plan), result), Type.LIST
 
     def shortest_expression(self, pattern: p.PathPattern, scope: Scope) -> Bound:
-        """``shortestPath(...)`` as a value: the path, or null."""
+        """Bind ``shortestPath(...)`` (a path or null) or ``allShortestPaths(...)`` (a list) as an expression."""
         assert pattern.selector is not None
         builder = self.bind_all((pattern,), Scope(scope), fixed=True)
         relationship = builder.relationships[0]
@@ -389,7 +389,7 @@ class PatternBinder:
 
 
 def with_arguments(plan: nodes.LogicalNode, columns: frozenset[str]) -> nodes.LogicalNode:
-    """``plan`` whose Argument also passes ``columns``."""
+    """Return ``plan`` with ``columns`` added to its Argument."""
     from ..plan.transform import map_children
 
     if isinstance(plan, nodes.Argument):

@@ -1,4 +1,4 @@
-"""WITH and RETURN to the logical algebra: items, implicit grouping, ORDER BY, SKIP, LIMIT and the names they see."""
+"""Bind WITH and RETURN: items, implicit grouping, ORDER BY, SKIP, LIMIT and their scoping rules."""
 
 from __future__ import annotations
 
@@ -167,7 +167,7 @@ class ProjectionBuilder:
         scope: Scope,
         after: Scope,
     ) -> None:
-        """ORDER BY may use the projection's own aggregates, and nothing else of what was before it."""
+        """Check that aggregating sort keys use only the projection's own aggregates and columns."""
         for expression in sorting:
             if not contains_aggregate(expression):
                 continue
@@ -239,7 +239,7 @@ class ProjectionBuilder:
         return self._expressions.bind(expression, scope)[0]
 
     def _count(self, expression: e.Expression, clause: str) -> b.Expr:
-        """SKIP and LIMIT: constant, and where known, not negative."""
+        """Bind a SKIP or LIMIT count. It may not depend on a row, and a literal must be a non-negative integer."""
         try:
             bound, kind = self._expressions.bind(expression, Scope())
         except SemanticError as error:
@@ -266,7 +266,7 @@ class ProjectionBuilder:
 
 
 class _Shadow(Scope):
-    """What ORDER BY and WHERE see after a plain projection: new names first, then the old ones."""
+    """The scope of ORDER BY and WHERE after a plain projection: projected names shadow the input's names."""
 
     def __init__(self, new: Scope, old: Scope) -> None:
         super().__init__(old)
@@ -275,7 +275,7 @@ class _Shadow(Scope):
 
 
 def _substituted(scope: Scope, substitutes: list[tuple[e.Expression, BoundVariable]]) -> Scope:
-    """``scope`` with the names that ``substitute`` puts in."""
+    """Return ``scope`` extended with the placeholder names that ``substitute`` generates."""
     holder = Scope(scope)
     for i, (_, variable) in enumerate(substitutes):
         holder.add(f" substitute {i}", variable)
@@ -283,14 +283,14 @@ def _substituted(scope: Scope, substitutes: list[tuple[e.Expression, BoundVariab
 
 
 def plan_narrowed(plan: LogicalNode, columns: tuple[str, ...]) -> LogicalNode:
-    """``plan`` with only these columns; the same where it has no others."""
+    """Project ``plan`` to ``columns``, unless it already outputs exactly those."""
     if output_columns(plan) == frozenset(columns):
         return plan
     return nodes.Projection(plan, tuple((c, b.Variable(c)) for c in columns))
 
 
 def _lone_lookups(expression: e.Expression) -> bool:
-    """Whether what stands beside the aggregates are single property look-ups, of variables that are gone."""
+    """Return whether ``expression`` is a single binary operation with a property or variable as an operand."""
     if isinstance(expression, e.Binary):
         sides = [expression.left, expression.right]
         return any(isinstance(s, (e.Property, e.Variable)) for s in sides) and not any(
@@ -300,12 +300,12 @@ def _lone_lookups(expression: e.Expression) -> bool:
 
 
 def _same(left: e.Expression, right: e.Expression) -> bool:
-    """Whether two expressions are the same as written: 1, 1.0 and true are equal in Python alone."""
+    """Compare two expressions structurally, distinguishing 1, 1.0 and true, which Python considers equal."""
     return left == right and repr(left) == repr(right)
 
 
 def substitute(expression: e.Expression, known: list[tuple[e.Expression, BoundVariable]]) -> e.Expression:
-    """``expression`` with every part that equals a projected item replaced by a name for its column."""
+    """Replace each subexpression that equals a projected item with a placeholder for that item's column."""
     for i, (part, _) in enumerate(known):
         if _same(part, expression):
             return e.Variable(f" substitute {i}", span=expression.span)

@@ -1,7 +1,7 @@
-"""What is worth a notification in a statement that is right: read from its syntax tree and the catalog.
+"""Find notifications for a valid statement, using its syntax tree and the catalog.
 
-Names that the graph has not seen are likely misspelt; patterns that nothing joins, paths without an upper bound and
-look-ups without an index are likely slow; forms that Cypher has replaced are named with what replaced them.
+They cover names unknown to the graph (probably misspelt); Cartesian products, unbounded paths and unindexed lookups
+(probably slow); and deprecated Cypher syntax, with its replacement.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from ..syntax.walk import walk
 from .catalog import Catalog
 
 INDEX_ROWS_MIN: Final = 1_000
-"""Nodes of a label from which on a look-up without an index is worth a remark: fewer are scanned in no time."""
+"""Minimum number of nodes with a label for a missing index to be reported; smaller scans are fast anyway."""
 
 _WRITES: Final = (a.Create, a.Merge, a.Set, a.Remove)
 _OLD_PROCEDURES: Final = {
@@ -31,7 +31,7 @@ _OLD_PROCEDURES: Final = {
 
 
 def remarks(statement: a.Statement, catalog: Catalog) -> tuple[Remark, ...]:
-    """All remarks on a statement, in the order of the text."""
+    """Return all remarks on a statement, in source order."""
     if not isinstance(statement.body, (a.SingleQuery, a.Union)):
         return ()
     reader = _Reader(statement.body, catalog)
@@ -44,13 +44,13 @@ def _variables(node: e.Syntax) -> set[str]:
 
 
 class _Reader:
-    """Reads one statement."""
+    """Walks one statement and collects its remarks."""
 
     def __init__(self, query: a.Query, catalog: Catalog) -> None:
         self._catalog = catalog
         self.found: dict[tuple[NotificationKind, object], Remark] = {}
         self._relationships: set[str] = set()
-        """Names of relationship variables; node variables in ``_nodes``."""
+        """Names of the statement's relationship variables."""
         self._nodes: set[str] = set()
         self._made: set[str] = set()
         """Labels, types and keys that the statement itself writes."""
@@ -123,7 +123,7 @@ class _Reader:
     def _add(self, remark: Remark, key: object) -> None:
         self.found.setdefault((remark.kind, key), remark)
 
-    # --- names that the graph has not seen
+    # --- names unknown to the graph
 
     def _names(self, clause: a.Clause, bound: set[str]) -> None:
         for node in walk(clause, (e.SubqueryExpression,)):
@@ -257,7 +257,7 @@ _LOOK_UPS: Final = (IndexKind.RANGE, IndexKind.UNIQUE, IndexKind.KEY)
 
 
 def _written(clause: a.Clause) -> set[str]:
-    """Labels, types and property keys that an updating clause may bring into the graph."""
+    """Return the labels, types and property keys that an updating clause may create."""
     names: set[str] = set()
     for node in walk(clause):
         match node:
@@ -283,7 +283,7 @@ def _conjuncts(expr: e.Expression | None) -> Iterator[e.Expression]:
 
 
 def _looks_up(patterns: list[p.PathPattern]) -> bool:
-    """Whether a node of the patterns is named by a property: few rows, so nothing to say against their product."""
+    """Return whether any node has a property map. Such patterns match few rows, so their product is not reported."""
     return any(
         isinstance(element, p.NodePattern) and isinstance(element.properties, e.MapLiteral)
         for pattern in patterns

@@ -1,4 +1,4 @@
-"""Schema commands to plans: CREATE and DROP of indexes and constraints, SHOW."""
+"""Bind schema commands: SHOW, and CREATE and DROP of indexes and constraints."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def build_schema(command: a.SchemaCommand, builder: StatementBuilder) -> tuple[LogicalNode, tuple[str, ...], bool]:
-    """(plan, result columns, whether it only reads)."""
+    """Return the command's plan, its result columns and whether it is read-only."""
     match command:
         case a.CreateIndex():
             return nodes.CreateIndex(index_definition(command), command.if_not_exists), (), False
@@ -64,7 +64,7 @@ def _owns(name: str, builder: StatementBuilder) -> bool:
 
 
 def _show(command: a.Show, builder: StatementBuilder) -> tuple[LogicalNode, tuple[str, ...]]:
-    """SHOW is a leaf with columns, then the clauses that it may have, as a query has them."""
+    """Plan SHOW as a row source followed by its optional YIELD, WHERE, ORDER BY and RETURN."""
     scope = Scope()
     plan: LogicalNode
     if command.what in ("INDEXES", "CONSTRAINTS"):

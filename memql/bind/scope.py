@@ -1,4 +1,4 @@
-"""Variables in sight, and the plan names they get."""
+"""Variable scopes, and the allocation of plan column names."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ..types import Type, type_text
 
 
 class BoundVariable(Struct, frozen=True):
-    """A variable: its column in the plan, and what it may be. ``of_relationships``: a list of them."""
+    """A variable's plan column and static type. ``of_relationships`` marks a list of relationships."""
 
     column: str
     type: Type = Type.ANY
@@ -22,15 +22,15 @@ class BoundVariable(Struct, frozen=True):
 
 
 class Names:
-    """Plan names for one statement: a user's own where it is free, else with a number; made-up ones with a space."""
+    """Allocates column names that are unique within one statement."""
 
     def __init__(self) -> None:
         self._used: dict[str, int] = {}
-        """Columns taken, and for a user's name the last number that it got."""
+        """The names in use, each with the last numeric suffix issued for it."""
         self._count = 0
 
     def user(self, name: str) -> str:
-        """A column for a user's variable."""
+        """Allocate a column for a user variable: ``name``, or ``name@2`` and so on if that is taken."""
         number = self._used.get(name, 0) + 1
         column = name if number == 1 else f"{name}@{number}"
         while column in self._used:
@@ -41,29 +41,29 @@ class Names:
         return column
 
     def fresh(self, hint: str) -> str:
-        """A column that no user can name."""
+        """Allocate an internal column; a leading space sets it apart from user variables."""
         self._count += 1
         return f" {hint}{self._count}"
 
 
 class Scope:
-    """Names to variables. Clauses add; WITH starts anew; an inner scope sees the outer one."""
+    """Maps names to variables, falling back to an outer scope. Clauses add to a scope; WITH starts a new one."""
 
     def __init__(self, outer: Scope | None = None) -> None:
         self._variables: dict[str, BoundVariable] = {}
         self._outer = outer
         self._lost: dict[str, str] = {}
-        """Names that a clause left behind, and what to do about it."""
+        """Error hints for names that went out of scope."""
 
     def get(self, name: str) -> BoundVariable | None:
-        """The variable called ``name``."""
+        """Return the variable called ``name``, or None."""
         found = self._variables.get(name)
         if found is None and self._outer is not None:
             return self._outer.get(name)
         return found
 
     def need(self, name: str, span: Span, hint: str | None = None) -> BoundVariable:
-        """Likewise; UndefinedVariable where there is none, with a guess, or else ``hint``."""
+        """Return the variable called ``name``, or raise UndefinedVariable with a suggestion or ``hint``."""
         found = self.get(name)
         if found is None:
             guess = self._lost_hint(name) or did_you_mean(name, list(self.names())) or hint
@@ -71,7 +71,7 @@ class Scope:
         return found
 
     def lose(self, names: Iterable[str], hint: str) -> None:
-        """Remember names that are out of sight from here on; ``{}`` in the hint stands for the name."""
+        """Record an error hint for names that go out of scope; ``{}`` in the hint is replaced by the name."""
         for name in names:
             if name not in self._variables:
                 self._lost[name] = hint.format(name)
@@ -81,25 +81,25 @@ class Scope:
         return self._outer._lost_hint(name) if found is None and self._outer is not None else found
 
     def add(self, name: str, variable: BoundVariable) -> None:
-        """Bring a variable into sight."""
+        """Declare a variable in this scope."""
         self._variables[name] = variable
 
     def names(self) -> Iterator[str]:
-        """All names in sight, inner ones first."""
+        """Yield all visible names, innermost first."""
         yield from self._variables
         if self._outer is not None:
             yield from (n for n in self._outer.names() if n not in self._variables)
 
     def items(self) -> list[tuple[str, BoundVariable]]:
-        """Names with their variables."""
+        """Return (name, variable) for all visible variables."""
         return [(n, v) for n in self.names() if (v := self.get(n)) is not None]
 
     def columns(self) -> tuple[str, ...]:
-        """The plan columns of all variables in sight."""
+        """Return the plan columns of all visible variables."""
         return tuple(dict.fromkeys(v.column for _, v in self.items()))
 
     def copy(self) -> Scope:
-        """A scope of its own with the same variables."""
+        """Return an independent scope with the same visible variables."""
         scope = Scope()
         for name, variable in self.items():
             scope.add(name, variable)
@@ -108,14 +108,14 @@ class Scope:
 
 
 def _quoting(name: str) -> str:
-    """What else a lone word may have meant."""
+    """Return the fallback hint for an undefined variable: a string or parameter may have been intended."""
     if not name.isidentifier():
         return "Variables come from patterns, UNWIND, WITH and CALL."
     return f"A text goes between quotes, '{name}'; a parameter begins with a dollar sign, ${name}."
 
 
 def type_conflict(name: str, span: Span, known: Type, wanted: str) -> SemanticError:
-    """A variable used as something that it is not."""
+    """Build the error for a variable that is used as the wrong type."""
     return SemanticError(
         f"`{name}` is {type_text(known)}, but stands here for {wanted}.",
         span=span,

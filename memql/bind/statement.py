@@ -1,7 +1,7 @@
-"""A statement's syntax tree to its logical plan, clause by clause.
+"""Translate a statement's syntax tree into a logical plan, clause by clause.
 
-``plan_statement`` is the entry. The builder carries the plan so far and the scope; each clause puts a node on top and
-changes the scope. What is wrong before any row is seen is raised on the way (``bind``).
+``plan_statement`` is the entry point. Each clause adds nodes on top of the plan so far and updates the scope. Semantic
+errors are raised along the way.
 """
 
 from __future__ import annotations
@@ -43,11 +43,11 @@ UNSUPPORTED: Final[dict[type[a.Clause], tuple[str, str]]] = {
     a.Finish: ("FINISH", "A query that ends with a clause that writes needs no last word."),
     a.LoadCsv: ("LOAD CSV", "Read the file where you are and pass its rows: UNWIND $rows AS row ..."),
 }
-"""Clauses that are parsed and not run yet, as they are written, and what to write instead."""
+"""Clauses that parse but are not implemented, each with its display name and a workaround."""
 
 
 class StatementBuilder:
-    """Builds one statement."""
+    """Builds the logical plan of one statement, delegating to a builder for each family of clauses."""
 
     def __init__(self, text: str, catalog: Catalog, parameter_types: Mapping[str, Type]) -> None:
         self.text = text
@@ -66,7 +66,7 @@ class StatementBuilder:
     def query(
         self, query: a.Query, scope: Scope, start: LogicalNode
     ) -> tuple[LogicalNode, tuple[tuple[str, str], ...] | None, Scope]:
-        """(plan, result columns as (name, variable) or None without RETURN, scope at the end)."""
+        """Return the plan, the result columns as (name, variable) or None without RETURN, and the final scope."""
         if isinstance(query, a.SingleQuery):
             return self.single(query, scope.copy(), start)
         parts: list[a.SingleQuery] = []
@@ -113,7 +113,7 @@ class StatementBuilder:
     def single(
         self, query: a.SingleQuery, scope: Scope, start: LogicalNode
     ) -> tuple[LogicalNode, tuple[tuple[str, str], ...] | None, Scope]:
-        """One query without UNION."""
+        """Bind a query without UNION; the result has the same form as that of ``query``."""
         self._check_order(query)
         plan, columns = start, None
         clauses = query.clauses
@@ -283,7 +283,7 @@ class StatementBuilder:
 
 
 def output_columns_of(plan: LogicalNode) -> frozenset[str]:
-    """Every column that any node of an inner plan has."""
+    """Return the columns output by any node of ``plan``."""
     from ..plan.transform import children
 
     found = output_columns(plan)
@@ -307,10 +307,10 @@ def _reads(plan: LogicalNode) -> set[str]:
 def plan_statement(
     statement: a.Statement, text: str, catalog: Catalog, parameter_types: Mapping[str, Type] | None = None
 ) -> LogicalPlan:
-    """The logical plan of a statement.
+    """Bind a statement and return its logical plan.
 
     Raises:
-        MemQLError: anything that is wrong before a row is seen, with its span.
+        MemQLError: the statement has a compile-time error; the error carries the source span.
     """
     builder = StatementBuilder(text, catalog, parameter_types or {})
     body = statement.body

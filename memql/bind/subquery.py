@@ -1,4 +1,4 @@
-"""CALL { } and the subquery expressions EXISTS, COUNT and COLLECT to the logical algebra."""
+"""Bind CALL { } and the subquery expressions EXISTS, COUNT and COLLECT."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class SubqueryBuilder:
         if columns is None:
             return nodes.Apply(plan, inner, ApplyKind.UNIT)
         if clause.optional:
-            # A miss makes the subquery's columns null: not those of the outer variables that it returns as they are.
+            # An empty result nulls the subquery's columns. Copy the outer variables it returns, to protect them.
             names = {c: self._builder.names.fresh(n) for n, c in columns if c in scope.columns()}
             if names:
                 inner = nodes.Projection(inner, tuple((new, b.Variable(old)) for old, new in names.items()), True)
@@ -67,7 +67,7 @@ class SubqueryBuilder:
         return nodes.Apply(plan, inner, kind, tuple(dict.fromkeys(c for _, c in columns)))
 
     def _importing_with(self, query: a.Query, scope: Scope, inner: Scope) -> a.Query:
-        """The older form: a first ``WITH a, b`` of plain variables imports them."""
+        """Handle the legacy import syntax: move the variables of a leading ``WITH a, b`` into ``inner``."""
         if isinstance(query, a.Union):
             left = self._importing_with(query.left, scope, inner)
             right = self._importing_with(query.right, scope, inner)
@@ -103,7 +103,7 @@ class SubqueryBuilder:
             outer = nodes.Argument(scope.columns())
             query = expr.query
             plan, columns, _ = self._inner_query(query, inner_scope, outer)
-            if writes(plan):  # in a CALL of its own
+            if writes(plan):  # through a nested CALL
                 raise _cannot_write(expr, expr.span)
             plan = with_arguments_read(plan)
             if expr.kind is SubqueryKind.COLLECT:
@@ -118,7 +118,7 @@ class SubqueryBuilder:
     def _inner_query(
         self, query: a.Query, scope: Scope, start: LogicalNode
     ) -> tuple[LogicalNode, tuple[tuple[str, str], ...] | None, Scope]:
-        """A query inside EXISTS or COUNT may do without RETURN."""
+        """Bind the body of a subquery expression, adding ``RETURN 1`` if RETURN was omitted."""
         last = query
         while isinstance(last, a.Union):
             last = last.right

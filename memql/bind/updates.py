@@ -1,4 +1,4 @@
-"""CREATE, MERGE, SET, REMOVE, DELETE, FOREACH to the logical algebra."""
+"""Bind the updating clauses: CREATE, MERGE, SET, REMOVE, DELETE and FOREACH."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class WriteBuilder:
         self._builder = builder
 
     def clause(self, clause: a.Clause, plan: LogicalNode, scope: Scope) -> LogicalNode:
-        """``plan`` with one updating clause on top."""
+        """Add one updating clause on top of ``plan``."""
         match clause:
             case a.Create(patterns):
                 return self._create(patterns, plan, scope)
@@ -57,7 +57,7 @@ class WriteBuilder:
         made = _NewElements(self._builder, scope, "CREATE")
         for pattern in patterns:
             made.path(pattern)
-        # In one go, but for a property that reads a relationship or path of this very clause: nodes are made first.
+        # A Create makes its nodes first. Start a new one when a property reads a pending relationship or path.
         pending = _Pending()
         for step in made.steps:
             if pending.is_read_by(step):
@@ -69,7 +69,7 @@ class WriteBuilder:
         before = scope.copy()
         made = _NewElements(self._builder, scope, "MERGE")
         made.path(clause.pattern)
-        # What MERGE creates, it first looks for: the same elements as a pattern graph.
+        # MERGE matches before it creates, so build a pattern graph from the same elements.
         graph_nodes: dict[str, PatternNode] = {}
         predicates: list[b.Expr] = []
         non_null: list[tuple[b.Expr, str]] = []
@@ -118,7 +118,7 @@ class WriteBuilder:
     # --- SET, REMOVE, DELETE, FOREACH
 
     def items(self, items: tuple[a.SetItem, ...], scope: Scope) -> tuple[nodes.UpdateItem, ...]:
-        """SET items, bound."""
+        """Bind the items of a SET clause."""
         expressions = self._builder.expressions
         found: list[nodes.UpdateItem] = []
         for item in items:
@@ -206,10 +206,10 @@ class WriteBuilder:
 def _create(
     plan: LogicalNode, new_nodes: tuple[nodes.NewNode, ...], new_relationships: tuple[nodes.NewRelationship, ...]
 ) -> LogicalNode:
-    """A Create, or the one before it with more elements: scripts of hundreds of CREATE clauses stay one node deep.
+    """Add a Create, merging it into a preceding one so that hundreds of CREATE clauses do not deepen the plan.
 
-    Not where a node's properties read a relationship of the earlier clause, since nodes are made first; nor where a
-    subquery in them looks at the graph, in which it must find all that the earlier clause made for every row.
+    They stay separate if a node property reads a relationship of the earlier clause, since nodes are created first.
+    They also stay separate if a property has a subquery, which must see the earlier clause's writes for all rows.
     """
     properties = [x.properties for x in (*new_nodes, *new_relationships) if x.properties is not None]
     if isinstance(plan, nodes.Create) and not any(map(b.subqueries_in, properties)):
@@ -221,14 +221,14 @@ def _create(
 
 
 class _Pending(Struct):
-    """Elements and paths of a CREATE that are to be made together: nodes, then relationships, then paths."""
+    """The parts of a CREATE that are built in one step: first nodes, then relationships, then paths."""
 
     nodes: list[nodes.NewNode] = field(default_factory=list)
     relationships: list[nodes.NewRelationship] = field(default_factory=list)
     paths: list[_NewPath] = field(default_factory=list)
 
     def add(self, step: _Step) -> None:
-        """One more of them."""
+        """Add a node, relationship or path."""
         match step:
             case nodes.NewNode():
                 self.nodes.append(step)
@@ -238,7 +238,7 @@ class _Pending(Struct):
                 self.paths.append(step)
 
     def is_read_by(self, step: _Step) -> bool:
-        """Whether ``step`` reads what would only be made after it."""
+        """Return whether ``step`` reads a pending relationship or path that would be built after it."""
         if not isinstance(step, (nodes.NewNode, nodes.NewRelationship)) or step.properties is None:
             return False
         late = {name for name, _ in self.paths}
@@ -247,7 +247,7 @@ class _Pending(Struct):
         return bool(late & b.free_variables(step.properties))
 
     def on(self, plan: LogicalNode) -> LogicalNode:
-        """``plan`` with all of them made."""
+        """Add plan nodes for the pending elements and paths on top of ``plan``."""
         plan = _create(plan, tuple(self.nodes), tuple(self.relationships))
         return nodes.Projection(plan, tuple(self.paths), True) if self.paths else plan
 
@@ -257,13 +257,13 @@ _Step = nodes.NewNode | nodes.NewRelationship | _NewPath
 
 
 class _NewElements:
-    """The elements of a CREATE or MERGE pattern. ``steps``: all of them and the paths, as written."""
+    """Collects the elements of a CREATE or MERGE pattern. ``steps`` lists elements and paths in source order."""
 
     def __init__(self, builder: StatementBuilder, scope: Scope, clause: str) -> None:
         self._builder = builder
         self._scope = scope
         self._clause = clause
-        # MERGE looks for the whole pattern at once: no part of it is there for another to read.
+        # MERGE matches the whole pattern at once, so its elements cannot refer to each other.
         self._readable = scope.copy() if clause == "MERGE" else scope
         self.steps: list[_Step] = []
         self.nodes: list[nodes.NewNode] = []
@@ -385,7 +385,7 @@ class _NewElements:
 
 
 def _label_names(labels: p.LabelExpression) -> tuple[str, ...]:
-    """Plain labels; anything else cannot be set."""
+    """Return the names in a conjunction of labels; reject any other label expression."""
     match labels:
         case p.LabelName(name):
             return (name,)

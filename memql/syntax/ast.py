@@ -1,4 +1,4 @@
-"""Statements and clauses as written."""
+"""Syntax tree nodes for statements and clauses."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from .ast_pattern import LabelExpression, MatchMode, PathPattern
 class ProjectionItem(Syntax, frozen=True):
     """``expression [AS alias]``.
 
-    ``text`` names the column where there is no alias: a variable's name, anything else exactly as written. With an
-    alias it is empty.
+    Without an alias, ``text`` is the column name: the variable's name, or else the exact source text. With an alias it
+    is empty.
     """
 
     expression: Expression
@@ -31,7 +31,7 @@ class SortItem(Syntax, frozen=True):
 
 
 class Projection(Syntax, frozen=True):
-    """What WITH and RETURN share; ``star`` for ``*``."""
+    """The body of a WITH or RETURN clause; ``star`` is set if it includes ``*``."""
 
     items: tuple[ProjectionItem, ...]
     star: bool = False
@@ -45,7 +45,7 @@ class Projection(Syntax, frozen=True):
 
 
 class SearchKind(Enum):
-    """Which kind of index SEARCH asks."""
+    """The kind of index that SEARCH queries."""
 
     VECTOR = "VECTOR"
     FULLTEXT = "FULLTEXT"
@@ -103,7 +103,8 @@ class YieldItem(Syntax, frozen=True):
 class Call(Syntax, frozen=True):
     """``[OPTIONAL] CALL name(arguments) [YIELD items [WHERE ...]]``.
 
-    ``arguments`` None: none written (they come from parameters). ``yields`` None: no YIELD; ``yield_star``: YIELD *.
+    ``arguments`` is None if the parentheses are omitted; the values then come from parameters. ``yields`` is None
+    without YIELD, and ``yield_star`` is set for ``YIELD *``.
     """
 
     procedure: str
@@ -124,7 +125,7 @@ class InTransactions(Syntax, frozen=True):
 
 
 class CallSubquery(Syntax, frozen=True):
-    """``[OPTIONAL] CALL (a, b) { query } [IN TRANSACTIONS ...]``; ``imports`` None: no list written, () : ``()``."""
+    """``[OPTIONAL] CALL (a, b) { query } [IN TRANSACTIONS ...]``; ``imports`` is None if the list is omitted."""
 
     query: Query
     imports: tuple[Variable, ...] | None = None
@@ -163,7 +164,7 @@ class OrderAndPage(Syntax, frozen=True):
 
 
 class Finish(Syntax, frozen=True):
-    """``FINISH``: no rows."""
+    """``FINISH``, which ends a query without returning rows."""
 
 
 # --- updating clauses --------------------------------------------------------
@@ -176,14 +177,14 @@ class Create(Syntax, frozen=True):
 
 
 class SetProperty(Syntax, frozen=True):
-    """``SET subject.key = value``; a Property or Index (dynamic key) as target."""
+    """``SET subject.key = value``; ``target`` is a Property, or an Index for a dynamic key."""
 
     target: Expression
     value: Expression
 
 
 class SetProperties(Syntax, frozen=True):
-    """``SET n = value`` or, where ``merge``, ``SET n += value``."""
+    """``SET n = value``, or ``SET n += value`` if ``merge`` is set."""
 
     variable: Variable
     value: Expression
@@ -275,7 +276,7 @@ Clause: TypeAlias = (
 
 
 class SingleQuery(Syntax, frozen=True):
-    """Clauses one after the other."""
+    """A sequence of clauses without UNION."""
 
     clauses: tuple[Clause, ...]
 
@@ -294,7 +295,7 @@ Query: TypeAlias = SingleQuery | Union
 
 
 class IndexKindName(Enum):
-    """Kinds of index as written."""
+    """The index kind keyword of CREATE INDEX."""
 
     RANGE = "RANGE"
     TEXT = "TEXT"
@@ -355,7 +356,7 @@ class DropConstraint(Syntax, frozen=True):
 
 
 class Show(Syntax, frozen=True):
-    """``SHOW what [YIELD ...] [WHERE ...] [RETURN ...]``; ``what`` in capitals: INDEXES, ..."""
+    """``SHOW what [YIELD ...] [WHERE ...] [RETURN ...]``; ``what`` is upper case, such as INDEXES."""
 
     what: str
     kind: str | None = None
@@ -370,7 +371,7 @@ SchemaCommand: TypeAlias = CreateIndex | DropIndex | CreateConstraint | DropCons
 
 
 class StatementMode(Enum):
-    """How a statement is to be run."""
+    """Whether a statement is executed, explained or profiled."""
 
     EXECUTE = ""
     EXPLAIN = "EXPLAIN"
@@ -378,14 +379,14 @@ class StatementMode(Enum):
 
 
 class AsOf(Syntax, frozen=True):
-    """``AS OF moment`` or, where ``transaction``, ``AS OF TRANSACTION number``: a literal or a parameter."""
+    """``AS OF moment``, or ``AS OF TRANSACTION number`` (a literal or parameter) if ``transaction`` is set."""
 
     moment: Expression
     transaction: bool = False
 
 
 class Statement(Syntax, frozen=True):
-    """One statement: EXPLAIN or PROFILE (``verbose``), or neither; of which moment it reads the graph; and the rest."""
+    """A query or schema command with its optional EXPLAIN, PROFILE, VERBOSE and AS OF prefixes."""
 
     body: Query | SchemaCommand
     mode: StatementMode = StatementMode.EXECUTE

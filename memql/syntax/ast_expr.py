@@ -1,4 +1,4 @@
-"""Expressions as written. Frozen, with source spans; equality ignores the spans."""
+"""Syntax tree nodes for expressions. Nodes are frozen and carry source spans, which equality ignores."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ if TYPE_CHECKING:
 
 
 class Syntax(Located, frozen=True, kw_only=True):
-    """The root of all syntax nodes: ``span`` is where it stands in the text."""
+    """Base class of all syntax nodes; ``span`` is the node's location in the source text."""
 
     span: Span = NOWHERE
 
 
 class Literal(Syntax, frozen=True):
-    """null, true, 1, 1.5, 'text'. Integers may exceed 64 bits here: the binder says so."""
+    """A null, boolean, number or string literal. The binder, not the parser, rejects integers beyond 64 bits."""
 
     value: Value
 
@@ -32,7 +32,7 @@ class Parameter(Syntax, frozen=True):
 
 
 class Variable(Syntax, frozen=True):
-    """A name in an expression, or where one is declared."""
+    """A variable reference or declaration."""
 
     name: str
 
@@ -66,13 +66,13 @@ class ListLiteral(Syntax, frozen=True):
 
 
 class MapLiteral(Syntax, frozen=True):
-    """``{a: 1}``; keys in order, repeated ones kept (the last wins)."""
+    """``{a: 1}``. Entries are in source order and may repeat a key, in which case the last one wins."""
 
     entries: tuple[tuple[str, Expression], ...]
 
 
 class ProjectionItemKind(Enum):
-    """The four forms inside ``n {...}``."""
+    """The kinds of item in a map projection, ``n {...}``."""
 
     PROPERTY = ".key"
     ALL = ".*"
@@ -103,7 +103,7 @@ class Unary(Syntax, frozen=True):
 
 
 class Binary(Syntax, frozen=True):
-    """Two operands.
+    """A binary operation other than a comparison.
 
     ``operator`` is one of ``OR XOR AND + - * / % ^ || IN =~``, ``STARTS WITH``, ``ENDS WITH``, ``CONTAINS``.
     """
@@ -114,7 +114,7 @@ class Binary(Syntax, frozen=True):
 
 
 class Comparison(Syntax, frozen=True):
-    """``a < b = c``: a conjunction of pairs. Operators ``= <> < <= > >=``, one fewer than operands."""
+    """A chain of ``= <> < <= > >=`` comparisons: ``a < b = c`` means ``a < b AND b = c``."""
 
     operands: tuple[Expression, ...]
     operators: tuple[str, ...]
@@ -128,7 +128,7 @@ class IsNull(Syntax, frozen=True):
 
 
 class IsTyped(Syntax, frozen=True):
-    """``x IS [NOT] :: TYPE [NOT NULL]``; ``type`` as written, upper case, single spaces."""
+    """``x IS [NOT] :: TYPE [NOT NULL]``; ``type`` is normalised to upper case with single spaces."""
 
     operand: Expression
     type: str
@@ -137,14 +137,14 @@ class IsTyped(Syntax, frozen=True):
 
 
 class HasLabels(Syntax, frozen=True):
-    """``n:A&!B`` as a predicate; for relationships the type."""
+    """A label predicate such as ``n:A&!B``; on a relationship it tests the type."""
 
     operand: Expression
     labels: LabelExpression
 
 
 class FunctionCall(Syntax, frozen=True):
-    """``name(arguments)``; ``name`` as written, dots included. ``count(*)`` has ``star``."""
+    """``name(arguments)``. ``name`` keeps its case and dots; ``star`` is set for ``count(*)``."""
 
     name: str
     arguments: tuple[Expression, ...]
@@ -170,7 +170,7 @@ class ListComprehension(Syntax, frozen=True):
 
 
 class PatternComprehension(Syntax, frozen=True):
-    """``[p = (a)-->(b) WHERE predicate | projection]``; the path variable is the pattern's."""
+    """``[p = (a)-->(b) WHERE predicate | projection]``; the path variable is stored in ``pattern``."""
 
     pattern: PathPattern
     predicate: Expression | None
@@ -178,7 +178,7 @@ class PatternComprehension(Syntax, frozen=True):
 
 
 class QuantifierKind(Enum):
-    """all, any, none, single."""
+    """The list predicate that a ``Quantifier`` applies."""
 
     ALL = "all"
     ANY = "any"
@@ -206,13 +206,13 @@ class Reduce(Syntax, frozen=True):
 
 
 class PatternExpression(Syntax, frozen=True):
-    """A pattern where an expression stands: a predicate in WHERE, or an argument of shortestPath()/size()/exists()."""
+    """A pattern used as an expression: a WHERE predicate, or the argument of shortestPath(), size() or exists()."""
 
     pattern: PathPattern
 
 
 class SubqueryKind(Enum):
-    """EXISTS, COUNT, COLLECT."""
+    """The keyword that introduces a subquery expression."""
 
     EXISTS = "EXISTS"
     COUNT = "COUNT"
@@ -220,7 +220,7 @@ class SubqueryKind(Enum):
 
 
 class SubqueryExpression(Syntax, frozen=True):
-    """``EXISTS { ... }`` and kin: either a whole query, or patterns with an optional WHERE."""
+    """``EXISTS``, ``COUNT`` or ``COLLECT { ... }`` around a full query, or around patterns with an optional WHERE."""
 
     kind: SubqueryKind
     query: Query | None

@@ -1,4 +1,4 @@
-"""Patterns as written: openCypher's, and GQL's quantified paths, selectors and modes."""
+"""Syntax tree nodes for openCypher patterns, and for GQL's quantified paths, selectors and modes."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from .ast_expr import Expression, MapLiteral, Parameter, Syntax, Variable
 
 
 class LabelName(Syntax, frozen=True):
-    """One label or type."""
+    """A label or relationship type name."""
 
     name: str
 
@@ -22,7 +22,7 @@ class DynamicLabel(Syntax, frozen=True):
 
 
 class LabelWildcard(Syntax, frozen=True):
-    """``%``: at least one."""
+    """``%``, which matches any element that has at least one label."""
 
 
 class LabelNot(Syntax, frozen=True):
@@ -51,7 +51,7 @@ class Arrow(Enum):
 
     RIGHT = "->"
     LEFT = "<-"
-    BOTH = "--"  # also <-->: openCypher reads it as either way
+    BOTH = "--"  # also <-->, which openCypher treats as undirected
 
 
 class NodePattern(Syntax, frozen=True):
@@ -64,9 +64,9 @@ class NodePattern(Syntax, frozen=True):
 
 
 class Range(Syntax, frozen=True):
-    """Bounds of a variable length or quantifier: ``*``, ``*2``, ``*1..3``, ``{1,3}``, ``+``. None: open.
+    """The bounds of a variable-length relationship or quantifier: ``*``, ``*2``, ``*1..3``, ``{1,3}``, ``+``.
 
-    ``*`` alone has low None and high None; openCypher then means 1.. .
+    An omitted bound is None. A bare ``*`` length omits both, which in openCypher means one or more hops.
     """
 
     low: int | None
@@ -97,7 +97,7 @@ PathElement: TypeAlias = NodePattern | RelationshipPattern | QuantifiedPath
 
 
 class SelectorKind(Enum):
-    """GQL path selectors, and openCypher's two functions."""
+    """The GQL path selectors and openCypher's two shortest-path functions."""
 
     ALL = "ALL"
     ANY = "ANY"
@@ -110,7 +110,7 @@ class SelectorKind(Enum):
 
 
 class Selector(Syntax, frozen=True):
-    """Which of the matching paths are wanted."""
+    """A path selector, which restricts the matching paths that are returned."""
 
     kind: SelectorKind
     count: int | None = None
@@ -135,7 +135,7 @@ class PathPattern(Syntax, frozen=True):
 
 
 class MatchMode(Enum):
-    """What may repeat within one MATCH."""
+    """The GQL match mode: whether relationships may repeat within one MATCH."""
 
     DIFFERENT_RELATIONSHIPS = "DIFFERENT RELATIONSHIPS"
     REPEATABLE_ELEMENTS = "REPEATABLE ELEMENTS"

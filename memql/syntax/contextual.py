@@ -1,8 +1,8 @@
-"""Words that are keywords only in their places: schema commands, SEARCH, LOAD CSV, IN TRANSACTIONS, GQL's clauses.
+"""Recognise contextual keywords in schema commands, SEARCH, LOAD CSV, IN TRANSACTIONS and GQL clauses.
 
-Everywhere else they are names, so that ``MATCH (index:Filter {count: 1})`` stays a query. Each function looks at the
-whole row of tokens and changes the types of those that stand in such a place. What is MemQL but has no syntax node yet
-is refused here, by its name.
+Elsewhere these words are identifiers, so ``MATCH (index:Filter {count: 1})`` is valid. Each function inspects the token
+sequence and retags the words in keyword position. Known syntax that has no tree node yet is rejected here with an error
+that names the feature.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _SCHEMA: Final = frozenset(
     "NODE RELATIONSHIP INDEXES CONSTRAINTS PROCEDURES FUNCTIONS PROCEDURE FUNCTION".split()
 )
 _INDEX_KINDS: Final = frozenset("RANGE TEXT POINT FULLTEXT VECTOR LOOKUP".split())
-"""Keywords right after CREATE; POINT and VECTOR are types, too."""
+"""Words that are keywords only directly after CREATE; POINT and VECTOR are also type names."""
 _CREATED: Final = _INDEX_KINDS | {"INDEX", "CONSTRAINT"}
 _PLURALS: Final = {"PROCEDURE": "PROCEDURES", "FUNCTION": "FUNCTIONS", "INDEX": "INDEXES", "CONSTRAINT": "CONSTRAINTS"}
 _PATH_MODES: Final = frozenset("WALK TRAIL ACYCLIC SIMPLE".split())
@@ -34,7 +34,7 @@ _CLAUSES: Final = frozenset("MATCH OPTIONAL WITH UNWIND RETURN CREATE MERGE CALL
 
 
 def tag_prefix(row: Retagger) -> None:
-    """``CYPHER 25`` goes; EXPLAIN and PROFILE are keywords as first words, VERBOSE behind them: no clause begins so."""
+    """Drop a ``CYPHER 25`` prefix and tag a leading EXPLAIN or PROFILE [VERBOSE]."""
     i = 0
     if row.word(0) == "CYPHER":
         while row.word(i) == "CYPHER" or (i and row.type(i) in ("INT", "FLOAT")):
@@ -47,7 +47,7 @@ def tag_prefix(row: Retagger) -> None:
 
 
 def tag_as_of(row: Retagger) -> None:
-    """``AS OF datetime('...')`` and ``AS OF TRANSACTION 7`` before a statement: AS begins none otherwise."""
+    """Tag a leading ``AS OF datetime('...')`` or ``AS OF TRANSACTION 7``, and find where the statement body starts."""
     start = row.start()
     if row.type(start) != "AS" or row.word(start + 1) != "OF":
         return
@@ -57,7 +57,7 @@ def tag_as_of(row: Retagger) -> None:
     if row.word(first) == "TRANSACTION" and row.type(first + 1) not in ("LPAR", "DOT"):
         row.types[first] = "TRANSACTION"
         first += 1
-    # A statement follows the moment: it begins outside brackets, at a word that an operand stands before.
+    # The body starts at the first clause keyword outside brackets that follows a complete operand.
     for i in range(first + 1, len(row.types)):
         if row.parent[i] < 0 and row.type(i - 1) != "STAR" and _behind_operand(row, i) and _may_begin(row, i):
             if row.word(i) in ("EXPLAIN", "PROFILE"):
@@ -80,7 +80,7 @@ def _may_begin(row: Retagger, i: int) -> bool:
 
 
 def tag_schema(row: Retagger) -> None:
-    """CREATE, DROP and SHOW of indexes and constraints."""
+    """Tag the keywords of SHOW, and of CREATE and DROP for indexes and constraints."""
     types = row.types
     start = row.start()
     first, second = row.word(start), row.word(start + 1)
@@ -100,13 +100,13 @@ def tag_schema(row: Retagger) -> None:
         word = row.word(i)
         known = word in _SCHEMA or (i == start + 1 and word in _INDEX_KINDS)
         if types[i] == "IDENT" and known and row.parent[i] < 0 and row.type(i - 1) != "DOT":
-            # The name of an index may be any of these words but for the ones that follow it.
+            # Any of these words except FOR and IF can be the name of an index.
             named = row.word(i - 1) in ("INDEX", "CONSTRAINT") and word not in ("FOR", "IF")
             types[i] = "IDENT" if named else word
         elif types[i] == "BAR":
             types[i] = "LOR"
         elif types[i] == "ISTYPED":
-            # REQUIRE n.k IS :: T : the grammar of constraints spells IS and :: apart.
+            # In REQUIRE n.k IS :: T, the grammar expects IS and :: as separate tokens.
             types[i], types[i + 1] = "IS", "DCOLON"
         elif types[i] == "ISNOTNULL":
             types[i], types[i + 1], types[i + 2] = "IS", "NOT", "NULL"
@@ -116,7 +116,7 @@ def tag_schema(row: Retagger) -> None:
 
 
 def tag_clauses(row: Retagger) -> None:
-    """SEARCH, LOAD CSV, IN TRANSACTIONS, LET, FILTER, FOR, FINISH, INSERT, OFFSET, path selectors and modes."""
+    """Tag SEARCH, LOAD CSV, IN TRANSACTIONS, LET, FILTER, FOR, FINISH, INSERT, OFFSET, path selectors and modes."""
     types = row.types
     for i, kind in enumerate(types):
         if kind != "IDENT" or row.type(i - 1) == "DOT":
@@ -128,7 +128,7 @@ def tag_clauses(row: Retagger) -> None:
 
 
 def _search(row: Retagger, i: int, _: str) -> None:
-    """``SEARCH n IN (VECTOR INDEX i FOR ...) SCORE AS s``."""
+    """Tag the keywords in ``SEARCH n IN (VECTOR INDEX i FOR ...) SCORE AS s``."""
     if not (
         row.type(i + 2) == "IN"
         and row.type(i + 3) == "LPAR"
@@ -148,7 +148,7 @@ def _search(row: Retagger, i: int, _: str) -> None:
 
 
 def _load(row: Retagger, i: int, _: str) -> None:
-    """``LOAD CSV WITH HEADERS FROM url AS row FIELDTERMINATOR ';'``."""
+    """Tag the keywords in ``LOAD CSV WITH HEADERS FROM url AS row FIELDTERMINATOR ';'``."""
     if row.word(i + 1) != "CSV":
         return
     types = row.types
@@ -159,7 +159,7 @@ def _load(row: Retagger, i: int, _: str) -> None:
         j += 2
     if row.word(j) == "FROM":
         types[j] = "FROM"
-    # The terminator follows the variable, and that the only AS outside brackets.
+    # FIELDTERMINATOR follows ``AS variable``; find that AS at the clause's own bracket depth.
     while j < len(types) and not (types[j] == "AS" and row.parent[j] == row.parent[i]):
         j += 1
     if row.word(j + 2) == "FIELDTERMINATOR" and row.type(j + 3) == "STRING":
@@ -167,7 +167,7 @@ def _load(row: Retagger, i: int, _: str) -> None:
 
 
 def _transactions(row: Retagger, i: int, _: str) -> None:
-    """``} IN 4 CONCURRENT TRANSACTIONS OF 10 ROWS ON ERROR CONTINUE REPORT STATUS AS s``."""
+    """Tag the keywords in ``} IN 4 CONCURRENT TRANSACTIONS OF 10 ROWS ON ERROR CONTINUE REPORT STATUS AS s``."""
     if not any(row.type(j) == "IN" and row.type(j - 1) == "RBRACE" for j in range(max(0, i - 4), i)):
         return
     types = row.types
@@ -187,12 +187,12 @@ def _transactions(row: Retagger, i: int, _: str) -> None:
 
 
 def _begins_clause(row: Retagger, i: int) -> bool:
-    """Whether a word at ``i`` stands where a clause may begin: first, after ``{``, or right behind an operand."""
+    """Return whether a clause can start at ``i``: at the beginning, or after ``{``, UNION or an operand."""
     return i == row.start() or row.before(i) in ("LBRACE", "UNION", "ALL") or _behind_operand(row, i)
 
 
 def _behind_operand(row: Retagger, i: int) -> bool:
-    """Whether an operand ends right before ``i``; a wildcard label does, where a modulo does not."""
+    """Return whether an operand ends just before ``i``. ``%`` counts if it is a label wildcard, not a modulo."""
     before = row.before(i)
     wildcard = before == "PERCENT" and row.type(i - 2) in ("COLON", "BANG", "AMP", "BAR", "ISLABELED")
     return wildcard or before in _ENDS_OPERAND
@@ -233,7 +233,7 @@ def _is_key(row: Retagger, i: int) -> bool:
 
 
 def _selector(row: Retagger, i: int, word: str) -> None:
-    """ANY, ALL, SHORTEST before a path: where one may begin, and before ``(`` or SHORTEST."""
+    """Tag ANY, ALL or SHORTEST if it is the selector of a path pattern."""
     if row.type(i - 1) not in _BEFORE_PATH:
         return
     j = i + 1
@@ -248,7 +248,7 @@ def _selector(row: Retagger, i: int, word: str) -> None:
     if row.word(j) == "SHORTEST" and word != "SHORTEST":
         row.types[i] = word
     elif row.type(j) == "LPAR" and row.node_like(j):
-        # In a list of expressions `any(x)` is a function: only a relationship behind makes it a path there.
+        # In an expression list, `any(x)` is a function call unless a relationship follows.
         if row.type(i - 1) == "MATCH" or j > i + 1 or word == "SHORTEST" or row.opens_pattern(j):
             row.types[i] = word
     elif row.word(j) in _PATH_MODES:
@@ -279,7 +279,7 @@ def _match_mode(row: Retagger, i: int, word: str) -> None:
         row.types[i], row.types[i + 1] = word, "ELEMENTS"
 
 
-# --- known, and refused
+# --- recognised but unsupported syntax
 
 
 def _refuse(row: Retagger, i: int, what: str, hint: str | None = None) -> None:
@@ -310,7 +310,7 @@ def _normalized(row: Retagger, i: int, _: str) -> None:
 
 
 def refuse_conditional(row: Retagger) -> None:
-    """``WHEN ... THEN { } ELSE { }`` as a query."""
+    """Reject a conditional query, ``WHEN ... THEN { } ELSE { }``, as unsupported."""
     if row.type(row.start()) == "WHEN":
         _refuse(row, row.start(), "A query that begins with WHEN", "CASE chooses between values.")
 
@@ -347,4 +347,4 @@ CONTEXTUAL: Final = frozenset(
     "NONE SINGLE REDUCE EXISTS COUNT COLLECT SHORTESTPATH ALLSHORTESTPATHS RELATIONSHIPS ELEMENTS "
     "VECTOR FULLTEXT RANGE TEXT POINT LOOKUP".split()
 ) | frozenset(_TAGS)
-"""Words that are keywords in some place: as names they are safe between backticks."""
+"""All contextual keywords. The printer quotes them with backticks when they are used as names."""

@@ -1,8 +1,8 @@
-"""Why a text is no statement, said so that its writer learns from it.
+"""Build helpful messages for syntax errors.
 
-The parser stops at a token that its state has no action for. From that state the terminals that it would have taken
-are worked out, put into words, and compared with what stands there: a misspelt keyword, a reserved word as a name, a
-habit from SQL or another language.
+The parser stops at a token for which its state has no action. This module computes the terminals that were expected
+there, describes them, and checks for common causes: a misspelt keyword, a reserved word used as a name, or syntax from
+SQL or another language.
 """
 
 from __future__ import annotations
@@ -77,7 +77,7 @@ _FOREIGN: Final = {
 
 
 def accepted(stack: Sequence[int], tables: Tables) -> set[str]:
-    """The terminals that the automaton would take with these states on its stack: each is tried, nothing is built."""
+    """Return the terminals that the parser would accept with this state stack, by simulating each one."""
     return {terminal for terminal in tables.actions[stack[-1]] if _takes(stack, tables, terminal)}
 
 
@@ -98,7 +98,7 @@ def _takes(stack: Sequence[int], tables: Tables, terminal: str) -> bool:
 
 
 def in_words(expected: Collection[str]) -> str:
-    """Terminals as a person says them, at most nine: "an operator, `,` or the end"."""
+    """Describe expected terminals, as in "an operator, `,` or the end"; return "" if there are too many."""
     rest = set(expected)
     words: list[str] = []
     if {"INT", "STRING", "CASE"} <= rest:
@@ -122,14 +122,14 @@ def in_words(expected: Collection[str]) -> str:
 
 
 def _order(word: str) -> tuple[int, str]:
-    """Names first, then symbols, then keywords, the end last."""
+    """Return a sort key that orders names, symbols, keywords and finally the end of input."""
     if word == "the end":
         return 3, word
     return (0 if word.startswith("a ") else 1 if word.startswith("`") else 2), word
 
 
 def unexpected(text: str, tokens: Sequence[Token], token: Any, expected: set[str]) -> MemQLSyntaxError:
-    """The error for a statement whose parse stopped at ``token``, or at its end where that is none of ours."""
+    """Build the error for an unexpected ``token``, or for the end of input if it is not a ``Token``."""
     if not tokens:
         return MemQLSyntaxError(
             "There is no statement here.", span=Span(0, 0), hint="Write one, such as RETURN 1.", gqlstatus="42I03"
@@ -157,7 +157,7 @@ def unexpected(text: str, tokens: Sequence[Token], token: Any, expected: set[str
 
 
 def _in_relationship(tokens: Sequence[Token], place: int) -> bool:
-    """Whether the error stands in a relationship's brackets or arrow."""
+    """Return whether the token at ``place`` is inside a relationship's brackets or arrow."""
     if place < 1:
         return False
     before = tokens[place - 1].type
@@ -167,7 +167,7 @@ def _in_relationship(tokens: Sequence[Token], place: int) -> bool:
 
 
 def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -> str | None:
-    """What was meant, where what stands there shows it."""
+    """Return a hint if the unexpected token matches a common mistake."""
     token = tokens[place]
     before = tokens[place - 1] if place else None
     kind, word = token.type, token.value.upper()
@@ -196,7 +196,7 @@ def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -
         return "After IS come NULL, NOT NULL, :: with a type, or LABELED with a label."
     if kind in ("IDENT", "FNAME"):
         return did_you_mean_keyword(token.value, expected, _WORDS) or _FOREIGN.get(word)
-    # In capitals it was meant as the keyword, and something before it is missing.
+    # An upper-case word was probably meant as a keyword, with something missing before it.
     if kind in RESERVED and "IDENT" in expected and kind != "NULL" and token.value != word:
         if closest(word, expected) is None:
             return f"{word} is a reserved word: as a name it stands between backticks, `{token.value}`."
@@ -204,7 +204,7 @@ def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -
 
 
 def _parenthesised_list(tokens: Sequence[Token], place: int) -> bool:
-    """Whether a comma stands in parentheses that follow IN."""
+    """Return whether the comma at ``place`` is inside ``IN (...)``."""
     depth = 0
     for i in range(place - 1, 0, -1):
         kind = tokens[i].type

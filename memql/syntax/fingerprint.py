@@ -1,15 +1,15 @@
-"""The second level's key: a statement with its literals lifted to parameters, and its white space and comments plain.
+"""Compute the second-level plan cache key: lift literals to parameters and normalise whitespace and comments.
 
-One regular expression walks the text. A literal is lifted where it surely stands in a value's place and decides nothing
-about the plan: after a comparison operator, as a value in a property map, after ``SET x.y =``. Left alone is everything
-in RETURN and WITH, inside their brackets too (a column's name is its text), ORDER BY, SKIP, LIMIT, pattern lengths,
-procedure calls, CASE and whatever else is not on that list: a literal that stays only means another entry in the cache.
-Outside the items of RETURN and WITH a run of white space and comments becomes one space, or none.
+One regular expression scans the text. A literal is lifted only where it is certainly a value and cannot affect the
+plan: after a comparison operator, in a property map, or after ``SET x.y =``. All others stay, which at worst costs
+another cache entry. That includes everything inside RETURN and WITH items (their text is the column name), ORDER BY,
+SKIP, LIMIT, pattern lengths, procedure calls and CASE. Outside those items, each run of whitespace and comments
+collapses to at most one space.
 
-The key is MemQL again: lifted literals become parameters whose names no user can write unquoted (`` `  0i` ``), so the
-key parses and plans like any text. A plan depends on a lifted literal's type, so the type is part of the name.
+The key is valid MemQL and is parsed and planned like any statement. Lifted literals get parameter names that cannot be
+written unquoted (`` `  0i` ``). A plan depends on the literal's type, so the name includes the type.
 
-Spans of a plan made from a key point into the key; ``in_text`` leads them back.
+Spans in such a plan refer to the key; ``in_text`` maps them back to the original text.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ from memoradb.core.spans import Span
 from memoradb.core.values import INTEGER_MAX, Value
 
 PREFIX: Final = "  "
-"""What names of lifted literals begin with: two spaces."""
+"""Prefix of the parameter names of lifted literals."""
 
 
 class Fingerprint(Struct, frozen=True):
-    """``key`` with ``parameters`` in place of literals means the same as the text."""
+    """A normalised statement: running ``key`` with ``parameters`` is equivalent to running the original text."""
 
     key: str
     parameters: Mapping[str, Value]
@@ -54,13 +54,13 @@ _LIFTING: Final = frozenset(("MATCH", "WHERE", "SET", "CREATE", "MERGE"))
 _PROJECTING: Final = frozenset(("RETURN", "WITH"))
 _CLOSED: Final = "()[]{},"
 _DECISIVE: Final = frozenset(("0", "1"))
-"""Left alone after what may be a count: one that is compared with them need not be counted to its end."""
+"""Literals that are not lifted when compared with a count, so that ``count_to_exists`` can still apply."""
 _COUNTS: Final = ("}", "])")
-"""How ``COUNT { ... }`` and the size of a comprehension end."""
+"""The closing characters of ``COUNT { ... }`` and ``size([...])``."""
 
 
 class _Walk:
-    """One pass over a text. ``edits`` are what was replaced, as (start, end, replacement length), where asked for."""
+    """The state of one scan. If given, ``edits`` receives (start, end, new length) for each replacement."""
 
     __slots__ = ("around", "clause", "depth", "edits", "items", "parameters", "text", "touched")
 
@@ -68,18 +68,18 @@ class _Walk:
         self.text = text
         self.clause = ""
         self.depth = 0
-        """How many brackets the clause stands in."""
+        """Bracket depth at which the current clause started."""
         self.around: list[tuple[str, int]] = []
-        """The clause, and its depth, around each open bracket."""
+        """The enclosing clause and its depth, for each open bracket."""
         self.items = 0
-        """How many open brackets stand in a projection's items."""
+        """Number of open brackets inside projection items."""
         self.parameters: dict[str, Value] = {}
         self.touched = -1
-        """Where the last keyword of a projection ends: white space right behind it is no part of a column's name."""
+        """End offset of the last clause keyword; whitespace directly after it is not part of a column name."""
         self.edits = edits
 
     def replace(self, found: re.Match[str]) -> str:
-        """What the key has in a piece's place."""
+        """Return the text that replaces one regex match in the key."""
         kind = found.lastgroup
         if kind == "skip":
             new = self._skip(found)
@@ -101,13 +101,13 @@ class _Walk:
         return new
 
     def _enter(self, found: re.Match[str], word: str) -> None:
-        # A WHERE or MATCH inside an item of RETURN is part of a column's name, and so is a CASE.
+        # Keywords nested in a projection item, and CASE, are part of a column name and start no clause.
         if self.items or (word == "CASE" and self.clause in _PROJECTING):
             return
         self.clause, self.depth, self.touched = word, len(self.around), found.end()
 
     def _skip(self, found: re.Match[str]) -> str:
-        """One space, or none beside a bracket or comma; inside an item of a projection the text as it stands."""
+        """Collapse whitespace to one space, or none next to a bracket or comma; keep it inside projection items."""
         text, end = self.text, found.end()
         if self.clause not in _PROJECTING:
             return "" if text[found.start() - 1] in _CLOSED or text[end : end + 1] in _CLOSED else " "
@@ -158,7 +158,7 @@ _NEXT: Final = re.compile(
 
 
 def fingerprint(text: str) -> Fingerprint:
-    r"""The key of ``text`` and the values lifted out of it.
+    r"""Return the cache key of ``text`` and the literal values lifted from it.
 
     >>> fingerprint("MATCH (n {id: 7}) WHERE n.x = 'a' RETURN 1").parameters
     {'  0i': 7, '  1s': 'a'}
@@ -170,16 +170,16 @@ def fingerprint(text: str) -> Fingerprint:
 
 
 def in_text(text: str, span: Span) -> Span:
-    """Where in ``text`` a span of its fingerprint's key stands. Walks the text again."""
+    """Map a span in the fingerprint key back to ``text``, by scanning the text again."""
     return places_in_text(text)(span)
 
 
 def places_in_text(text: str) -> Callable[[Span], Span]:
-    """``in_text`` for many spans of one text: it is walked once."""
+    """Return a function that maps key spans back to ``text``, scanning the text only once."""
     edits: list[tuple[int, int, int]] = []
     key = _PIECE.sub(_Walk(text, edits).replace, text)
     dropped = len(key) - len(key.lstrip())
-    starts, offsets = [], []  # of each edit: where it begins in the key, and what to add to key offsets from its end on
+    starts, offsets = [], []  # per edit: its start in the key, and the shift for key offsets after it
     shift = 0
     for start, end, length in edits:
         starts.append(start - shift)

@@ -1,4 +1,4 @@
-"""Parser reductions to clauses, queries and schema commands: the rest of the grammar's rules."""
+"""Parser actions that build the nodes for clauses, queries and schema commands."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from .tokens import Token
 
 
 class Lower(LowerExpressions):
-    """All rules; ``text`` is what the spans point into."""
+    """Provides one action per grammar rule; ``text`` is the source being parsed."""
 
     def __init__(self) -> None:
         self.text = ""

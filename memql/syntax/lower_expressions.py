@@ -1,7 +1,7 @@
-"""Parser reductions to expressions: one method for each rule of the grammar's expression part.
+"""Parser actions that build expression and pattern nodes, one method per grammar rule.
 
-Lark calls a method as soon as its rule is complete, so no tree is built in between. Children are tokens, nodes made
-before, or None where an optional part is missing.
+The parser calls a method when it reduces the rule, so there is no intermediate parse tree. Each child is a token, a
+node built earlier, or None for an omitted optional part.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ _ESCAPE: Final = re.compile(
 
 
 def span_of(children: list[Any]) -> Span:
-    """From the first child's start to the last one's end."""
+    """Return the span from the start of the first child to the end of the last."""
     start = end = -1
     for child in children:
         found = _span(child)
@@ -64,27 +64,27 @@ def _span(child: Any) -> Span | None:
 
 
 def nodes(children: list[Any]) -> tuple[Any, ...]:
-    """The children that are neither tokens nor missing."""
+    """Return the children that are neither tokens nor None."""
     return tuple(c for c in children if c is not None and not isinstance(c, Token))
 
 
 def tokens(children: list[Any], *types: str) -> list[Token]:
-    """The children that are tokens of these types."""
+    """Return the children that are tokens of the given types."""
     return [c for c in children if isinstance(c, Token) and c.type in types]
 
 
 def variable_of(token: Token) -> e.Variable:
-    """A name as a variable."""
+    """Build a ``Variable`` from an identifier token."""
     return e.Variable(name_of(token), span=Span(token.start_pos, token.end_pos))
 
 
 def unescape(token: Token) -> str:
-    """A string token's text."""
+    """Return the value of a string token, with quotes removed and escapes decoded."""
 
     def character(found: re.Match[str]) -> str:
         code = found.group(1)
         if code[0] in "uU" and len(code) > 1:
-            if len(code) == 11:  # a surrogate pair, as JSON and Java write what is beyond 16 bits
+            if len(code) == 11:  # a UTF-16 surrogate pair, as written by JSON and Java
                 high, low = int(code[1:5], 16), int(code[7:], 16)
                 return chr(0x10000 + ((high - 0xD800) << 10) + (low - 0xDC00))
             number = int(code[1:], 16)
@@ -118,7 +118,7 @@ def _bad_escape(token: Token, found: re.Match[str]) -> MemQLSyntaxError:
 
 
 class LowerExpressions:
-    """The expression rules."""
+    """The parser actions for expressions and patterns."""
 
     # --- literals and names
 
@@ -178,7 +178,7 @@ class LowerExpressions:
         return Labeled(c[1], "NOT" in c[0].value.upper().split(), span_of(c))
 
     def type_name(self, c: list[Any]) -> tuple[str, Span]:
-        """A type as written, in capitals with single spaces, and where it stands."""
+        """Return the type name, in upper case with single spaces, and its span."""
         parts: list[str] = []
         spans: list[Any] = []
         for child in c:
@@ -393,7 +393,7 @@ class LowerExpressions:
 
 
 def parameter_name(token: Token) -> str:
-    """The name that a parameter token writes."""
+    """Return the name of a parameter token, without the dollar sign and backticks."""
     name = token.value[1:]
     return name[1:-1].replace("``", "`") if name[0] == "`" else name
 

@@ -1,7 +1,8 @@
-"""Tokens to syntax trees: an LALR(1) automaton over the saved tables.
+"""A table-driven LALR(1) parser (Aho, Lam, Sethi and Ullman, 4.6).
 
-Each reduction calls a method of ``Lower`` at once, so no parse tree is built in between. The automaton is textbook
-(Aho, Lam, Sethi and Ullman, 4.6); what it does with a production's children is prepared when that is first reduced.
+Lark generates the tables at build time. This module runs them itself, because importing Lark would slow down startup.
+Each reduction calls a method of ``Lower`` directly, so there is no intermediate parse tree. The action for a production
+is prepared when it is first reduced.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ Build = Callable[[list[Any]], Any]
 
 
 class Automaton:
-    """The parser of one thread: its callbacks hold the text at hand."""
+    """The LALR(1) driver. Each thread needs its own, because the actions hold the current source text."""
 
     def __init__(self) -> None:
         self._tables = load()
@@ -34,15 +35,15 @@ class Automaton:
         self._reductions = Numbered(self._reduction)
 
     def _reduction(self, number: int) -> tuple[int, str, Build]:
-        """Of a production: how many children it has, what it makes, and what makes that."""
+        """Return a production's length, left-hand side and action."""
         rule = self._tables.rules[number]
         return rule.length, rule.origin, _build(rule, self._lower)
 
     def run(self, tokens: list[Token], text: str) -> ast.Statement:
-        """The statement that ``tokens`` of ``text`` make.
+        """Parse ``tokens``, which were lexed from ``text``, into a statement.
 
         Raises:
-            MemQLSyntaxError: at the first token that continues nothing.
+            MemQLSyntaxError: at the first unexpected token.
         """
         self._lower.text = text
         tables, reductions = self._tables, self._reductions
@@ -77,7 +78,7 @@ class Automaton:
 
 
 def _build(rule: Rule, lower: Lower) -> Build:
-    """What a reduction does with the children of its production."""
+    """Return the action that builds a production's value from its children."""
     make: Build = _hand_on if rule.method is None else getattr(lower, rule.method, _hand_on)
     if rule.single:
         make = _single(make)
@@ -93,7 +94,7 @@ def _hand_on(children: list[Any]) -> list[Any]:
 
 
 def _append(children: list[Any]) -> list[Any]:
-    """A repetition and what follows it: the list grows in place, for it is nobody else's."""
+    """Extend the list of a repetition in place; it has no other owner."""
     found, *more = children
     found += more
     return found
@@ -104,7 +105,7 @@ def _single(make: Build) -> Build:
 
 
 def _arranged(make: Build, inline: frozenset[int], missing: list[int]) -> Build:
-    """``make`` on children of which some are lists to be taken apart, and where Nones stand for what was left out."""
+    """Wrap ``make`` to splice in the ``inline`` child lists and insert None for omitted optional parts."""
     last = missing[-1]
 
     def build(children: list[Any]) -> Any:
@@ -143,11 +144,11 @@ def _run(tokens: list[Token], text: str) -> ast.Statement:
 
 
 def parse(text: str) -> ast.Statement:
-    """One statement's syntax tree.
+    """Parse one statement into its syntax tree.
 
     Raises:
-        MemQLSyntaxError: the text is no statement; located.
-        QueryTooComplex: too long or nested too deep.
+        MemQLSyntaxError: the text is not a valid statement; the error carries the position.
+        QueryTooComplex: the statement is too long or too deeply nested.
     """
     try:
         return _run(retag(tokenize(text)), text)

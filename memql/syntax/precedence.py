@@ -152,7 +152,7 @@ def _suffixed(operand: Expression, item: Item) -> Expression:
 
 
 def _signed(sign: Token, operand: Expression) -> Expression:
-    """A sign and its operand; with a number literal they are one, so that the least integer can be written."""
+    """Apply a unary sign. A minus is folded into a number literal so that the minimum integer can be written."""
     span = Span(sign.start_pos, operand.span.end)
     if sign.type == "MINUS" and isinstance(operand, e.Literal) and type(operand.value) in (int, float):
         return e.Literal(-operand.value, span=span)
@@ -160,7 +160,7 @@ def _signed(sign: Token, operand: Expression) -> Expression:
 
 
 def climb(items: list[Item]) -> Expression:
-    """The tree of a flat expression."""
+    """Build an expression tree from a flat list of operands and operators."""
     if len(items) == 1 and not isinstance(items[0], (Token, Typed, Labeled)):
         return items[0]
     climber = _Climber(items)

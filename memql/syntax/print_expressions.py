@@ -1,4 +1,4 @@
-"""Expressions, patterns and names back to text; ``printer`` says what for."""
+"""Format expressions, patterns and names as canonical MemQL; see ``printer`` for the guarantees."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from .tokens import RESERVED
 _NAME: Final = re.compile(r"[^\W\d]\w*")
 _PARAMETER: Final = re.compile(r"\w+")
 _LIKE_A_COMPREHENSION: Final = re.compile(r"(?:[^\W\d]\w*|`(?:[^`]|``)*`) IN ")
-"""How a list may not begin: ``[x IN y, z]`` would be a comprehension."""
+"""Matches a first list item that needs parentheses: ``[x IN y, z]`` would parse as a comprehension."""
 
-# Tiers as in precedence.py, and above them what can take a dot or brackets behind it.
+# The precedence tiers of precedence.py, plus one for operands that can take a dot or subscript.
 _OR, _XOR, _AND, _NOT, _COMPARE, _PREDICATE, _ADD, _MULTIPLY, _POWER, _SIGN, _POSTFIX = range(1, 12)
 _TIERS: Final = {
     "OR": _OR, "XOR": _XOR, "AND": _AND,
@@ -31,7 +31,7 @@ _TIERS: Final = {
 
 
 def print_name(name: str) -> str:
-    """A variable's or index's name: between backticks where it is no plain word, or one that may be a keyword.
+    """Format a variable or index name, quoting it if it is not an identifier or could be a keyword.
 
     >>> print_name("person"), print_name("first name"), print_name("match"), print_name("any")
     ('person', '`first name`', '`match`', '`any`')
@@ -41,17 +41,17 @@ def print_name(name: str) -> str:
 
 
 def print_map_key(name: str) -> str:
-    """A label, type or map key: only reserved words need backticks there."""
+    """Format a label, type or map key; contextual keywords need no quoting there."""
     return name if _NAME.fullmatch(name) and name.upper() not in RESERVED else _quoted(name)
 
 
 def print_property_key(name: str) -> str:
-    """A name after a dot: any word is one."""
+    """Format a name that follows a dot; keywords need no quoting there."""
     return name if _NAME.fullmatch(name) else _quoted(name)
 
 
 def print_procedure_name(name: str) -> str:
-    """A dotted name; each part between backticks where it must be."""
+    """Format a dotted name, quoting each part as needed."""
     first, *rest = name.split(".")
     return ".".join((print_name(first), *map(print_property_key, rest)))
 
@@ -64,7 +64,7 @@ def _quoted(name: str) -> str:
 
 
 def print_expression(expr: e.Expression) -> str:
-    """The expression as canonical MemQL.
+    """Format an expression as canonical MemQL.
 
     >>> from .parser import parse_expression
     >>> print_expression(parse_expression("(a+ (b*c)) *-d[ 0 ]"))
@@ -74,7 +74,7 @@ def print_expression(expr: e.Expression) -> str:
 
 
 def _print(expr: e.Expression, least: int) -> str:
-    """``expr`` in a place for operators of tier ``least`` and tighter; in parentheses where it is looser."""
+    """Format ``expr``, in parentheses if its precedence is lower than ``least``."""
     text, tier = _text(expr)
     return text if tier >= least else f"({text})"
 
@@ -138,7 +138,7 @@ def _text(expr: e.Expression) -> tuple[str, int]:
             fold = f"{print_name(accumulator.name)} = {print_expression(initial)}"
             return f"reduce({fold}, {_iteration(variable, source, None)} | {print_expression(step)})", _POSTFIX
         case e.PatternExpression(pattern):
-            # An arrow or a minus behind it would go on with the pattern: it stands in parentheses before operators.
+            # Low precedence forces parentheses, or a following arrow or minus would continue the pattern.
             return print_path(pattern), _NOT if pattern.selector is None else _POSTFIX
         case e.SubqueryExpression():
             return _subquery(expr), _POSTFIX
@@ -166,9 +166,9 @@ def _parameter(name: str) -> str:
 
 
 def _subject(expr: e.Expression) -> str:
-    """What a dot, bracket or colon follows.
+    """Format the operand before a dot, subscript or colon.
 
-    A label test would take the dot's part for its own; after a number or a keyword a bracket reads otherwise.
+    Label tests, CASE and non-string literals are parenthesised, because the suffix would otherwise parse differently.
     """
     closed = not isinstance(expr, (e.HasLabels, e.Case)) and not (
         isinstance(expr, e.Literal) and not isinstance(expr.value, str)
@@ -182,7 +182,7 @@ def _signed(operator: str, operand: e.Expression) -> tuple[str, int]:
 
 
 def _right(operator: str, operand: e.Expression, tier: int) -> str:
-    """A right operand. After ``-`` and ``<`` a sign or bracket would look like an arrow: it goes in parentheses."""
+    """Format a right operand, in parentheses if it would form an arrow with a preceding ``-`` or ``<``."""
     text = _print(operand, tier)
     return f"({text})" if operator in "-<" and text[0] in "[-" else text
 
@@ -194,7 +194,7 @@ def _binary(operator: str, left: e.Expression, right: e.Expression) -> tuple[str
 
 def _function(expr: e.FunctionCall) -> str:
     first, *rest = expr.name.split(".")
-    # Words with a syntax of their own are functions again between backticks.
+    # Quoting makes a word with special syntax parse as an ordinary function name.
     special = first.upper() in _SPECIAL or first.upper() in RESERVED or not _NAME.fullmatch(first)
     name = ".".join((_quoted(first) if special else first, *map(print_property_key, rest)))
     inner = "*" if expr.star else _list(expr.arguments)
@@ -259,12 +259,12 @@ def _escape(found: re.Match[str]) -> str:
 
 
 def print_pattern_list(patterns: Iterable[p.PathPattern]) -> str:
-    """Patterns with commas between."""
+    """Format patterns as a comma-separated list."""
     return ", ".join(map(print_path, patterns))
 
 
 def print_path(path: p.PathPattern) -> str:
-    """One path pattern.
+    """Format a path pattern.
 
     >>> from .parser import parse_expression
     >>> print_path(parse_expression("(a)<-[ :T|S *1..3 ]-( :B{k:1} )").pattern)
@@ -354,7 +354,7 @@ def _quantifier(quantifier: p.Range | None) -> str:
 
 
 def print_labels(labels: p.LabelExpression) -> str:
-    """A label expression, without the colon before it."""
+    """Format a label expression without its leading colon."""
     match labels:
         case p.LabelOr(operands):
             return "|".join(_label(o, p.LabelOr) for o in operands)
@@ -377,5 +377,5 @@ def _label(labels: p.LabelExpression, *looser: type) -> str:
 
 
 def _label_test(labels: p.LabelExpression) -> str:
-    """After an expression: alternatives in parentheses, as a bar may end a comprehension's condition there."""
+    """Format the labels of a predicate. A disjunction is parenthesised, since ``|`` also delimits comprehensions."""
     return _label(labels, p.LabelOr)

@@ -1,14 +1,12 @@
-"""Syntax trees back to text: statements, clauses and schema commands.
+"""Format statements, clauses and schema commands as canonical MemQL.
 
-``print_statement`` and ``print_expression`` give canonical MemQL: keywords in capitals, one clause a line at the top,
-one space between words, parentheses only where the tree needs them, names between backticks only where they must be.
-The law is that parsing the text gives the same tree, up to spans::
+The output has upper-case keywords, one top-level clause per line, single spaces, and parentheses and backticks only
+where needed. Parsing it gives the same tree, apart from spans::
 
     parse(print_statement(statement)) == statement
 
-A tree that no text gives (a float that is infinite, a sign before a number literal) has no such text: ``ValueError``
-or its nearest equivalent. A projection item without an alias is printed as it was written, since its text is the name
-of its column.
+A tree that the parser cannot produce (an infinite float, a minus applied to a number literal) raises ``ValueError`` or
+prints as its nearest equivalent. A projection item without an alias keeps its source text, which is its column name.
 """
 
 from __future__ import annotations
@@ -32,7 +30,7 @@ __all__ = ["print_expression", "print_name", "print_path", "print_query", "print
 
 
 def print_statement(statement: a.Statement) -> str:
-    """The statement as canonical MemQL.
+    """Format a statement as canonical MemQL.
 
     >>> from .parser import parse
     >>> print(print_statement(parse("match (n :A)where n.x>1 return n.x as x limit 3")))
@@ -53,7 +51,7 @@ def _as_of(as_of: a.AsOf) -> str:
 
 
 def print_query(query: a.Query, separator: str = "\n") -> str:
-    """A query; ``separator`` stands between its clauses."""
+    """Format a query, joining its clauses with ``separator``."""
     match query:
         case a.SingleQuery(clauses):
             return separator.join(print_clause(c) for c in clauses)
@@ -68,7 +66,7 @@ def _braced(query: a.Query) -> str:
 
 
 def print_clause(clause: a.Clause) -> str:
-    """One clause, on one line."""
+    """Format a clause on a single line."""
     match clause:
         case a.Match():
             return _match(clause)

@@ -1,13 +1,13 @@
-"""Token types decided by context, before the parser sees them.
+"""Refine token types by context before parsing.
 
-A grammar that is LALR(1) cannot tell a parenthesised expression from a pattern, a list from a comprehension, or a
-keyword from a name. With all tokens at hand and brackets matched, looking ahead is free:
+An LALR(1) grammar cannot distinguish a parenthesised expression from a pattern, a list from a comprehension, or a
+keyword from a name. With all tokens available and brackets matched, arbitrary lookahead is cheap:
 
 * a reserved word is a name after a dot, in a label position, after AS, and as a map key;
-* ``(`` opens a pattern (LPAT) when its content looks like a node and a relationship follows its match;
-* ``[`` opens a list comprehension (LCOMP) before ``x IN``, a pattern comprehension (PCOMP) before a pattern with a bar;
-* the last top-level ``|`` of a comprehension is its bar, others are "or" between labels (LOR);
-* a dotted name before ``(`` is one function name (FNAME); ``any(x IN`` is a quantifier, ``reduce(a =`` a fold;
+* ``(`` opens a pattern (LPAT) if its content looks like a node and a relationship follows the ``)``;
+* ``[`` opens a list comprehension (LCOMP) before ``x IN``, a pattern comprehension (PCOMP) before a pattern and ``|``;
+* the last top-level ``|`` of a comprehension starts its projection, and the others are label disjunctions (LOR);
+* a dotted name before ``(`` is one function name (FNAME); ``any(x IN`` is a quantifier and ``reduce(a =`` a fold;
 * ``EXISTS {`` is a subquery unless the braces hold a map projection;
 * words of schema commands, SEARCH, LOAD CSV, IN TRANSACTIONS and GQL are keywords only there (``contextual``).
 """
@@ -31,7 +31,7 @@ _QUANTIFIERS: Final = frozenset(("ANY", "ALL", "NONE", "SINGLE"))
 
 
 class Retagger:
-    """One statement's tokens; ``types`` is what they will be."""
+    """Retags the tokens of one statement; ``types`` holds the new type of each token."""
 
     def __init__(self, tokens: list[Token]) -> None:
         self.tokens = tokens
@@ -61,28 +61,28 @@ class Retagger:
         return match, parent
 
     def type(self, i: int) -> str | None:
-        """The type at ``i``, None outside the statement."""
+        """Return the type of token ``i``, or None if ``i`` is out of range."""
         return self.types[i] if 0 <= i < len(self.types) else None
 
     def start(self) -> int:
-        """Where the statement itself begins: after CYPHER, EXPLAIN or PROFILE with VERBOSE, and after AS OF."""
+        """Return the index where the statement body starts, after CYPHER, EXPLAIN, PROFILE, VERBOSE and AS OF."""
         if self._begin is not None:
             return self._begin
         return next((i for i, kind in enumerate(self.types) if kind not in _PREFIX), 0)
 
     def begin(self, i: int) -> None:
-        """The statement begins at ``i``: what stands before it has been read."""
+        """Record that the statement body starts at token ``i``."""
         self._begin = i
 
     def before(self, i: int) -> str | None:
-        """The type of the token before ``i``, past those that were joined to another."""
+        """Return the type of the token before ``i``, skipping merged tokens."""
         i -= 1
         while i >= 0 and self.types[i] is None:
             i -= 1
         return self.type(i)
 
     def word(self, i: int) -> str:
-        """The text at ``i`` in capitals; empty for anything but a plain word."""
+        """Return the text of token ``i`` in upper case, or "" if it is not an unquoted word."""
         if not 0 <= i < len(self.tokens):
             return ""
         value = self.tokens[i].value
@@ -94,7 +94,7 @@ class Retagger:
     # --- passes
 
     def run(self) -> list[Token]:
-        """All passes; tokens whose type is None have been joined to their neighbours."""
+        """Run all passes and return the tokens, omitting the merged ones, whose type is None."""
         tag_prefix(self)
         self._names()
         self._operators()
@@ -113,7 +113,7 @@ class Retagger:
         return out
 
     def _map_key(self, i: int) -> bool:
-        """Whether the word at ``i`` is a key in braces: ``{key:`` or ``, key:``."""
+        """Return whether token ``i`` is a map key: ``{key:`` or ``, key:``."""
         return (
             self.type(i + 1) == "COLON"
             and self.type(i - 1) in ("LBRACE", "COMMA")
@@ -139,12 +139,12 @@ class Retagger:
                     types[i] = "IDENT"
 
     def _in_type_list(self, i: int) -> bool:
-        """Whether ``i`` stands in the brackets of a relationship."""
+        """Return whether token ``i`` is inside the brackets of a relationship pattern."""
         opening = self.parent[i]
         return self.type(opening) == "LSQB" and self.type(opening - 1) == "MINUS"
 
     def _operators(self) -> None:
-        """Words of one operator become one token: IS NULL, STARTS WITH."""
+        """Merge multi-word operators such as IS NULL and STARTS WITH into single tokens."""
         types = self.types
         for i, kind in enumerate(types):
             if kind == "IS":
@@ -176,7 +176,7 @@ class Retagger:
                 types[i + 1] = "ALL"
 
     def _type_brackets(self, i: int) -> None:
-        """``LIST<LIST<INTEGER>>`` after IS: its closing brackets are no "greater than"."""
+        """Tag the ``>`` in a type such as ``LIST<LIST<INTEGER>>`` as a closing bracket, not a comparison."""
         first = i + 1 + (self.type(i + 1) == "NOT")
         if self.type(first) != "DCOLON" and self.word(first) != "TYPED":
             return
@@ -191,17 +191,17 @@ class Retagger:
                 if not depth and self.type(j + 1) not in ("BAR", "LOR"):
                     return
             elif kind in ("BAR", "LOR") and any(self.word(k) == "REQUIRE" for k in range(i)):
-                continue  # the alternatives of a constraint
+                continue  # a union type in a constraint
             elif kind not in ("IDENT", "NOT", "NULL"):
                 return
 
     def _is_label(self, i: int) -> bool:
-        """Whether the IS at ``i`` is GQL's colon: ``(n IS Person)``, ``-[IS KNOWS]->``."""
+        """Return whether the IS at ``i`` introduces a label, as in GQL's ``(n IS Person)`` and ``-[IS KNOWS]->``."""
         opening = i - 1 if self.type(i - 1) in ("LPAR", "LSQB") else i - 2
         return self.type(opening) in ("LPAR", "LSQB") and self.type(i + 1) in ("IDENT", "BANG", "PERCENT", "LPAR")
 
     def join(self, first: int, last: int) -> None:
-        """The token at ``first`` takes in those up to ``last``."""
+        """Extend the text and span of token ``first`` through token ``last``."""
         token = self.tokens[first]
         token.value = " ".join(self.tokens[i].value for i in range(first, last + 1))
         token.end_pos = self.tokens[last].end_pos
@@ -209,7 +209,7 @@ class Retagger:
     # --- patterns
 
     def node_like(self, i: int) -> bool:
-        """Whether the parenthesis at ``i`` could hold a node pattern."""
+        """Return whether the parenthesis at ``i`` could hold a node pattern."""
         end = self.match[i]
         if end < 0:
             return False
@@ -223,7 +223,7 @@ class Retagger:
         return k == end or self.type(k) in ("COLON", "LBRACE", "PARAM", "WHERE")
 
     def opens_pattern(self, i: int) -> bool:
-        """Whether the parenthesis at ``i`` is a node that a relationship follows."""
+        """Return whether the parenthesis at ``i`` opens a node pattern followed by a relationship."""
         if self.type(i) not in ("LPAR", "LPAT") or not self.node_like(i):
             return False
         after = self.match[i] + 1
@@ -263,12 +263,12 @@ class Retagger:
                 if self.type(i - 1) == "IDENT" and before in _SUBQUERIES and not self._holds_projection(i):
                     types[i - 1] = "SUBQ"
             elif kind == "PARAM" and self.tokens[i].value[1:].upper() in ("ANY", "ALL") and self.type(i + 1) == "LPAR":
-                types[i] = "DOLLARANY"  # nowhere else does a parenthesis follow a parameter
+                types[i] = "DOLLARANY"  # a real parameter is never followed by a parenthesis
             elif kind in ("LPAR", "LPAT") and self.type(i - 1) == "IDENT" and self.match[i] >= 0:
                 self._function(i)
 
     def _holds_projection(self, i: int) -> bool:
-        """Whether the braces at ``i`` hold a map or map projection: ``count {x: 1}`` after a variable or label."""
+        """Return whether the braces at ``i`` hold a map or map projection, as in ``count {x: 1}``, not a subquery."""
         following = self.type(i + 1)
         return following in ("RBRACE", "DOT") or (
             following in ("IDENT", "STRING") and self.type(i + 2) in ("COLON", "COMMA", "RBRACE")
@@ -307,7 +307,7 @@ class Retagger:
                 return
             self._join_name(first, i - 1)
             self.types[first] = "FNAME"
-            self.types[i] = "LPAR"  # also where `f() - -(x)` has the look of a pattern
+            self.types[i] = "LPAR"  # even if it looks like a pattern, as in `f() - -(x)`
             for k in range(first + 1, i):
                 self.types[k] = None
 
@@ -344,13 +344,13 @@ class Retagger:
 
 
 def name_of(token: Token) -> str:
-    """The name that a token writes: without backticks, doubled ones single."""
+    """Return the name of an identifier token, with backtick quoting removed."""
     value = token.value
     return value[1:-1].replace("``", "`") if value[0] == "`" else value
 
 
 def retag(tokens: list[Token]) -> list[Token]:
-    """The tokens that the parser sees."""
+    """Check that brackets are balanced and return the tokens with their final types."""
     _check_brackets(tokens)
     return Retagger(tokens).run()
 

@@ -1,4 +1,4 @@
-"""Guesses for what was meant."""
+"""Spelling suggestions for error hints."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
 _CANDIDATES_MAX: Final = 2_000
-"""Names that are compared: enough for any vocabulary written by hand, quick for any other."""
+"""Maximum number of names to compare; bounds the time spent on very large, generated schemas."""
 
 
 def closest(name: str, candidates: Iterable[str]) -> str | None:
-    """The candidate most like ``name``, None where none is close.
+    """Return the candidate most similar to ``name``, or None if none is close.
 
     >>> closest("freind", ["friend", "person"])
     'friend'
@@ -27,19 +27,19 @@ def closest(name: str, candidates: Iterable[str]) -> str | None:
         return by_folded[folded]
     import difflib
 
-    # Of a short word a smaller part may differ: foo is not floor.
+    # Short words need a stricter cutoff, or "foo" would match "floor".
     found = difflib.get_close_matches(folded, by_folded, n=1, cutoff=0.7 if len(folded) > 3 else 0.8)
     return by_folded[found[0]] if found else None
 
 
 def did_you_mean(name: str, candidates: Iterable[str]) -> str | None:
-    """A hint sentence, or None."""
+    """Return a "Did you mean" hint for the closest candidate, or None."""
     best = closest(name, candidates)
     return None if best is None else f"Did you mean `{best}`?"
 
 
 def did_you_mean_keyword(word: str, expected: Collection[str], shown: Mapping[str, str]) -> str | None:
-    """A hint where a misspelt keyword stands in a keyword's place; ``shown`` says how terminals are written.
+    """Return a hint if ``word`` resembles an expected keyword; ``shown`` maps terminals to display text.
 
     >>> did_you_mean_keyword("START", {"STARTS", "RETURN"}, {"STARTS": "STARTS WITH"})
     'Did you mean STARTS WITH?'

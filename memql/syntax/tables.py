@@ -1,11 +1,11 @@
-"""The parser's tables: computed once by Lark from the grammar, kept as a file of lines.
+"""Generate the LALR(1) tables with Lark, store them in a text file and load them lazily.
 
-Computing takes a second and needs Lark. Reading takes a thousandth of one: a state and a production have a line each,
-which is taken apart when a statement first comes there, and few of them ever are. The file's name holds the grammar's
-hash. A wheel ships it in ``grammar/tables``, where ``hatch_build.py`` writes it, for an editable install too; where it
-is missing or of another grammar, it is computed and kept in the user's cache directory.
+Generating takes about a second; loading takes about a millisecond, because each state and production has its own line,
+decoded on first use. The file name contains a hash of the grammar. ``hatch_build.py`` writes the file to
+``grammar/tables`` for wheels and editable installs. If it is missing or stale, the tables are generated and saved in
+the user's cache directory.
 
-This module imports nothing of the package but the grammar's text, so that the build can load it alone.
+This module imports nothing from the package except the grammar, so that the build can load it standalone.
 """
 
 from __future__ import annotations
@@ -20,32 +20,34 @@ from pathlib import Path
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 FORMAT: Final = 4
-"""Part of the file's name: grows when its content changes its form."""
+"""Version of the file format, included in the file name. Increment it when the format changes."""
 
 END: Final = "$END"
-"""The terminal behind the last token."""
+"""The end-of-input terminal."""
 
 T = TypeVar("T")
 
 
 class Numbered(dict[int, T], Generic[T]):
-    """Things by their numbers, each made when it is first asked for; later ones cost what any dictionary does."""
+    """A dict with integer keys that computes and caches each value on first access."""
 
     def __init__(self, make: Callable[[int], T]) -> None:
         super().__init__()
         self._make = make
 
     def __missing__(self, number: int) -> T:
-        found = self[number] = self._make(number)  # two threads may both make it, and make the same
+        found = self[number] = self._make(number)  # a race is harmless: both threads compute the same value
         return found
 
 
 class Rule(NamedTuple):
-    """A production, as the parser reduces by it.
+    """A grammar production and the instructions for reducing it.
 
-    ``method`` of the lowering class takes the children; None: they are handed on as a list, which the rule around
-    takes apart. ``single``: a lone child stands for the rule itself. ``inline``: positions of children that are such
-    lists. ``missing``: how many Nones stand before each child, and behind the last, for optional parts left out.
+    Attributes:
+        method: the ``Lower`` method that receives the children; if None, they pass to the parent rule as a list.
+        single: an only child replaces the rule's node.
+        inline: the positions of children that are such lists and must be spliced in.
+        missing: the number of Nones to insert before each child, and after the last, for omitted optional parts.
     """
 
     origin: str
@@ -57,10 +59,10 @@ class Rule(NamedTuple):
 
 
 class Tables(NamedTuple):
-    """An LALR(1) automaton.
+    """The tables of an LALR(1) automaton.
 
-    ``actions[state][terminal]``: the next state, or -1 - r to reduce by rule r. ``gotos[state][origin]``: the state
-    after a reduction.
+    ``actions[state][terminal]`` is the state to shift to, or -1 - r to reduce by rule r. ``gotos[state][origin]`` is
+    the state after a reduction.
     """
 
     start: int
@@ -73,7 +75,7 @@ class Tables(NamedTuple):
 
 
 def build(grammar: str) -> str:
-    """Compute the tables, as the text of their file."""
+    """Generate the tables for ``grammar`` and return them in the file format."""
     from lark import Lark
 
     lark = Lark(grammar, parser="lalr", lexer="basic", maybe_placeholders=True, keep_all_tokens=True)
@@ -101,7 +103,7 @@ def build(grammar: str) -> str:
 
 
 def _reached(table: Any) -> list[Any]:
-    """The states in the order in which they are reached from the start: Lark's own order differs from run to run."""
+    """Return the states in breadth-first order; Lark's own order is not deterministic."""
     found = [table.start_states["start"]]
     seen = set(found)
     for state in found:
@@ -129,7 +131,7 @@ def _rule(rule: Any) -> Rule:
     return Rule(origin, len(rule.expansion), None if method is None else str(method), single, inline, missing)
 
 
-# --- lines
+# --- file format
 
 
 def _line_of_pairs(numbers: dict[str, int]) -> str:
@@ -153,7 +155,7 @@ def _rule_of_line(line: str) -> Rule:
 
 
 def parse_tables(text: str) -> Tables:
-    """What ``build`` wrote."""
+    """Return lazily decoded tables for the output of ``build``."""
     head, *lines = text.split("\n")
     start, end, states, productions = map(int, head.split())
     return Tables(
@@ -167,30 +169,30 @@ def parse_tables(text: str) -> Tables:
     )
 
 
-# --- where they are kept
+# --- loading and caching
 
 
 def _shipped(name: str) -> str:
-    """A file of the grammar's package, which may be in an archive; OSError where it is not there."""
+    """Read a file of the grammar package, which may be inside an archive; raise OSError if it is missing."""
     from memoradb import grammar
 
-    # As importlib.resources does it, which takes longer to import than all of this module to load the tables.
+    # Avoids importlib.resources, which takes longer to import than the tables take to load.
     loader: Any = grammar.__loader__
     return loader.get_data(os.path.join(grammar.__path__[0], *name.split("/"))).decode("utf-8")
 
 
 def grammar_text() -> str:
-    """The grammar, as shipped."""
+    """Return the text of the packaged grammar."""
     return _shipped("memql.lark").replace("\r\n", "\n")
 
 
 def file_name(grammar: str) -> str:
-    """The name of the tables' file: the grammar decides it."""
+    """Return the name of the table file, derived from the grammar's hash and ``FORMAT``."""
     return f"memql-{hashlib.blake2b(grammar.encode(), digest_size=8).hexdigest()}-{FORMAT}.txt"
 
 
 def cache_directory() -> Path:
-    """Where the user's programs keep what they can compute again."""
+    """Return MemoraDB's directory in the platform's per-user cache."""
     if sys.platform == "win32":
         base = os.environ.get("LOCALAPPDATA") or os.path.expanduser("~/AppData/Local")
     elif sys.platform == "darwin":
@@ -205,7 +207,7 @@ _tables: Tables | None = None
 
 
 def load() -> Tables:
-    """The tables of the grammar as it is: shipped, kept, or computed now."""
+    """Return the tables for the current grammar: from the package, from the cache, or newly generated."""
     global _tables
     with _lock:
         if _tables is None:
@@ -228,7 +230,7 @@ def _text(grammar: str) -> str:
 
 
 def _keep(path: Path, text: str) -> None:
-    """Write beside others, whole or not at all; a cache that cannot be written is only slower."""
+    """Write the cache file atomically. Errors are ignored, since they only slow down the next start."""
     import tempfile
 
     try:

@@ -1,4 +1,4 @@
-"""What a client sends as a statement, made sure to be text: the first thing that is looked at."""
+"""Validate and decode the statement text received from a client, before any other processing."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from memoradb.core.spans import Span
 
 
 def statement_text(text: object) -> str:
-    """``text`` as a string that can be stored and sent: UTF-8 bytes decoded, its length and characters checked.
+    """Return ``text`` as a valid Unicode string within the length limit, decoding bytes as UTF-8.
 
     Raises:
-        TypeMismatch: neither str nor bytes.
-        MemQLSyntaxError: bytes that are not UTF-8, or half of a surrogate pair; with the place.
-        QueryTooComplex: longer than a statement may be.
+        TypeMismatch: ``text`` is neither str nor bytes.
+        MemQLSyntaxError: it contains invalid UTF-8 or a lone surrogate; the error carries the position.
+        QueryTooComplex: it is longer than ``QUERY_TEXT_MAX``.
     """
     if isinstance(text, (bytes, bytearray, memoryview)):
         text = _decoded(bytes(text))

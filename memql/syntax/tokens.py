@@ -1,6 +1,6 @@
-"""Text to tokens: one regular expression.
+"""The lexer, built on one regular expression.
 
-Tokens carry their offsets; comments and white space go. What a token is may still change: ``retag`` decides by context.
+Tokens carry their source offsets; comments and whitespace are dropped. ``retag`` later refines token types by context.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ RESERVED: Final = frozenset(
     "AS ASC ASCENDING BY DESC DESCENDING DISTINCT LIMIT ON ORDER SKIP "
     "AND CASE CONTAINS ELSE END ENDS FALSE IN IS NOT NULL OR STARTS THEN TRUE WHEN XOR".split()
 )
-"""See ``grammar/keywords.txt``."""
+"""The reserved words, as listed in ``grammar/keywords.txt``."""
 
 _SYNONYMS: Final = {"ASCENDING": "ASC", "DESCENDING": "DESC"}
 _KEYWORDS: Final = {word: _SYNONYMS.get(word, word) for word in RESERVED}
@@ -94,7 +94,7 @@ _LOOK_ALIKES: Final = {
     }.items()
     for character in characters
 }  # fmt: skip
-"""Characters that word processors and other alphabets put in place of the plain ones."""
+"""Unicode look-alikes, such as typographic quotes, mapped to the ASCII text that error hints suggest."""
 
 
 class Token:
@@ -116,11 +116,11 @@ class Token:
 
 
 def tokenize(text: str) -> list[Token]:
-    """All tokens of ``text``.
+    """Split ``text`` into tokens.
 
     Raises:
-        MemQLSyntaxError: a character, string, comment or number that cannot be read.
-        QueryTooComplex: longer than a statement may be.
+        MemQLSyntaxError: a character, string, comment or number is malformed.
+        QueryTooComplex: the statement has too many characters or tokens.
     """
     if len(text) > QUERY_TEXT_MAX:
         raise QueryTooComplex(

@@ -1,4 +1,4 @@
-"""Walking syntax trees without recursion: a tree may be deeper than Python's stack."""
+"""Traverse syntax trees iteratively, since they can be deeper than Python's recursion limit."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def _fields(kind: type[e.Syntax]) -> tuple[str, ...]:
 
 
 def parts(node: e.Syntax) -> Iterator[Any]:
-    """A node's children that are syntax nodes, those in tuples too."""
+    """Yield the direct children of a node, including those inside tuples."""
     waiting = [getattr(node, name) for name in _fields(type(node))]
     while waiting:
         part = waiting.pop()
@@ -31,7 +31,7 @@ def parts(node: e.Syntax) -> Iterator[Any]:
 
 
 def walk(node: e.Syntax, stop: tuple[type, ...] = ()) -> Iterator[Any]:
-    """``node`` and all below it; what is of a class in ``stop`` is named, not entered."""
+    """Yield ``node`` and its descendants. Nodes of the classes in ``stop`` are yielded but not entered."""
     waiting = [node]
     while waiting:
         at = waiting.pop()
@@ -42,7 +42,7 @@ def walk(node: e.Syntax, stop: tuple[type, ...] = ()) -> Iterator[Any]:
 
 
 def deepest(node: e.Syntax) -> e.Syntax:
-    """The node that stands in the most others: where a statement that nests too deep does so."""
+    """Return the most deeply nested node, used to locate a nesting-depth error."""
     found, most = node, 0
     waiting = [(node, 0)]
     while waiting:
