@@ -1,1 +1,7 @@
-"""Scalar and aggregate functions, by family."""
+"""The built-in functions and operators, one module per family.
+
+To add a scalar function, decorate it with ``registry.function`` in its family's module: ``text``, ``numeric``,
+``lists``, ``graph``, ``temporal``, ``vector`` or ``conversion``. The first line of its docstring appears in SHOW
+FUNCTIONS and the manual. These implementations take one value at a time; vectorised ones are in ``memql.kernels``.
+``operators`` and ``aggregate`` only declare signatures for code that lives elsewhere.
+"""

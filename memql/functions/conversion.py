@@ -1,4 +1,4 @@
-"""Conversion, and the names of types."""
+"""Type conversion functions and ``valueType``."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from ..types import Type
 from .registry import function
 
 for _name, _convert, _result, _text in (
-    ("toInteger", coercion.to_integer, Type.INTEGER, "The value as an integer, null where a string is none."),
-    ("toFloat", coercion.to_float, Type.FLOAT, "The value as a float, null where a string is none."),
+    ("toInteger", coercion.to_integer, Type.INTEGER, "The value as an integer; null for an unparsable string."),
+    ("toFloat", coercion.to_float, Type.FLOAT, "The value as a float; null for an unparsable string."),
     ("toString", coercion.to_string, Type.STRING, "The value as a string."),
-    ("toBoolean", coercion.to_boolean, Type.BOOLEAN, "The value as a boolean, null where a string is none."),
+    ("toBoolean", coercion.to_boolean, Type.BOOLEAN, "The value as a boolean; null for an unparsable string."),
 ):
 
     def _declare(name: str, convert: Callable[[Value], Value], result: Type, text: str) -> None:
@@ -36,7 +36,7 @@ for _name, _convert, _result, _text in (
 
         plain.__doc__ = text
         or_null.__doc__ = text + " Null also for types that cannot be converted."
-        each.__doc__ = f"Every element converted by {name}OrNull."
+        each.__doc__ = f"The list with every element converted by {name}OrNull."
         function(name, (Type.ANY,), result)(plain)
         function(f"{name}OrNull", (Type.ANY,), result)(or_null)
         function(f"{name}List", (Type.LIST,), Type.LIST)(each)
@@ -66,7 +66,7 @@ _TYPE_ORDER = (
 
 @function("valueType", (Type.ANY,), Type.STRING, null_propagates=False)
 def _value_type(x: Value) -> Value:
-    """The type of a value, as text."""
+    """The name of a value's type."""
     if x is None:
         return "NULL"
     if type(x) is not list:
@@ -78,6 +78,6 @@ def _value_type(x: Value) -> Value:
 
 
 def _rank(shown: str) -> tuple[int, str]:
-    """By the type's place in the standard's list, then by text (lists of different elements)."""
+    """Return a sort key for a type name: the standard's type order, then alphabetical for list types."""
     plain = shown.removesuffix(" NOT NULL")
     return (_TYPE_ORDER.index(plain) if plain in _TYPE_ORDER else len(_TYPE_ORDER), shown)

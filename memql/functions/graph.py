@@ -1,4 +1,4 @@
-"""Nodes, relationships, paths, maps."""
+"""Functions on nodes, relationships, paths and maps."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def _wrong(name: str, what: str, value: Value) -> TypeMismatch:
 
 
 def element_of(value: Value, name: str) -> tuple[Element, int]:
-    """Which element a reference names; TypeMismatch for anything else."""
+    """Return the kind and slot of a node or relationship; raise TypeMismatch for other values."""
     if isinstance(value, NodeRef):
         return Element.NODE, value.slot
     if isinstance(value, RelationshipRef):
@@ -37,7 +37,7 @@ def element_of(value: Value, name: str) -> tuple[Element, int]:
 
 
 def check_live(context: Any, element: Element, slot: int) -> None:
-    """EntityNotFound where this statement deleted the element."""
+    """Raise EntityNotFound if this transaction deleted the element."""
     view = context.view
     live = view.node_is_live(slot) if element is Element.NODE else view.relationship_is_live(slot)
     if not live:
@@ -77,7 +77,7 @@ def _type(context: Any, x: Value) -> Value:
 
 @function("startNode", (_R,), _N, needs_context=True)
 def _start_node(context: Any, x: Value) -> Value:
-    """The node a relationship starts at."""
+    """The start node of a relationship."""
     if not isinstance(x, RelationshipRef):
         raise _wrong("startNode", "a relationship", x)
     return NodeRef(int(context.view.endpoints(_one(x.slot))[0][0]))
@@ -85,14 +85,14 @@ def _start_node(context: Any, x: Value) -> Value:
 
 @function("endNode", (_R,), _N, needs_context=True)
 def _end_node(context: Any, x: Value) -> Value:
-    """The node a relationship ends at."""
+    """The end node of a relationship."""
     if not isinstance(x, RelationshipRef):
         raise _wrong("endNode", "a relationship", x)
     return NodeRef(int(context.view.endpoints(_one(x.slot))[1][0]))
 
 
 def properties_of(context: Any, x: Value, name: str = "properties") -> dict[str, Value]:
-    """All properties of an element, or the map itself."""
+    """Return the properties of an element; a map is returned unchanged."""
     if type(x) is dict:
         return x
     if not isinstance(x, (NodeRef, RelationshipRef)):
@@ -155,13 +155,13 @@ def _length(x: Value) -> Value:
 
 @function("exists", (Type.ANY,), Type.BOOLEAN, null_propagates=False)
 def _exists(x: Value) -> Value:
-    """Whether a property is there: not null."""
+    """Whether a property exists, that is, is not null."""
     return x is not None
 
 
 @function("property", (Type.ANY, Type.STRING), Type.ANY, needs_context=True)
 def _property(context: Any, subject: Value, key: Value) -> Value:
-    """``subject.key`` by a computed name."""
+    """``subject.key`` with a key that is computed at run time."""
     if isinstance(subject, (dict, Date, LocalTime, Time, LocalDateTime, DateTime, Duration, Point)):
         from memoradb.core.semantics import property_of
 

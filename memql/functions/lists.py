@@ -1,4 +1,4 @@
-"""Lists, and what strings and maps share with them."""
+"""List functions, some of which also accept strings and maps."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def _list(value: Value, name: str) -> list[Value]:
 
 @function("size", (_L | _S | Type.VECTOR,), _I)
 def _size(x: Value) -> Value:
-    """The number of elements or characters."""
+    """The number of elements in a list or vector, or of characters in a string."""
     if type(x) is list or type(x) is str or type(x) is Vector:
         return len(x)
     raise TypeMismatch(f"size() takes a list or a string, not {type_name(x)}.")
@@ -30,36 +30,36 @@ def _size(x: Value) -> Value:
 
 @function("head", (_L,), Type.ANY)
 def _head(x: Value) -> Value:
-    """The first element, null where there is none."""
+    """The first element of a list, or null if it is empty."""
     items = _list(x, "head")
     return items[0] if items else None
 
 
 @function("last", (_L,), Type.ANY)
 def _last(x: Value) -> Value:
-    """The last element, null where there is none."""
+    """The last element of a list, or null if it is empty."""
     items = _list(x, "last")
     return items[-1] if items else None
 
 
 @function("tail", (_L,), _L)
 def _tail(x: Value) -> Value:
-    """All elements but the first."""
+    """The list without its first element."""
     return _list(x, "tail")[1:]
 
 
 @function("reverse", (_L | _S,), _L | _S)
 def _reverse(x: Value) -> Value:
-    """The elements or characters in the opposite order."""
+    """The list or string in reverse order."""
     if type(x) is list or type(x) is str:
         return x[::-1]
     raise TypeMismatch(f"reverse() takes a list or a string, not {type_name(x)}.")
 
 
-# Wrong types of range() are found when it runs, as the kit wants it, so any type passes the binder.
+# The openCypher TCK expects range() to raise type errors at run time, so the binder accepts any type.
 @function("range", (Type.ANY, Type.ANY, Type.ANY), _L, required=2)
 def _range(start: Value, end: Value, step: Value = 1) -> Value:
-    """The integers from start to end, both included, by a step."""
+    """The integers from start to end inclusive, with an optional step."""
     for value in (start, end, step):
         if type(value) is not int:
             raise ArgumentError(f"range() takes integers, not {type_name(value)}.", detail="InvalidArgumentType")
@@ -73,7 +73,7 @@ def _range(start: Value, end: Value, step: Value = 1) -> Value:
 
 @function("isEmpty", (_L | _S | Type.MAP,), Type.BOOLEAN)
 def _is_empty(x: Value) -> Value:
-    """Whether a list, map or string has nothing in it."""
+    """Whether a list, map or string is empty."""
     if type(x) in (list, str, dict):
         return not x
     raise TypeMismatch(f"isEmpty() takes a list, a map or a string, not {type_name(x)}.")
@@ -81,5 +81,5 @@ def _is_empty(x: Value) -> Value:
 
 @function("nullIf", (Type.ANY, Type.ANY), Type.ANY, null_propagates=False)
 def _null_if(a: Value, b: Value) -> Value:
-    """Null where both are equal, else the first."""
+    """Null if the two arguments are equal, otherwise the first argument."""
     return None if equals(a, b) is True else a

@@ -1,4 +1,4 @@
-"""Numbers: rounding, logarithms, trigonometry, chance."""
+"""Numeric functions: rounding, logarithms, trigonometry and random values."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _N, _F = Type.NUMBER, Type.FLOAT
 
 
 def number(value: Value, name: str) -> float:
-    """``value`` as it is; TypeMismatch unless it is a number."""
+    """Return ``value`` if it is a number; otherwise raise TypeMismatch."""
     if type(value) is int or type(value) is float:
         return value
     raise TypeMismatch(f"{name}() takes a number, not {type_name(value)}.")
@@ -45,7 +45,7 @@ def _abs(x: Value) -> Value:
 
 @function("sign", (_N,), Type.INTEGER)
 def _sign(x: Value) -> Value:
-    """-1, 0 or 1."""
+    """The sign of a number: -1, 0 or 1."""
     n = number(x, "sign")
     return (n > 0) - (n < 0)
 
@@ -59,14 +59,14 @@ def _whole(rounding: Callable[[float], int], name: str) -> Callable[[Value], Val
 
 
 _ceil = _whole(math.ceil, "ceil")
-_ceil.__doc__ = "The smallest whole number that is not less, as a float."
+_ceil.__doc__ = "The number rounded up to a whole number, as a float."
 function("ceil", (_N,), _F, aliases=("ceiling",))(_ceil)
 _floor = _whole(math.floor, "floor")
-_floor.__doc__ = "The largest whole number that is not greater, as a float."
+_floor.__doc__ = "The number rounded down to a whole number, as a float."
 function("floor", (_N,), _F)(_floor)
 
 _ROUNDING: Final = Context(prec=700)
-"""Digits for the largest float (309 before the point) and the most decimals that ``round`` takes."""
+"""Decimal context with enough digits for the largest float (309) plus the maximum precision of ``round``."""
 
 _MODES: Final = {
     "UP": ROUND_UP,
@@ -81,7 +81,7 @@ _MODES: Final = {
 
 @function("round", (_N, Type.INTEGER, Type.STRING), _F, required=1)
 def _round(x: Value, precision: Value = None, mode: Value = None) -> Value:
-    """The nearest number with so many decimals; halves go up, or as the mode says."""
+    """The number rounded to an optional number of decimals; ties round up unless a mode is given."""
     n = float(number(x, "round"))
     if not math.isfinite(n):
         return n
@@ -136,8 +136,8 @@ for _name, _compute, _text in (
     ("sinh", math.sinh, "The hyperbolic sine."),
     ("cosh", math.cosh, "The hyperbolic cosine."),
     ("tanh", math.tanh, "The hyperbolic tangent."),
-    ("degrees", math.degrees, "Radians as degrees."),
-    ("radians", math.radians, "Degrees as radians."),
+    ("degrees", math.degrees, "An angle converted from radians to degrees."),
+    ("radians", math.radians, "An angle converted from degrees to radians."),
     ("haversin", lambda n: (1.0 - math.cos(n)) / 2.0, "Half the versine of an angle in radians."),
 ):
     _real(_name, _compute, _text, ("ln",) if _name == "log" else ())
@@ -145,7 +145,7 @@ for _name, _compute, _text in (
 
 @function("atan2", (_N, _N), _F)
 def _atan2(y: Value, x: Value) -> Value:
-    """The angle of a point (x, y), given y first."""
+    """The angle of the point (x, y) in radians; y is the first argument."""
     return math.atan2(number(y, "atan2"), number(x, "atan2"))
 
 

@@ -1,4 +1,4 @@
-"""Operators as functions, by the names that ``plan.expr.Call`` uses."""
+"""Register the operators as functions, under the names that ``plan.expr.Call`` uses."""
 
 from __future__ import annotations
 

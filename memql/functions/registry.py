@@ -1,8 +1,7 @@
-"""Declared functions: what the binder checks, what kernels call.
+"""The function registry: signatures for the binder, and implementations for the kernels.
 
-Operators are functions with names like ``+`` and ``STARTS WITH``. A definition says what a function takes and gives in
-static types, so that a call that can never be right is an error before anything runs. Families are imported when the
-first name is looked up.
+Operators are functions with names like ``+`` and ``STARTS WITH``. Each definition has static parameter and result
+types, so impossible calls are rejected at compile time. The function modules are imported on the first lookup.
 """
 
 from __future__ import annotations
@@ -19,11 +18,14 @@ from ..types import Type
 
 
 class FunctionDefinition(Struct, frozen=True):
-    """A scalar or aggregate function.
+    """The signature and implementation of a scalar or aggregate function.
 
-    ``parameters`` are static types, the last one repeated where ``variadic``; ``required`` of them must be given.
-    ``null_propagates``: any null argument gives null without a call. ``needs_context``: ``evaluate`` gets the
-    statement's context first. ``volatile``: equal arguments may give different values.
+    Attributes:
+        parameters: the static parameter types; the last one repeats if ``variadic``.
+        required: the minimum number of arguments.
+        null_propagates: a null argument yields null without calling ``evaluate``.
+        needs_context: ``evaluate`` takes the statement's context as its first argument.
+        volatile: the same arguments may give different results.
     """
 
     name: str
@@ -40,7 +42,7 @@ class FunctionDefinition(Struct, frozen=True):
 
     @property
     def signature(self) -> str:
-        """``name(parameters) :: result`` for people."""
+        """The signature for display, as ``name(parameters) :: result``."""
         shown = [_type_text(t) + ("" if i < self.required else "?") for i, t in enumerate(self.parameters)]
         if self.variadic and shown:
             shown[-1] += "..."
@@ -71,7 +73,7 @@ def function(
     volatile: bool = False,
     aliases: tuple[str, ...] = (),
 ) -> Callable[[Callable[..., Value]], Callable[..., Value]]:
-    """Declare the decorated function under ``name`` (any case) and ``aliases``."""
+    """Register the decorated function under ``name`` and ``aliases``, which are case-insensitive."""
 
     def declare(evaluate: Callable[..., Value]) -> Callable[..., Value]:
         description = (evaluate.__doc__ or "").strip().split("\n")[0]
@@ -95,7 +97,7 @@ def function(
 
 
 def declare_aggregate(name: str, parameters: tuple[Type, ...], result: Type, description: str) -> None:
-    """Declare an aggregate; what it computes is in ``memql.aggregates``."""
+    """Register the signature of an aggregate; ``memql.aggregates`` implements it."""
 
     def refuse(*_: Any) -> Value:
         raise AssertionError(f"{name} is an aggregate")
@@ -114,7 +116,7 @@ def declare_aggregate(name: str, parameters: tuple[Type, ...], result: Type, des
 
 
 def declare_operator(name: str, evaluate: Callable[..., Value], operands: tuple[Type, ...], result: Type) -> None:
-    """Declare an operator; its evaluation handles null itself."""
+    """Register an operator; ``evaluate`` must handle null operands itself."""
     _FUNCTIONS[name.lower()] = FunctionDefinition(
         name, tuple(o | Type.NULL for o in operands), len(operands), False, result | Type.NULL, False, evaluate
     )
@@ -124,7 +126,7 @@ def _load() -> None:
     global _loaded
     if _loaded:
         return
-    with _loading:  # another thread may be at it: a function that is not declared yet is none to this one
+    with _loading:  # wait for a concurrent load, or lookups could miss functions
         if not _loaded:
             from . import aggregate, conversion, graph, lists, numeric, operators, temporal, text, vector
 
@@ -133,19 +135,19 @@ def _load() -> None:
 
 
 def lookup(name: str) -> FunctionDefinition | None:
-    """The built-in function called ``name`` in lower case (operators as written)."""
+    """Look up a built-in function or operator by case-insensitive name."""
     _load()
     return _FUNCTIONS.get(name.lower())
 
 
 def all_functions() -> Iterator[FunctionDefinition]:
-    """All built-in functions and operators, by name."""
+    """Iterate over all built-in functions and operators, sorted by name."""
     _load()
     return iter(sorted(_FUNCTIONS.values(), key=lambda f: f.name.lower()))
 
 
 class FunctionRegistry:
-    """The built-in functions and those that one database adds."""
+    """The functions of one database: the built-in ones plus those registered on it."""
 
     def __init__(self) -> None:
         self._added: dict[str, FunctionDefinition] = {}
@@ -155,7 +157,7 @@ class FunctionRegistry:
         self._added[definition.name.lower()] = definition
 
     def lookup(self, name: str) -> FunctionDefinition | None:
-        """The function called ``name``, in any case."""
+        """Look up a function by case-insensitive name; registered functions override built-in ones."""
         return self._added.get(name.lower()) or lookup(name)
 
     def __iter__(self) -> Iterator[FunctionDefinition]:

@@ -1,4 +1,4 @@
-"""Dates, times, durations. ``now`` is the statement's instant unless the name says realtime."""
+"""Date, time and duration functions. The current time is fixed per statement, except in the realtime variants."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def _declare(kind: str) -> None:
         now = _now(context)
         return make(arguments[0] if arguments else now, now)
 
-    construct.__doc__ = f"A {kind}, from a string, a map or another temporal value; without argument the current one."
+    construct.__doc__ = f"A {kind} from a string, a map or another temporal value; defaults to the current {kind}."
     function(kind, (_SOURCE,), result, required=0, needs_context=True)(construct)
 
     def clock(instant: Callable[[Any], int], name: str, volatile: bool) -> None:
@@ -52,7 +52,7 @@ def _declare(kind: str) -> None:
             moment = at_instant(instant(context), 0 if zone is None else zone)
             return make(moment, moment)
 
-        current.__doc__ = f"The current {kind}, by the {name}'s clock, in a zone or in UTC."
+        current.__doc__ = f"The current {kind} on the {name} clock, in the given time zone or UTC."
         function(f"{kind}.{name}", (Type.STRING,), result, required=0, needs_context=True, volatile=volatile)(current)
 
     clock(lambda context: context.now_ns, "statement", False)
@@ -63,7 +63,7 @@ def _declare(kind: str) -> None:
         now = _now(context)
         return truncated(kind, unit, now if value is None else value, overrides, now)
 
-    truncate.__doc__ = f"A {kind} cut to a unit, then with the parts of a map set."
+    truncate.__doc__ = f"A {kind} truncated to a unit; an optional map then overrides components."
     function(f"{kind}.truncate", (Type.STRING, Type.TEMPORAL, Type.MAP), result, required=1, needs_context=True)(
         truncate
     )
@@ -80,10 +80,10 @@ def _duration(x: Value) -> Value:
 
 
 for _name, _compute, _text in (
-    ("duration.between", between.duration_between, "From one temporal value to another in months, days and time."),
-    ("duration.inMonths", between.duration_in_months, "The same in whole months."),
-    ("duration.inDays", between.duration_in_days, "The same in whole days."),
-    ("duration.inSeconds", between.duration_in_seconds, "The same in seconds."),
+    ("duration.between", between.duration_between, "The duration between two values, in months, days and time."),
+    ("duration.inMonths", between.duration_in_months, "The duration between two values, in whole months."),
+    ("duration.inDays", between.duration_in_days, "The duration between two values, in whole days."),
+    ("duration.inSeconds", between.duration_in_seconds, "The duration between two values, in seconds."),
 ):
 
     def _declare_between(name: str, compute: Callable[[Value, Value], Value], text: str) -> None:
@@ -98,17 +98,17 @@ for _name, _compute, _text in (
 
 @function("datetime.fromepoch", (Type.INTEGER, Type.INTEGER), Type.DATETIME)
 def _from_epoch(seconds: Value, nanoseconds: Value) -> Value:
-    """The moment so many seconds and nanoseconds after 1970 began in UTC."""
+    """The datetime at the given seconds and nanoseconds since the Unix epoch."""
     return build.datetime_from_epoch(seconds, nanoseconds)
 
 
 @function("datetime.fromepochmillis", (Type.INTEGER,), Type.DATETIME)
 def _from_epoch_millis(milliseconds: Value) -> Value:
-    """The moment so many milliseconds after 1970 began in UTC."""
+    """The datetime at the given milliseconds since the Unix epoch."""
     return build.datetime_from_epoch_millis(milliseconds)
 
 
 @function("timestamp", (), Type.INTEGER, needs_context=True)
 def _timestamp(context: Any) -> Value:
-    """Milliseconds since 1970 began in UTC."""
+    """The current time in milliseconds since the Unix epoch."""
     return context.now_ns // 1_000_000

@@ -1,4 +1,4 @@
-"""Strings."""
+"""String functions."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _S, _I = Type.STRING, Type.INTEGER
 
 
 def string(value: Value, name: str) -> str:
-    """``value``; TypeMismatch unless it is a string."""
+    """Return ``value`` if it is a string; otherwise raise TypeMismatch."""
     if type(value) is str:
         return value
     raise TypeMismatch(f"{name}() takes a string, not {type_name(value)}.")
@@ -51,35 +51,35 @@ def _trimmer(name: str, strip: Callable[[str, str | None], str], description: st
     function(name, (_S, _S), _S, required=1)(evaluate)
 
 
-_trimmer("trim", str.strip, "The string without white space (or these characters) at both ends.")
-_trimmer("btrim", str.strip, "The string without white space (or these characters) at both ends.")
-_trimmer("ltrim", str.lstrip, "The string without white space (or these characters) at its start.")
-_trimmer("rtrim", str.rstrip, "The string without white space (or these characters) at its end.")
+_trimmer("trim", str.strip, "The string without whitespace (or the given characters) at both ends.")
+_trimmer("btrim", str.strip, "The string without whitespace (or the given characters) at both ends.")
+_trimmer("ltrim", str.lstrip, "The string without whitespace (or the given characters) at its start.")
+_trimmer("rtrim", str.rstrip, "The string without whitespace (or the given characters) at its end.")
 
 
 @function("left", (_S, _I), _S)
 def _left(x: Value, length: Value) -> Value:
-    """The first characters."""
+    """The given number of characters from the start of a string."""
     return string(x, "left")[: _count(length, "left")]
 
 
 @function("right", (_S, _I), _S)
 def _right(x: Value, length: Value) -> Value:
-    """The last characters."""
+    """The given number of characters from the end of a string."""
     count = _count(length, "right")
     return string(x, "right")[-count:] if count else ""
 
 
 @function("substring", (_S, _I, _I), _S, required=2)
 def _substring(x: Value, start: Value, length: Value = None) -> Value:
-    """The characters from a position on (0 is the first), all or so many."""
+    """The substring from a zero-based offset, optionally limited in length."""
     text, first = string(x, "substring"), _count(start, "substring")
     return text[first:] if length is None else text[first : first + _count(length, "substring")]
 
 
 @function("replace", (_S, _S, _S), _S)
 def _replace(x: Value, search: Value, replacement: Value) -> Value:
-    """Every occurrence of a string replaced by another."""
+    """The string with every occurrence of a substring replaced."""
     text, old, new = string(x, "replace"), string(search, "replace"), string(replacement, "replace")
     if not old:
         return text
@@ -90,7 +90,7 @@ def _replace(x: Value, search: Value, replacement: Value) -> Value:
 
 @function("split", (_S, _S | Type.LIST), Type.LIST)
 def _split(x: Value, delimiter: Value) -> Value:
-    """The parts between a delimiter, or between any of several."""
+    """The string split at a delimiter, or at any delimiter in a list."""
     text = string(x, "split")
     delimiters = delimiter if isinstance(delimiter, list) else [delimiter]
     parts = [text]
@@ -102,7 +102,7 @@ def _split(x: Value, delimiter: Value) -> Value:
 
 @function("char_length", (_S,), _I, aliases=("character_length",))
 def _char_length(x: Value) -> Value:
-    """The number of characters."""
+    """The number of characters in a string."""
     return len(string(x, "char_length"))
 
 
@@ -116,6 +116,6 @@ def _normalize(x: Value, form: Value = "NFC") -> Value:
 
 @function("ascii", (_S,), _I)
 def _ascii(x: Value) -> Value:
-    """The code of the first character."""
+    """The Unicode code point of the first character; 0 for an empty string."""
     text = string(x, "ascii")
     return ord(text[0]) if text else 0

@@ -1,4 +1,4 @@
-"""Vectors and points."""
+"""Vector and spatial functions."""
 
 from __future__ import annotations
 
@@ -17,19 +17,19 @@ _V = Type.LIST | Type.VECTOR
 
 @function("vector.similarity.cosine", (_V, _V), Type.FLOAT)
 def _cosine(a: Value, b: Value) -> Value:
-    """How alike two vectors' directions are: 0 (opposite) to 1 (the same)."""
+    """The cosine similarity of two vectors, scaled from 0 (opposite) to 1 (same direction)."""
     return vectors.cosine_similarity(a, b)
 
 
 @function("vector.similarity.euclidean", (_V, _V), Type.FLOAT)
 def _euclidean(a: Value, b: Value) -> Value:
-    """How near two vectors are: 1 / (1 + squared distance)."""
+    """The Euclidean similarity of two vectors: 1 / (1 + squared distance)."""
     return vectors.euclidean_similarity(a, b)
 
 
 @function("vector", (_V | Type.STRING, Type.INTEGER, Type.STRING), Type.VECTOR, required=1)
 def _vector(x: Value, dimension: Value = None, coordinate_type: Value = "FLOAT32") -> Value:
-    """A vector from a list of numbers or its text, of a dimension and an element type (FLOAT32 alone)."""
+    """A vector from a list of numbers or a string, with optional dimension and element type (only FLOAT32)."""
     elements = vectors.parse_elements(x) if type(x) is str else vectors.as_floats(x, "vector()")
     if dimension is not None and (type(dimension) is not int or dimension != len(elements)):
         raise ArgumentError(f"vector() was given {len(elements)} numbers for a dimension of {dimension}.")
@@ -40,7 +40,7 @@ def _vector(x: Value, dimension: Value = None, coordinate_type: Value = "FLOAT32
 
 @function("vector_dimension_count", (Type.VECTOR,), Type.INTEGER)
 def _dimension_count(x: Value) -> Value:
-    """The number of a vector's elements."""
+    """The number of dimensions of a vector."""
     if type(x) is not Vector:
         raise TypeMismatch(f"vector_dimension_count() takes a vector, not {type_name(x)}.")
     return len(x)
@@ -48,13 +48,13 @@ def _dimension_count(x: Value) -> Value:
 
 @function("vector_norm", (_V, Type.STRING), Type.FLOAT, required=1)
 def _norm(x: Value, metric: Value = "EUCLIDEAN") -> Value:
-    """A vector's length: EUCLIDEAN or MANHATTAN."""
+    """The norm of a vector: EUCLIDEAN or MANHATTAN."""
     return vectors.norm(x, metric)
 
 
 @function("vector_distance", (_V, _V, Type.STRING), Type.FLOAT, required=2)
 def _vector_distance(a: Value, b: Value, metric: Value = "EUCLIDEAN") -> Value:
-    """How far two vectors are apart: EUCLIDEAN, EUCLIDEAN_SQUARED, MANHATTAN, COSINE, DOT or HAMMING."""
+    """The distance between two vectors: EUCLIDEAN, EUCLIDEAN_SQUARED, MANHATTAN, COSINE, DOT or HAMMING."""
     return vectors.distance(a, b, metric)
 
 
@@ -68,7 +68,7 @@ def _point(x: Value) -> Value:
 
 @function("point.distance", (Type.POINT, Type.POINT), Type.FLOAT, aliases=("distance",))
 def _distance(a: Value, b: Value) -> Value:
-    """The distance of two points: metres on Earth, units elsewhere."""
+    """The distance between two points: in metres if geographic, otherwise in coordinate units."""
     if not isinstance(a, Point) or not isinstance(b, Point):
         return None
     return spatial.distance(a, b)
