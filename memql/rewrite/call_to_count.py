@@ -1,14 +1,14 @@
-"""Make a value of a subquery that only counts.
+"""Turn a CALL subquery that only counts rows into a COUNT expression.
 
     Apply(n)                              Projection(+ COUNT { q } AS n)
       outer                                 outer
       Aggregation(n = count(*))    =>
         q
 
-Holds for CALL { } whose inner plan is an aggregation without keys with nothing but count(*): it gives one row for each
-outer row, and COUNT { } the same number. A value that nothing reads is not computed, where CALL would have run, so the
-inner plan must not fail; nor may it write or be volatile. Helps because a value needs no join back, and what follows
-may compare it, put it off until after a LIMIT, or share it.
+Holds when the inner plan is an aggregation with no keys and a single count(*): it yields one row per outer row, and
+COUNT { } yields the same number. An unused expression is never evaluated, whereas CALL always runs, so the inner plan
+must be unable to fail, read-only and not volatile. Helps because an expression needs no join with the outer rows, and
+later steps can rewrite comparisons on it, defer it past a LIMIT or share it.
 """
 
 from __future__ import annotations

@@ -1,10 +1,9 @@
-"""Count different nodes where a property that identifies them is counted.
+"""Count distinct nodes instead of distinct values of a key property.
 
     Aggregation(count(DISTINCT p.id))     =>     Aggregation(count(DISTINCT p))
 
-Holds for a variable that a Match binds, and a property that is unique among the nodes of a label that it has and that
-none of them lacks (facts about the graph): different nodes have different values, and none is null. Helps because nodes
-are counted in a bitmap, and no property is read.
+Holds when a Match binds the variable and the property is unique and never null for one of its labels. The plan then
+depends on these facts about the graph. Helps because nodes are counted in a bitmap without reading the property.
 """
 
 from __future__ import annotations

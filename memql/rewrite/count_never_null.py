@@ -1,12 +1,12 @@
-"""Count rows where a value that is never null is counted.
+"""Replace count(x) with count(*) when x is never null.
 
     Aggregation(count(f))                 Aggregation(count(*))
       Match((:A)-[f:T]->(b:B))     =>       Match((:A)-[f:T]->(b:B))
     Aggregation(count(b.k))
 
-Holds for variables that a Match binds below, through whatever keeps them (not through OPTIONAL MATCH), and for a
-property that every node with one of the variable's labels has: a fact about the graph, on which the plan then rests.
-Not for count(DISTINCT x). Helps because nothing reads the variable any more: its part of the pattern may be folded.
+Holds for a variable bound by a Match below (but not by OPTIONAL MATCH), and for a property that is present on every
+node with one of the variable's labels. The plan then depends on that fact. Does not apply to count(DISTINCT x). Helps
+because the variable becomes unused, so its part of the pattern can be folded into counts.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Count the matches of an OPTIONAL MATCH without making them.
+"""Count the matches of an OPTIONAL MATCH without materialising them.
 
     Aggregation(p; n = count(q))            Aggregation(p; n = count(hit))
       OptionalApply(q)               =>       OptionalApply(hit)
@@ -6,9 +6,9 @@
         Match((p)-->(q))                        Projection(+ true AS hit)
                                                   Match((p)-->(q))
 
-Holds for a variable that the inner plan binds to an element in every row: it is null on a miss alone, and so is
-``hit``. Not for count(DISTINCT q). Helps because nothing reads q any more, so its part of the pattern is folded into
-weights.
+Holds when the inner plan binds the variable to an element in every row: both it and ``hit`` are then null exactly when
+there is no match. Does not apply to count(DISTINCT q). Helps because q becomes unused, so its part of the pattern is
+folded into row weights.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from ..plan.properties import bound_elements
 from .rule import RuleCatalog
 
 HIT = " hit "
-"""What the name of the column begins with: no user's does, and with the variable's name it is unique as that is."""
+"""Prefix of the marker column's name. It cannot clash with user names; the variable's name makes it unique."""
 
 
 def count_optional_hits(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
@@ -51,7 +51,7 @@ def _is_plain(item: Aggregate) -> bool:
 
 
 def _marked(node: LogicalNode, counted: set[str], marked: set[str]) -> LogicalNode:
-    """``node`` whose optional parts mark their matches with a column for one variable that is counted."""
+    """Add a marker column to each optional match that binds a ``counted`` variable; record these in ``marked``."""
     match node:
         case Apply(outer, inner, ApplyKind.OPTIONAL, variables):
             bound = bound_elements(inner)

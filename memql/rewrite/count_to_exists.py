@@ -1,10 +1,10 @@
-"""Ask whether there is a row instead of how many there are.
+"""Turn a comparison of COUNT with zero into EXISTS.
 
     COUNT { q } > 0, >= 1, <> 0     =>     EXISTS { q }
     COUNT { q } = 0, < 1, <= 0      =>     NOT EXISTS { q }
 
-Holds because a count is a number of 0 or more, never null. The plan must not fail: EXISTS stops at the first row. Also
-with the sides exchanged. Helps because it stops there.
+Holds because a count is never negative or null. The operands may be in either order. The subquery must be unable to
+fail, since EXISTS would miss an error in a later row. Helps because EXISTS stops at the first row.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Runs the rewrite rules over a plan, bottom up, until none fires; over the plans of subqueries in expressions too.
+"""Apply the rewrite rules bottom-up until none fires, including inside subquery expressions.
 
-At each node the order is this tuple. Each rule can be turned off by name, which is how tests show that a rule changes
-no result.
+At each node, rules are tried in the order of ``RULES``. Any rule can be disabled by name, which lets tests check that
+it does not change results.
 """
 
 from __future__ import annotations
@@ -118,11 +118,11 @@ _OF_EXPRESSIONS: Final[dict[Rule, frozenset[type]]] = {
 """The expressions that a rule looks at, where it looks at nothing else of a node (a Selection aside)."""
 
 PASSES_MAX: Final = 10
-"""Rounds over the whole plan; each rule shrinks or sinks something, so three have been enough so far."""
+"""Maximum number of passes over the plan. Rules reduce or push down, so plans converge in about three passes."""
 
 
 class Firing(NamedTuple):
-    """A rule that fired: what stood there, and what it made of it."""
+    """One application of a rule, with the subplan before and after it."""
 
     rule: Rule
     before: LogicalNode
@@ -132,7 +132,7 @@ class Firing(NamedTuple):
 def rewrite(
     root: LogicalNode, catalog: RuleCatalog, disabled: Collection[str] = (), firings: list[Firing] | None = None
 ) -> tuple[LogicalNode, tuple[str, ...]]:
-    """The rewritten plan, and the names of the rules that fired, in order; each is added to ``firings``, if given."""
+    """Return the rewritten plan and the names of the rules that fired; append details to ``firings`` if given."""
     rewriting = _Rewriting(catalog, disabled, firings)
     for _ in range(PASSES_MAX):
         before = root
@@ -149,12 +149,12 @@ class _Rewriting:
         self._catalog = catalog
         self._rules = [rule for rule in RULES if rule.__name__ not in disabled]
         self._of: dict[tuple[type, bool], list[Rule]] = {}
-        """The rules that look at a class of nodes, by whether its expressions hold subqueries."""
+        """Candidate rules, keyed by node class and by whether the node contains a subquery."""
         self._settled: dict[int, LogicalNode] = {}
-        """Plans without subqueries that no rule changes any more, by identity: a rule looks at nothing above a node."""
+        """Subquery-free subplans at their fixpoint, by id. Rules never look upwards, so later passes skip these."""
 
     def everywhere(self, node: LogicalNode) -> LogicalNode:
-        """Each rule applied to every node, leaves first, those of subqueries in a node's expressions before it."""
+        """Make one pass: rewrite the children, then the subqueries in the node's expressions, then the node."""
         if id(node) in self._settled:
             return node
         node = map_children(node, self.everywhere)
@@ -199,7 +199,7 @@ class _Rewriting:
 
 
 def _note_kinds(expr: e.Expr, found: set[type]) -> None:
-    """Add the classes of an expression and all within."""
+    """Add the classes of ``expr`` and all its subexpressions to ``found``."""
     found.add(type(expr))
     for child in e.children(expr):
         _note_kinds(child, found)

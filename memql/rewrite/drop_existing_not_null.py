@@ -1,10 +1,10 @@
-"""Drop a test for null that a constraint makes needless.
+"""Remove IS NOT NULL tests that the pattern or a constraint guarantees.
 
     Match((p:Person) WHERE p.name IS NOT NULL AND p IS NOT NULL)     =>     Match((p:Person))
 
-Holds for what the pattern itself binds, and where an existence or key constraint says that every node with one of the
-variable's labels has the property. Other facts of the kind are left alone: to find out that no value is null takes as
-long as the test. Helps because a match without predicates is counted and folded without its rows.
+Holds for variables of the pattern itself, and for properties covered by an existence or key constraint on one of the
+variable's labels. Without a constraint the test stays, because proving that no value is null costs as much as the test.
+Helps because a match without predicates can be counted or folded without producing rows.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Applying an expression rule to every expression of a logical node."""
+"""Apply a transformation to every expression of a logical node."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ _CARRIERS = frozenset(
 
 
 def map_expressions(node: LogicalNode, rule: Callable[[Expr], Expr]) -> LogicalNode:
-    """``rule`` applied to each whole expression that ``node`` itself holds; the same object where none changes."""
+    """Apply ``rule`` to each top-level expression of ``node``; return the same object if none changes."""
     mapped = _map_fields(node, rule)
     return mapped  # pyright: ignore[reportReturnType]
 

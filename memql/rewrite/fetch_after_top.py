@@ -1,4 +1,4 @@
-"""Read properties that the order does not depend on for the rows that remain.
+"""Defer property reads that the sort does not need until after the Top.
 
     Top(k, by n)                                      Projection(n, p.name AS name)
       Projection(n, p.name AS name)             =>      Top(k, by n)
@@ -10,8 +10,9 @@
         Projection(+ p.id AS id, p.name AS name)          Projection(+ p.id AS id)
           input                                             input
 
-Holds for properties of variables, and for subqueries that cannot fail, where the input does not write: a later change
-would show. Helps because k properties are read, and k subqueries run, instead of one a row.
+Holds for properties of variables and for subqueries that cannot fail. The input must be read-only, or the deferred read
+could see a later write. Helps because the deferred expressions are evaluated for k rows instead of all rows (late
+materialisation).
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ def fetch_after_top(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
 
 
 def _deferrable(items: tuple[tuple[str, Expr], ...], keys: tuple[SortKey, ...]) -> dict[str, Expr]:
-    """The items that may be computed later, and that no sort key reads."""
+    """Return the items that can be deferred and that no sort key reads."""
     read = frozenset[str]().union(*(free_variables(k.expression) for k in keys))
     return {name: expr for name, expr in items if name not in read and _may_wait(expr)}
 
@@ -66,7 +67,7 @@ def _split(top: Top, input: LogicalNode, items: tuple[tuple[str, Expr], ...], ke
         return top
     kept = {name: expr for name, expr in items if name not in later}
     subjects = frozenset[str]().union(*map(free_variables, later.values()))
-    # A column of that name must be the variable itself.
+    # The variables that deferred items read must not be shadowed by a projected column.
     if any(kept.get(s, Variable(s)) != Variable(s) or s in later for s in subjects):
         return top
     kept |= {subject: Variable(subject) for subject in sorted(subjects)}

@@ -1,11 +1,11 @@
-"""Evaluate what is known before the query runs.
+"""Evaluate constant expressions at planning time.
 
     Selection(n.x > 1 + 2)      =>      Selection(n.x > 3)
     range(1, 2 * 3)                     range(1, 6)
 
-Holds for strict, pure operators on literals. Where evaluation fails (``1 / 0``, an overflow) the expression stays,
-so that the error comes when a row reaches it and not before: ``MATCH (n) RETURN 1 / 0`` on an empty graph is no
-error. Literals of lists and maps stay expressions; kernels make them constants of a batch anyway.
+Holds for strict, pure operators on literals. If evaluation fails (``1 / 0``, an overflow), the expression is kept so
+that the error is raised only when a row reaches it: ``MATCH (n) RETURN 1 / 0`` succeeds on an empty graph. List and map
+literals are not folded; the kernels already treat them as constants per batch.
 """
 
 from __future__ import annotations

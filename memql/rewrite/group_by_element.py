@@ -4,10 +4,9 @@
       input                                     =>      Aggregation(keys p; n = count(*))
                                                           input
 
-Holds when every key is ``p`` itself or a property of it, and one of the properties identifies a node with the label
-that ``p`` has: it is unique there and no such node lacks it (a fact about the graph; nulls would be one group). So
-different nodes are different groups, and the properties are the same in all rows of a node. Helps because nodes are
-grouped by scattering slots into an array, and the properties are read once a group instead of once a row.
+Holds when every key is ``p`` or a property of ``p``, and one of these properties is unique and never null for a label
+of ``p`` (nulls would collapse into one group). Each node then forms exactly one group. Helps because nodes are grouped
+by indexing an array with their slots, and properties are read once per group instead of once per row.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Which properties tell the nodes of a label apart."""
+"""Detect properties that act as a key for the nodes of a label."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from .rule import RuleCatalog
 
 
 def identifies(expr: Expr, labels: tuple[str, ...], catalog: RuleCatalog) -> bool:
-    """Whether ``expr`` is a property that is unique among the nodes of one of ``labels``, and none lacks it."""
+    """Return whether ``expr`` is a property that is unique and never null for one of ``labels``."""
     if not isinstance(expr, Property):
         return False
     for index in catalog.indexes():

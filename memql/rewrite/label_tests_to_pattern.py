@@ -1,9 +1,9 @@
-"""Make a label that is tested a label of the pattern.
+"""Move label predicates into the pattern.
 
     Match((p) WHERE p:Person)     =>     Match((p:Person))
 
-Holds for a test of one label, or of several that must all hold, of a node that the pattern matches: the two say the
-same. Helps because a label has a bitmap to begin with, and indexes.
+Holds for a single label or a conjunction of labels, tested on a node of the pattern. Helps because the planner can then
+start from the label's bitmap or one of its indexes.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def label_tests_to_pattern(node: LogicalNode, catalog: RuleCatalog) -> LogicalNo
 
 
 def _all_of(test: LabelTest) -> list[str] | None:
-    """The labels that must all hold for ``test`` to be true; None where it asks something else."""
+    """Return the labels of ``test`` if it is a plain conjunction, else None."""
     match test.operator:
         case LabelOperator.NAME:
             return [test.name]

@@ -1,13 +1,12 @@
-"""Make one pattern graph of two consecutive ones, so that the planner may order all of it.
+"""Merge consecutive MATCH clauses so that the planner can order all their joins.
 
     Match(g2)                 Match(g1 and g2)
       Match(g1)        =>
 
-Also through a projection that only renames nothing and drops columns, since ``WITH p, i`` between two MATCHes is such:
-its dropped variables stay invisible because nothing above can name them. Relationship uniqueness holds within each
-original MATCH only: the graphs keep their uniqueness groups apart. Not where g2 searches for a shortest path, whose
-ends must be bound before; nor where g1 has a volatile predicate, which is asked once for each match of g1, or one that
-may fail, which does so also on the matches of g1 that g2 has none for.
+Also applies across a projection that only drops columns, such as ``WITH p, i``; later clauses cannot refer to the
+dropped variables. Relationship uniqueness holds per original MATCH, so the uniqueness groups stay separate. Does not
+apply to shortest-path searches, whose endpoints must be bound first. Nor does it apply if g1 has a predicate that is
+volatile or can fail: that must be evaluated once per match of g1, including matches that g2 discards.
 """
 
 from __future__ import annotations
@@ -46,7 +45,7 @@ def merge_matches(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
 def _mergeable(first: PatternGraph, second: PatternGraph) -> bool:
     relationships = first.relationships + second.relationships
     if len(relationships) > MATCH_RELATIONSHIPS_MAX:
-        return False  # planned apart, as they were written
+        return False  # too large to plan as one pattern
     if any(r.shortest is not None for r in relationships) or any(map(is_volatile, first.predicates)):
         return False
     if not all(map(cannot_fail, first.predicates)):

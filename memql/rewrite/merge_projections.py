@@ -1,12 +1,12 @@
-"""Make one projection of two, the upper of which only picks and renames.
+"""Merge two projections when the upper one only selects and renames columns.
 
     Projection(a AS x, n)                 Projection(p.a AS x, n)
       Projection(+ p.a AS a)       =>       input
         input
 
-Holds when the upper items are variables and none of them shows one computed item of the lower projection twice: it
-would be computed twice. What the upper one leaves out is not computed at all, as nothing reads it. Helps because each
-projection costs a pass over the batch's columns, which point reads notice.
+Holds when all upper items are variables and no computed item of the lower projection is selected twice, which would
+evaluate it twice. Lower items that are not selected are dropped. Helps because each projection costs a pass over the
+batch's columns, which is measurable in point lookups.
 """
 
 from __future__ import annotations

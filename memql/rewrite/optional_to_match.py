@@ -1,14 +1,14 @@
-"""Make a MATCH of an OPTIONAL MATCH whose misses are filtered away.
+"""Turn an OPTIONAL MATCH into a MATCH when a filter rejects its null rows.
 
     Selection(q.age > 5)                Selection(q.age > 5)
       OptionalApply(q)          =>        Apply(q)
         outer                               outer
         inner                               inner
 
-Holds where a term of an AND that cannot fail is null or false when the variables that the inner side brings are null: a
-comparison of a property of one, a test of its labels, IS NOT NULL. A row without a match has nulls there, so the filter
-drops it (Galindo-Legaria and Rosenthal 1997 call such a predicate strong). Helps because an inner join may be run in
-any order, and takes the filter into its pattern.
+Holds when a conjunct that cannot fail is null or false whenever the inner variables are null, for example a property
+comparison, a label test or IS NOT NULL. Such a null-rejecting predicate (called strong by Galindo-Legaria and Rosenthal
+1997) drops every row without a match. Helps because an inner join can be reordered, and the filter can move into its
+pattern.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from ..plan.nodes import Apply, ApplyKind, LogicalNode, Selection
 from .rule import RuleCatalog
 
 _STRICT = frozenset(("=", "<>", "<", "<=", ">", ">=", "STARTS WITH", "ENDS WITH", "CONTAINS"))
-"""Operators that are null where an operand is."""
+"""Operators that return null if any operand is null."""
 
 
 def optional_to_match(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
@@ -30,7 +30,7 @@ def optional_to_match(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
         case Selection(Apply(_, _, ApplyKind.OPTIONAL, made) as apply, predicate):
             missing = frozenset(made)
             terms = conjuncts(predicate)
-            # A term is reached on the rows that those before it keep: none of these may fail on a miss.
+            # Unmatched rows no longer reach the filter, so no conjunct up to the rejecting one may be able to fail.
             safe = [t for i, t in enumerate(terms) if all(map(cannot_fail, terms[: i + 1]))]
             if not any(_never_true(t, missing) for t in safe):
                 return node
@@ -40,7 +40,7 @@ def optional_to_match(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
 
 
 def _never_true(expr: Expr, missing: frozenset[str]) -> bool:
-    """Whether ``expr`` is false or null where the columns ``missing`` are null."""
+    """Return whether ``expr`` is false or null whenever the ``missing`` columns are null."""
     match expr:
         case IsNull(operand, True):
             return _is_null(operand, missing)
@@ -53,7 +53,7 @@ def _never_true(expr: Expr, missing: frozenset[str]) -> bool:
 
 
 def _is_null(expr: Expr, missing: frozenset[str]) -> bool:
-    """Whether ``expr`` is null where the columns ``missing`` are."""
+    """Return whether ``expr`` is null whenever the ``missing`` columns are null."""
     match expr:
         case Variable(name):
             return name in missing

@@ -3,12 +3,11 @@
     Top(k, [vector.similarity.cosine(n.e, $q) DESC])          Top(k, [similarity DESC])
       Match((n:Label))                                   =>     VectorSearch(n, index, $q, k)
 
-Holds when the label has a vector index on ``e`` with that similarity, the match is the one node with that one label,
-its input is the bare Argument, and q is the same for all rows. The Top above stays (k rows): it breaks ties as written.
-Nodes without a vector sort first in DESC order, null being largest, and the index does not hold them: so the rule asks
-for ``WHERE n.e IS NOT NULL`` as the only predicate. Between Top and Match a projection may stand that adds properties
-of the node, as ``RETURN n.text ORDER BY ...`` makes one: reading them cannot fail, so it may run on fewer rows. Off in
-tests by name.
+Holds when the label has a vector index on ``e`` with that similarity, the pattern is a single node with only that
+label, its input is a bare Argument, and q is the same for all rows. The Top stays, over k rows, to break ties as
+written. Nodes without a vector are not indexed but would come first in DESC order (null is largest), so the only
+predicate must be ``WHERE n.e IS NOT NULL``. A projection of the node's properties may lie between Top and Match, as in
+``RETURN n.text ORDER BY ...``: these reads cannot fail, so they may run on fewer rows.
 """
 
 from __future__ import annotations
@@ -45,7 +44,7 @@ def _is_read(item: Expr, variable: str) -> bool:
 
 
 def _search(match: Match, key: Expr, limit: Expr, catalog: RuleCatalog) -> VectorSearch | None:
-    """The search that gives the first ``limit`` rows of ``match`` by ``key``, if an index can."""
+    """Return a vector search for the top ``limit`` rows of ``match`` by ``key``, or None if no index applies."""
     graph = match.graph
     if not isinstance(match.input, Argument) or len(graph.nodes) != 1 or graph.relationships:
         return None

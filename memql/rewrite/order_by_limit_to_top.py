@@ -1,11 +1,12 @@
-"""Sort only as many rows as are wanted.
+"""Replace a sort followed by a limit with a top-k.
 
     Limit(k)                Top(keys, k)          Limit(k)               Top(keys, k, skip s)
       Sort(keys)     =>                             Skip(s)        =>
                                                       Sort(keys)
 
-Holds also through a projection between, which keeps rows and order:  Limit(Projection(Sort)) => Projection(Top). The
-projection then runs on the rows that remain: fewer errors than before, as a lazy pull would have it.
+Holds across a projection too, since that preserves rows and their order: Limit(Projection(Sort)) => Projection(Top).
+The projection then runs only on the remaining rows, so errors in discarded rows are not raised, as with lazy
+evaluation.
 """
 
 from __future__ import annotations

@@ -1,12 +1,12 @@
-"""Test what is cheap before what is not.
+"""Evaluate cheap conjuncts before expensive ones.
 
     Selection(EXISTS { ... } AND p.name CONTAINS 'a' AND p.age > 3)
         =>     Selection(p.age > 3 AND p.name CONTAINS 'a' AND EXISTS { ... })
 
-Holds for the terms of an AND that cannot fail: later ones are evaluated on the rows that the earlier ones keep, and
-where none can fail all orders keep the same rows. A term that may fail stays in its place, and none passes it. Terms of
-the same cost stay in their order. Helps because a subquery is run for the rows that all else keeps (predicate
-migration, Hellerstein and Stonebraker 1993).
+Holds for conjuncts that cannot fail: each is evaluated on the rows that passed the earlier ones, and any order keeps
+the same rows. A conjunct that can fail keeps its position, and no other moves past it. Conjuncts of equal cost keep
+their order. Helps because a subquery runs only for rows that pass all other conditions (predicate migration,
+Hellerstein and Stonebraker 1993).
 """
 
 from __future__ import annotations

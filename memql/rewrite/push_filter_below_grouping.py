@@ -1,4 +1,4 @@
-"""Filter rows before they are grouped, where the groups are told apart by what the filter reads.
+"""Push filters on grouping keys below an aggregation or DISTINCT.
 
     Selection(k > 3 AND n > 1)                     Selection(n > 1)
       Aggregation(keys a.k AS k; n = count(*))  =>   Aggregation(keys a.k AS k; n = count(*))
@@ -8,12 +8,11 @@
     Selection(p)                                   Distinct(columns)
       Distinct(columns)                         =>   Selection(p)
 
-Holds for a term of an AND that reads keys alone, cannot fail, and says the same of all values of one group: values that
-are equal but not the same (1 and 1.0) are one group, so a key is read as a whole by comparisons, IN and tests for null,
-and only an element's properties and labels are looked at. A group is there exactly where one of its rows is, so the
-term is evaluated for the same groups. The aggregates must not fail on the rows that are left out now: count, collect,
-min and max of values that cannot fail. Helps because what a filter keeps may come from an index, and the rest is
-neither made nor grouped.
+Holds for a conjunct that reads only keys, cannot fail, and has the same result for every row of a group. Equal but
+non-identical values (1 and 1.0) share a group, so keys may only be used whole (comparisons, IN, null tests), except for
+the properties and labels of elements. The filter then keeps or drops entire groups. The aggregates must be unable to
+fail on the dropped rows: count, collect, min and max of expressions that cannot fail. Helps because the filter may use
+an index, and rejected rows are never grouped.
 """
 
 from __future__ import annotations
@@ -52,7 +51,7 @@ def push_filter_below_grouping(node: LogicalNode, catalog: RuleCatalog) -> Logic
 def _parted(
     predicate: Expr, keys: dict[str, Expr], elements: frozenset[str]
 ) -> tuple[tuple[Expr, ...], tuple[Expr, ...]]:
-    """The terms that may go below, said in its columns, and the others."""
+    """Split the conjuncts into those to push down, rewritten over the input columns, and the rest."""
 
     def lowered(term: Expr) -> Expr | None:
         if not free_variables(term) <= keys.keys() or not cannot_fail(term) or not _of_groups(term, elements):
@@ -64,7 +63,7 @@ def _parted(
 
 
 def _of_groups(expr: Expr, elements: frozenset[str]) -> bool:
-    """Whether ``expr`` looks into no value but elements: what it says of one value it says of every equal one."""
+    """Return whether ``expr`` has the same result for equal values: it may only access the contents of elements."""
     match expr:
         case Property(Variable(name)) | HasLabels(Variable(name)):
             return name in elements

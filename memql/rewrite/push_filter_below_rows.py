@@ -1,12 +1,12 @@
-"""Filter rows before they are unwound or sorted.
+"""Push filters below UNWIND and sorts.
 
     Selection(p)               Unwind(list AS x)         Selection(p)         Sort(keys)
       Unwind(list AS x)   =>     Selection(p)              Sort(keys)    =>     Selection(p)
         input                      input                     input                input
 
-Holds for a term of an AND that does not read x, and cannot fail: it is evaluated on rows of empty lists now, and before
-the sort in another order. The list and the sort keys must not fail either, as fewer rows are looked at. Helps because a
-row is tested once and not for each element, and only what is wanted is sorted.
+Holds for a conjunct that does not read x and cannot fail, since it now also sees rows with empty lists, or sees rows in
+a different order. The list and the sort keys must be unable to fail too, since they are evaluated on fewer rows. Helps
+because a row is tested once instead of once per list element, and fewer rows are sorted.
 """
 
 from __future__ import annotations

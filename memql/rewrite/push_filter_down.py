@@ -1,4 +1,4 @@
-"""Move a selection's terms to where they can filter first.
+"""Push filters into patterns and below projections.
 
     Selection(p)                        Match(graph, predicates + p)
       Match(graph)               =>
@@ -7,13 +7,12 @@
       Projection(n.a AS x, ...)  =>       Selection(n.a > 3)
         input                               input
 
-Holds for any term of an AND. One inside the pattern graph is applied by the planner as soon as its variables are
-bound, or becomes an index look-up. Terms with a subquery stay above the match when it would bring others down with it:
-they move like any other, since they read their arguments only. Below a projection a term is evaluated on the same rows,
-so it fails on the same; what it reads of the projection is replaced by its definition where that is a variable, a
-property or a constant. The projection's other items are then computed on fewer rows, which is the lazy law: a value is
-computed where something reads it. Not where an item is volatile. Aggregations, DISTINCT, UNWIND, UNION and subqueries
-have rules of their own; nothing passes LIMIT, SKIP, an update or a procedure call.
+Holds for any conjunct, including subqueries, which read only their arguments. Inside a pattern graph, the planner
+applies a conjunct as soon as its variables are bound, or turns it into an index lookup. Below a projection, a conjunct
+sees the same rows and so raises the same errors. The projected columns it reads are replaced by their definitions,
+which must be variables, properties or constants. The other items are then computed on fewer rows, which lazy evaluation
+allows unless an item is volatile. Aggregations, DISTINCT, UNWIND, UNION and CALL subqueries have their own rules.
+Filters never move below LIMIT, SKIP, an update or a procedure call.
 """
 
 from __future__ import annotations

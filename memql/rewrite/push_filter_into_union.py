@@ -1,4 +1,4 @@
-"""Filter the parts of a UNION.
+"""Push a filter into each branch of a UNION.
 
     Selection(p)              Union ALL
       Union ALL          =>     Selection(p)
@@ -6,9 +6,9 @@
         b                       Selection(p)
                                   b
 
-Holds for UNION ALL always: the same rows are tested in the same order. For UNION where p cannot fail and reads columns
-as a whole, as of two rows that are equal but not the same (1 and 1.0) only the first is shown. Helps because each part
-may use an index for it.
+Holds for UNION ALL with any non-volatile p: the same rows are tested in the same order. For UNION, p must be unable to
+fail and must use columns only as whole values, because only the first of two equal but non-identical rows (1 and 1.0)
+survives deduplication. Helps because each branch can use an index for the filter.
 """
 
 from __future__ import annotations
@@ -34,5 +34,5 @@ def push_filter_into_union(node: LogicalNode, catalog: RuleCatalog) -> LogicalNo
 
 
 def _reads_whole(expr: Expr) -> bool:
-    """Whether no value is looked into."""
+    """Return whether ``expr`` is free of property accesses, label tests and subqueries."""
     return not isinstance(expr, (Property, HasLabels, Subquery)) and all(map(_reads_whole, children(expr)))

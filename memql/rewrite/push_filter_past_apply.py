@@ -1,4 +1,4 @@
-"""Filter the outer rows of a subquery before it is run for them, and its inner rows inside it.
+"""Push filters to the outer or inner side of a subquery.
 
     Selection(p and q)                       OptionalApply
       OptionalApply                   =>       Selection(p)         where p reads the outer side alone,
@@ -11,10 +11,11 @@
         inner                                  Selection(q)         where q reads the inner side alone
                                                  inner
 
-Holds for outer terms where the inner plan cannot fail, as it runs for fewer rows. An OPTIONAL MATCH gives each outer
-row at least once, so its terms are evaluated on the same rows; CALL drops rows without inner ones, so there they must
-not fail. Inner terms see the same rows in the same order, but nothing of an OPTIONAL MATCH may be dropped there: its
-rows would become nulls. Helps because a subquery is run for the rows that are wanted, and finds its own by an index.
+Holds for outer conjuncts if the inner plan cannot fail, since it runs for fewer rows. OPTIONAL MATCH yields every outer
+row at least once, so the conjuncts see the same rows. CALL drops outer rows that have no inner rows, so there the
+conjuncts must be unable to fail. Inner conjuncts see the same rows in the same order, but cannot move into an OPTIONAL
+MATCH, where rejected rows would come back as nulls. Helps because the subquery runs for fewer outer rows and can use an
+index for its own.
 """
 
 from __future__ import annotations
@@ -38,12 +39,12 @@ def push_filter_past_apply(node: LogicalNode, catalog: RuleCatalog) -> LogicalNo
             optional, brought = kind is ApplyKind.OPTIONAL, frozenset(made)
 
             def outwards(term: Expr) -> Expr | None:
-                """Terms of the outer side."""
+                """Return ``term`` if it can move to the outer side."""
                 reads_outer = not free_variables(term) & brought and not is_volatile(term)
                 return term if reads_outer and (optional or cannot_fail(term)) and plan_is_safe(inner) else None
 
             def inwards(term: Expr) -> Expr | None:
-                """Terms of the inner side."""
+                """Return ``term`` if it can move to the inner side."""
                 return term if free_variables(term) <= output_columns(inner) and not is_volatile(term) else None
 
             outer_terms, terms = parted(conjuncts(predicate), outwards)

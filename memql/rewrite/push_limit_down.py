@@ -1,4 +1,4 @@
-"""Take LIMIT to where the rows are made.
+"""Push LIMIT towards the operators that produce the rows.
 
     Limit(k)                   Projection(items)        Limit(k)               Limit(k)
       Projection(items)   =>     Limit(k)                 OptionalApply   =>     OptionalApply
@@ -12,10 +12,10 @@
                                    Limit(k)
                                      b
 
-Holds because a projection keeps rows and their order, an OPTIONAL MATCH gives each outer row at least once and in
-order, and UNION ALL shows its parts one after the other. What is not made cannot fail, as in a lazy pull. Not over
-updates, which run for all rows whatever is shown. k is a constant. Helps because a subquery in a projection, or an
-optional part, is run for the rows that are shown.
+Holds for a constant k, because a projection preserves rows and order, OPTIONAL MATCH yields every outer row at least
+once and in order, and UNION ALL concatenates its branches. Rows that are never produced raise no errors, as with lazy
+evaluation. Does not apply above updates, which must run for all rows. Helps because projected subqueries and optional
+matches run only for the returned rows.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ def _pushed(node: Limit, below: LogicalNode, count: Expr) -> LogicalNode:
 
 
 def _has_limit(node: LogicalNode) -> bool:
-    """Whether a limit stands above a plan, or was pushed into it."""
+    """Return whether the plan has a limit at its root or already pushed into it."""
     match node:
         case Limit():
             return True

@@ -1,4 +1,4 @@
-"""Find the first rows before optional parts are matched for all of them.
+"""Select the top rows before running an OPTIONAL MATCH for them.
 
     Top(k, by p.name)                  Top(k, by p.name)
       OptionalApply            =>        OptionalApply
@@ -6,11 +6,11 @@
         inner                                outer
                                            inner
 
-Holds where the sort keys read the outer side alone, through projections that keep their columns too. An OPTIONAL MATCH
-gives each outer row at least once and its rows next to each other in the order of the outer ones, so the first k rows
-come of the first k outer ones; the sort is stable, so ties fall the same way. The inner plan must not fail, as it is
-not run for the others; nothing writes or is volatile, and k is a constant. With SKIP s as many as k + s are kept. Helps
-because subqueries are run for k rows.
+Holds when the sort keys read only the outer side, possibly through projections that keep their input columns. OPTIONAL
+MATCH yields at least one row per outer row, grouped in outer order, so the top k rows come from the top k outer rows.
+The sort is stable, so ties resolve the same way. The inner plan must be unable to fail, since it is skipped for the
+other rows. The input must be read-only and not volatile, and k must be constant. With SKIP s, k + s rows are kept.
+Helps because the inner plan runs for only k rows.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ def _sum(limit: Expr, skip: Expr | None) -> Expr | None:
 
 
 def _pushed(node: LogicalNode, keys: tuple[SortKey, ...], count: Expr) -> LogicalNode | None:
-    """``node`` with a Top on the outer side of the first optional part below; None where there is none to gain."""
+    """Insert a Top on the outer side of the lowest eligible optional match; return None if there is none."""
     match node:
         case Projection(input, items, True):
             lowered = [said_below(k.expression, dict(items)) for k in keys]

@@ -1,4 +1,4 @@
-"""Drop a DISTINCT whose input has distinct rows already.
+"""Remove a DISTINCT whose input rows are already distinct.
 
     Distinct(columns)                     Aggregation(keys, aggregates)
       Aggregation(keys, aggregates)  =>                                     where keys are among the columns
@@ -7,10 +7,10 @@
       Projection(p.id AS id, ...)    =>     Match((p:Person))
         Match((p:Person))
 
-Holds because an aggregation yields one row for each combination of its keys, so rows that show all keys differ. Not
-where an aggregate may fail: DISTINCT reads its value, and what nothing reads is not computed. A match of one node gives
-each node once, so rows differ that show the node, or a property of it that is unique among the nodes of one of its
-labels and that none of them lacks (a fact about the graph). The least of all values is the least of the distinct ones.
+Holds because an aggregation yields one row per key combination, so rows that include all keys are distinct. The
+aggregates must be unable to fail: without DISTINCT, an unused aggregate is not computed. A single-node match yields
+each node once, so rows are distinct if they include the node, or a property that is unique and never null for one of
+its labels. Duplicates do not affect min and max.
 """
 
 from __future__ import annotations
@@ -45,12 +45,12 @@ def remove_redundant_distinct(node: LogicalNode, catalog: RuleCatalog) -> Logica
 
 
 def _differ(node: LogicalNode, shown: list[Expr], catalog: RuleCatalog) -> bool:
-    """Whether no two rows of ``node`` have the same values of ``shown``."""
+    """Return whether the values of ``shown`` are unique among the rows of ``node``."""
     match node:
         case Selection(input):
             return _differ(input, shown, catalog)
         case Projection(input, items, _):
-            # DISTINCT reads every item, which must not fail any less for it.
+            # DISTINCT evaluates every item; removing it must not hide an error.
             lowered = [below(expr, dict(items)) for expr in shown]
             safe = all(is_safe(e) for _, e in items)
             return safe and _differ(input, [x for x in lowered if x is not None], catalog)

@@ -1,8 +1,8 @@
-"""What a rewrite rule is.
+"""The interface of a rewrite rule.
 
-A rule takes one logical node and returns an equivalent one, or the same object where it does not apply. It either
-always helps or makes room for others; choices that depend on cost belong to ``optimize``. Its name is its
-function's and its file's; ``tests/golden/plans`` shows where it fires and where it must not.
+A rule takes a logical node and returns an equivalent one, or the same object if it does not apply. It either always
+helps or enables other rules; cost-based choices belong in ``optimize``. The rule, its function and its file share one
+name. The file of that name in ``tests/golden/plans`` shows where it fires and where it must not.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from ..plan.nodes import LogicalNode
 
 
 class RuleCatalog(Protocol):
-    """What rules may ask of the graph."""
+    """The information about the graph that rules may use."""
 
     def indexes(self) -> Sequence[IndexDefinition]:
-        """All indexes."""
+        """Return all index and constraint definitions."""
         ...
 
     def fact(self, fact: Fact) -> bool:
-        """Whether a fact holds; a rule that uses it makes the plan rest on it."""
+        """Return whether ``fact`` holds; if so, the plan becomes dependent on it."""
         ...
 
 

@@ -1,10 +1,10 @@
-"""Ask only whether there is a row.
+"""Remove operators that cannot change the result of EXISTS.
 
     EXISTS { Projection | Distinct | Sort | Top(k > 0) | Limit(k > 0)  over input }     =>     EXISTS { input }
 
-Holds because each of these has a row where its input has one, and nobody reads what it shows. What is projected is not
-computed where nothing reads it; DISTINCT and the sort read their rows, so theirs must not fail. Helps because what is
-left is a pattern, which is looked for by its first match or as a set of nodes.
+Holds because each of these operators yields a row exactly when its input does, and EXISTS reads no values. Unused
+projection items are never evaluated anyway. DISTINCT and sorts consume their whole input, so that input must be unable
+to fail. Helps because the remaining pattern can stop at its first match or run as a semijoin.
 """
 
 from __future__ import annotations

@@ -1,11 +1,12 @@
-"""Drop terms that decide nothing.
+"""Flatten boolean expressions and remove redundant operands.
 
-    AND(p, true)     =>   p              OR(p, false)     =>   p
-    AND(AND(a, b), c) =>  AND(a, b, c)   NOT(NOT(p))      =>   p
-    Selection(true)  =>   its input
+    AND(p, q, true)     =>   AND(p, q)        OR(p, q, false)       =>   OR(p, q)
+    AND(AND(a, b), c)   =>   AND(a, b, c)     NOT(NOT(AND(p, q)))   =>   AND(p, q)
+    Selection(true)     =>   its input
 
-``AND(p, false)`` stays: ``p`` may be an error on some row, and which rows reach it is the law's to say. The last two
-hold because AND, OR and NOT refuse what is not boolean or null, which the binder has checked for literals.
+``AND(p, false)`` is kept, because ``p`` may raise an error on some row. AND, OR and NOT reject operands that are
+neither boolean nor null, and the rule holds only where that check survives: an AND or OR is never reduced to a single
+operand, and a double negation is removed only around an AND or OR.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ def _simplify(expr: Expr) -> Expr:
             kept = tuple(o for o in flat if not _is(o, True))
             if len(kept) == len(operands):
                 return expr
-            # One operand alone would lose AND's check that it is boolean: keep the pair then.
+            # Reducing to a single operand would lose AND's boolean type check.
             return And(kept) if len(kept) > 1 else Literal(True) if not kept else expr
         case Or(operands):
             flat = tuple(x for o in operands for x in (o.operands if isinstance(o, Or) else (o,)))

@@ -2,8 +2,8 @@
 
     size([(p)-->(q) | q.x]), size(COLLECT { q RETURN x })     =>     COUNT { q }
 
-Holds where the values that would be collected cannot fail, as they are not computed any more. A list has as many items
-as the subquery has rows, nulls too. Helps because the rows need not be made, nor the list.
+Holds when the collected expressions cannot fail, since they are no longer evaluated. The list has one item per row,
+including nulls. Helps because neither the rows nor the list need to be materialised.
 """
 
 from __future__ import annotations

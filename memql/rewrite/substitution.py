@@ -1,4 +1,4 @@
-"""Terms moved below other nodes: which of them may go first, and what they read said in the columns that are there."""
+"""Helpers for predicate pushdown: choose the conjuncts that may move, and rewrite them over the input's columns."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from ..plan.failure import cannot_fail
 
 
 def parted(terms: Sequence[Expr], lowered: Callable[[Expr], Expr | None]) -> tuple[tuple[Expr, ...], tuple[Expr, ...]]:
-    """The terms of an AND that may be evaluated before the others, as ``lowered`` says them there, and the others.
+    """Split conjuncts into those to push down, as rewritten by ``lowered``, and those that stay.
 
-    Later terms are evaluated on the rows that earlier ones keep, and each may fail on what it is evaluated on. So one
-    overtakes another only where neither can fail.
+    Each conjunct is evaluated only on the rows that passed the earlier ones. Reordering could therefore add or hide
+    errors, so a conjunct overtakes another only if neither can fail.
     """
     down: list[Expr] = []
     stay: list[Expr] = []
@@ -39,7 +39,7 @@ def parted(terms: Sequence[Expr], lowered: Callable[[Expr], Expr | None]) -> tup
 
 
 def is_cheap(expr: Expr) -> bool:
-    """Whether an expression may be evaluated twice without regret."""
+    """Return whether ``expr`` is cheap enough to evaluate twice."""
     match expr:
         case Variable() | Literal() | Parameter() | Property(Variable()):
             return True
@@ -48,9 +48,9 @@ def is_cheap(expr: Expr) -> bool:
 
 
 def below(expr: Expr, made: Mapping[str, Expr]) -> Expr | None:
-    """``expr`` with the columns ``made`` replaced by what they are; None where that would repeat costly work.
+    """Replace the columns in ``made`` by their definitions; return None if that would repeat expensive work.
 
-    A subquery or a path names its columns, so these must be the same below.
+    Subqueries and paths refer to columns by name, so the result is also None if they use a replaced column.
     """
     changed = {name: x for name in free_variables(expr) if (x := made.get(name, Variable(name))) != Variable(name)}
     if not changed:

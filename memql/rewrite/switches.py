@@ -1,12 +1,11 @@
-"""Everything the planner and the kernels may be told to leave out, by name: one registry, which tests enumerate.
+"""The registry of optimisations that can be disabled by name.
 
-Three kinds of choice make a statement fast and may change no answer: a *rule* rewrites the logical plan (``driver``); a
-*physical alternative* is another way to run a part of it, of which the planner takes the cheapest; a *kernel* runs an
-expression on a whole column. ``Options.disabled_rules`` takes names of all three. Each is run alone off and alone on
-against the reference interpreter (``tests/memql/rewrite/each_switch.py``), so whoever adds one adds its line here.
+There are three kinds, and none may change a result. A *rule* rewrites the logical plan (``driver``). A *physical
+alternative* is another way to execute part of a plan, chosen by cost. A *kernel* evaluates an expression on a whole
+column. ``Options.disabled_rules`` accepts names of all three. Tests compare each against the reference interpreter, as
+the only one disabled and as the only one enabled (``tests/memql/rewrite/each_switch.py``).
 
-A planner part asks ``catalog.enabled("hash_join")`` before it considers one (``optimize.planning.PlanningCatalog``);
-without all of them a plan is the plainest there is, and must give the same rows.
+Register a new alternative here, and make the planner check ``catalog.enabled(name)`` before considering it.
 """
 
 from __future__ import annotations
@@ -16,28 +15,28 @@ from functools import cache
 from typing import Final
 
 ALTERNATIVES: Final[dict[str, str]] = {
-    "fold_patterns": "Parts of a pattern that nothing reads are counted, not made (optimize.folding).",
-    "hash_join": "Two halves of a pattern are made apart and joined by hash (exec.hash_join).",
-    "multiway_intersection": "A node with several bound neighbours is in all of their lists (exec.intersect).",
-    "expand_into": "A cycle is closed by ExpandInto, also where an intersection could (off: only elsewhere).",
-    "expand_halves": "A part of a pattern is reached by following, also where a hash join could (off: only elsewhere).",
-    "factorised_aggregation": "Aggregates over a tree are added up by message passing (exec.factorised).",
-    "first_nodes": "Of nodes that a Top orders by what is added up for them only the first are passed on to it.",
-    "run_once": "An inner plan that reads nothing of the row is run for one row (exec.once).",
-    "outer_join": "What an OPTIONAL MATCH finds is found for all rows at once, and joined (optimize.outer_join).",
-    "semijoin_exists": "EXISTS of a tree that hangs from one node is a set of nodes (exec.semijoin).",
-    "reachability": "Of a variable length whose ends alone are read each end is found once (exec.reach).",
-    "straight_line": "A look-up of one value, or new nodes of constants, run without batches (exec.straight_line).",
+    "fold_patterns": "Count the unused parts of a pattern instead of producing their rows.",
+    "hash_join": "Match two halves of a pattern separately and combine them with a hash join.",
+    "multiway_intersection": "Find a node by intersecting the adjacency lists of its bound neighbours.",
+    "expand_into": "Close a cycle with ExpandInto even if an intersection could (off: only as a fallback).",
+    "expand_halves": "Expand to a part of a pattern even if a hash join could reach it (off: only as a fallback).",
+    "factorised_aggregation": "Compute aggregates over a tree pattern by message passing.",
+    "first_nodes": "Pass only the best-ranked nodes to a Top that sorts by a per-node aggregate.",
+    "run_once": "Run an uncorrelated subquery once instead of once per row.",
+    "outer_join": "Evaluate an OPTIONAL MATCH once for all rows and combine them with an outer join.",
+    "semijoin_exists": "Evaluate EXISTS over a tree pattern rooted at one node as a semijoin with a node set.",
+    "reachability": "Find each endpoint of a variable-length pattern once, when only the endpoints are used.",
+    "straight_line": "Run a point lookup, or a CREATE of constant nodes, without batches.",
 }
-"""Physical alternatives: name, and what is chosen where it is on."""
+"""The physical alternatives, each with the description that EXPLAIN shows."""
 
 KERNEL: Final = "kernel "
-"""What the name of a kernel begins with: ``kernel CONTAINS`` is the one of that operator or function."""
+"""Prefix of kernel switches: ``kernel CONTAINS`` names the kernel of the CONTAINS operator."""
 
 
 @cache
 def kernels() -> tuple[str, ...]:
-    """The kernels of expressions, by name."""
+    """Return the switch names of all expression kernels."""
     from ..kernels.compile import kernel_names
 
     return tuple(KERNEL + name for name in kernel_names())
@@ -45,12 +44,12 @@ def kernels() -> tuple[str, ...]:
 
 @cache
 def switches() -> tuple[str, ...]:
-    """All names that may be disabled: rules, alternatives, kernels."""
+    """Return every name that can be disabled: rules, alternatives and kernels."""
     from .driver import RULES
 
     return (*(rule.__name__ for rule in RULES), *ALTERNATIVES, *kernels())
 
 
 def all_but(names: Collection[str]) -> tuple[str, ...]:
-    """What to disable for ``names`` to be alone on."""
+    """Return the switches to disable so that only ``names`` stay enabled."""
     return tuple(name for name in switches() if name not in names)

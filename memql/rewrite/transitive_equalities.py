@@ -1,10 +1,10 @@
-"""Compare both with the constant instead of one with the other.
+"""Propagate constants through equalities between properties.
 
     Match(WHERE a.id = b.id AND b.id = $x)     =>     Match(WHERE a.id = $x AND b.id = $x)
 
-Holds because equality, where it is true, is transitive: numbers are compared exactly, null and NaN equal nothing. Both
-terms are true on the same rows, and no operand can fail. Helps because each side may be looked up by an index, and a
-predicate on one node folds where one on two does not.
+Holds because equality is transitive whenever it is true: numbers compare exactly, and null and NaN equal nothing. Both
+forms accept the same rows, and no operand can fail. Helps because each side can use an index, and a predicate on one
+node can be folded while a predicate on two cannot.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ def _is_property(expr: Expr) -> bool:
 
 
 def _constants(term: Expr) -> list[tuple[Expr, Expr]]:
-    """The property that a term compares with a constant, and the constant."""
+    """Return ``[(property, constant)]`` if ``term`` equates the two, else an empty list."""
     match term:
         case Call("=", (left, right)):
             for a, b in ((left, right), (right, left)):

@@ -1,4 +1,4 @@
-"""Run a subquery that only matches, filters and projects as part of the query around it.
+"""Inline a subquery that only matches, filters and projects.
 
     Apply(q, n)                           Projection(+ q.name AS n)
       outer                                 Match((p)-->(q))
@@ -6,12 +6,11 @@
         Match((p)-->(q))
           Argument(p)
 
-Holds for CALL { } and for what ``optional_to_match`` leaves, where nothing of the inner plan is done for each row apart
-(LIMIT, DISTINCT, sorting, grouping, UNION), nothing writes and nothing is volatile: such a plan gives the same rows
-over all outer rows at once as row by row, in the same order (the trivial case of Neumann and Kemper 2015). Where there
-is but the statement's one row outside, the inner plan may be any. Columns have names that are unique in their
-statement, so what the inner plan did not show stays unseen. Helps because the pattern planner sees one pattern where it
-saw two.
+Holds for CALL { } and for the output of ``optional_to_match`` when the inner plan is read-only, not volatile and has no
+operator that works per outer row (LIMIT, DISTINCT, sorting, grouping, UNION). Such a plan yields the same rows in the
+same order whether it runs once or per row (the trivial case of Neumann and Kemper 2015). If the outer side is just the
+statement's initial row, any inner plan qualifies. Column names are unique per statement, so inner columns cannot clash
+with outer ones. Helps because the join planner sees one pattern instead of two.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ def unnest_apply(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
 
 
 def _over(inner: LogicalNode, outer: LogicalNode) -> LogicalNode | None:
-    """``inner`` with ``outer`` where its argument was; None where it does more than pass rows on."""
+    """Replace the Argument of ``inner`` with ``outer``; return None if ``inner`` cannot be inlined."""
     match inner:
         case Argument():
             return outer
