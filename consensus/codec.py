@@ -1,12 +1,12 @@
-"""Messages as bytes, and what members of different versions say to each other.
+"""The wire encoding of messages, and compatibility between versions.
 
-A message is an array that begins with the number of its kind. New fields come at its end: an older member ignores them,
-and who hears an older one finds their defaults. So a group is upgraded one member after another, while it works.
+A message is an array that starts with its type tag. New fields are appended: older members ignore them, and newer
+members use defaults when they are absent. This allows rolling upgrades.
 
     format 1   the paper's messages, reads, transfers, snapshots
-    format 2   quiet groups (``Heartbeat.is_last``), members who lost something (``losses``, ``trusted``)
+    format 2   quiescent groups (``Heartbeat.is_last``), recovery from data loss (``losses``, ``trusted``)
 
-What needs everybody to know of it is done once everybody does: a leader falls silent only if all answer in format 2.
+A feature that all members must understand stays off until they do: a leader quiesces only if all report format 2.
 """
 
 from __future__ import annotations
@@ -21,17 +21,17 @@ from .raft.messages import FORMAT, AppendReply, Heartbeat, HeartbeatReply, Messa
 from .transfer import Transferred
 
 Said: TypeAlias = Message | Transferred
-"""Anything that one member says to another."""
+"""Any message between members: a Raft message or part of a snapshot transfer."""
 
 _FIRST_FORMAT: Final[dict[type, int]] = {AppendReply: 7, Heartbeat: 5, HeartbeatReply: 4}
-"""Fields that a kind had in format 1, where it has more now."""
+"""Number of fields in format 1, for the message types that have gained fields since."""
 
 _encode = msgspec.msgpack.Encoder().encode
 _decode = msgspec.msgpack.Decoder(Said).decode
 
 
 def encode(message: Said, format: int = FORMAT) -> bytes:
-    """A message as bytes, as a member of that format says it."""
+    """Encode a message in the given format version."""
     if format < FORMAT and type(message) in _FIRST_FORMAT:
         fields = msgspec.to_builtins(message)
         return _encode(fields[: 1 + _FIRST_FORMAT[type(message)]])
@@ -39,10 +39,10 @@ def encode(message: Said, format: int = FORMAT) -> bytes:
 
 
 def decode(data: bytes) -> Said:
-    """The message that these bytes are.
+    """Decode a message of any format version.
 
     Raises:
-        RemoteProtocolError: they are none.
+        RemoteProtocolError: the bytes are not a valid message.
     """
     try:
         return _decode(data)

@@ -1,8 +1,8 @@
-"""What a group needs of the log on its disk, and one in memory that forgets when told to.
+"""The interface to stable storage, and an in-memory implementation that can simulate crashes.
 
-Several groups share one stream of records, so that one sync serves them all: ``appended`` and ``durable`` are positions
-in the stream, indexes are of one group's log. ``storage.log.writer.LogWriter`` is such a store without knowing of this
-one.
+Several groups share one record stream, so that one sync serves them all. ``appended`` and ``durable`` are positions in
+that stream, whereas indexes refer to one group's log. ``storage.log.writer.LogWriter`` satisfies the protocol without
+importing it.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ from .raft.messages import Entry, EntryKind
 from .raft.ready import HardState
 
 HARD_STATE: Final = 4
-"""Kind of the record that holds a group's hard state; those of entries are ``EntryKind``."""
+"""Record kind for a group's hard state. Records of log entries use ``EntryKind``."""
 
 
 class LogStore(Protocol):
-    """Appends records, and makes them durable one after another."""
+    """An append-only record stream whose records become durable in order."""
 
     @property
     def appended(self) -> int:
@@ -30,35 +30,35 @@ class LogStore(Protocol):
 
     @property
     def durable(self) -> int:
-        """Position up to which a crash takes nothing."""
+        """Position of the last record that is guaranteed to survive a crash."""
         ...
 
     def append(self, payload: bytes, kind: int, *, term: int = 0, group: int = 0, time_us: int = 0) -> int:
-        """One more entry, or the newest hard state; returns the index of the group's newest entry."""
+        """Append an entry or a hard state record; return the index of the group's last entry."""
         ...
 
     def cut(self, index: int, group: int = 0) -> None:
-        """Let the group's log end at ``index``."""
+        """Truncate the group's log after ``index``."""
         ...
 
     def commit(self, index: int, group: int = 0) -> None:
-        """The group's log will never be cut below ``index``; records that are appended from now on say so."""
+        """Set the group's commit index. Later records carry it, and the log is never truncated below it."""
         ...
 
 
 def encode_hard_state(state: HardState) -> bytes:
-    """Term and vote; what is committed stands in every record."""
+    """Encode the term and vote. The commit index is omitted, since every record carries it."""
     return msgspec.msgpack.encode((state.term, state.voted_for))
 
 
 def decode_hard_state(payload: bytes, committed: int = 0) -> HardState:
-    """What ``encode_hard_state`` made; nothing where there was none."""
+    """Decode the output of ``encode_hard_state``; an empty payload means term 0 and no vote."""
     term, voted_for = msgspec.msgpack.decode(payload, type=tuple[int, int]) if payload else (0, 0)
     return HardState(term, voted_for, committed)
 
 
 class MemoryLogStore:
-    """One group's log without a disk. What was not synced when ``crash`` comes is gone, from some record on."""
+    """An in-memory log for one group. ``crash`` discards a suffix of the unsynced records."""
 
     __slots__ = (
         "_known_committed",
@@ -79,8 +79,7 @@ class MemoryLogStore:
         self.hard_state = HardState()
         self.committed = self._known_committed = base_index
         self._pending: list[tuple[int, list[Entry], HardState, int]] = []
-        """For each record that is not durable what takes it back: where the log ended, what was cut off, hard state,
-        and what the record before said of what is committed."""
+        """Undo data per unsynced record: last kept index, truncated entries, previous hard state and commit index."""
 
     # --- as a LogStore
 
@@ -109,15 +108,15 @@ class MemoryLogStore:
     def commit(self, index: int, group: int = 0) -> None:
         self.committed = max(self.committed, index)
 
-    # --- the disk
+    # --- simulated disk
 
     def sync(self) -> None:
-        """All that was appended is durable."""
+        """Mark all appended records as durable."""
         self._pending.clear()
         self.durable = self.appended
 
     def crash(self, kept: int = 0) -> None:
-        """Of the records since the last sync only the first ``kept`` are there afterwards."""
+        """Simulate a crash that only the first ``kept`` unsynced records survive."""
         while len(self._pending) > kept:
             last, cut, self.hard_state, self._known_committed = self._pending.pop()
             del self.entries_held[last - self.base_index :]
@@ -127,26 +126,26 @@ class MemoryLogStore:
 
     @property
     def pending(self) -> int:
-        """Records that a crash may take."""
+        """The number of unsynced records."""
         return len(self._pending)
 
     # --- as an EntryStore
 
     def entries(self, first: int, last: int, size: int) -> Sequence[Entry]:
-        """See ``raft.log.EntryStore``."""
+        """Return entries ``first`` to ``last`` inclusive, limited to ``size`` bytes but at least one."""
         return limited(self.entries_held[first - self.base_index - 1 : last - self.base_index], size)
 
     def term(self, index: int) -> int:
-        """Likewise."""
+        """Return the term of the entry at ``index``."""
         return self.entries_held[index - self.base_index - 1].term
 
     def compact(self, index: int, term: int) -> None:
-        """A snapshot stands for everything up to ``index``, whose entry has that term."""
+        """Discard the entries covered by a snapshot whose last entry has this index and term."""
         del self.entries_held[: index - self.base_index]
         self.base_index, self.base_term = index, term
 
     def reset(self, index: int, term: int) -> None:
-        """A snapshot from elsewhere stands for everything that was here; durable on return."""
+        """Discard the whole log in favour of an installed snapshot; durable on return."""
         self.sync()
         self.entries_held.clear()
         self.base_index, self.base_term = index, term

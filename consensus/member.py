@@ -1,10 +1,10 @@
-"""One member at work: its core, the log that it shares with other groups, and the state machine that follows the log.
+"""Drive a ``RaftCore`` against a shared log store and a state machine.
 
-What the core wants done is done here in the right order: messages leave at once, promises after the sync that makes
-them true, and committed entries go to the state machine. The caller brings time, the network and the disk's syncs:
+``Member`` carries out the core's output in a safe order: requests are sent at once, votes and acknowledgements only
+after the sync they depend on, and committed entries are applied. The caller supplies time, the network and syncs:
 
-    receive(message), tick(count), propose(...), read(...)     then send what is in ``outbox``
-    needs_sync                                                 then sync the log, and call ``synced``
+    receive(message), tick(count), propose(...), read(...)     then send the messages in ``outbox``
+    needs_sync                                                 then sync the log and call ``synced``
 """
 
 from __future__ import annotations
@@ -26,31 +26,31 @@ from .transfer import PIECE_BYTES, Ask, Download, Piece, Transferred
 
 
 class StateMachine(Protocol):
-    """What the log is for."""
+    """The replicated state machine to which committed entries are applied."""
 
     def apply(self, entries: Sequence[Entry], configuration: Configuration) -> None:
-        """Committed entries, each once and in order; ``configuration`` is the group's after the last of them."""
+        """Apply committed entries, delivered once and in order. ``configuration`` is the one after the last entry."""
         ...
 
     def missing(self, snapshot: Snapshot) -> list[str]:
-        """The parts of a snapshot that must be fetched before it can be taken; mostly none where it is small."""
+        """Return the names of the parts that must be fetched before ``snapshot`` can be installed."""
         ...
 
     def part(self, name: str, offset: int, size: int) -> tuple[bytes, int] | None:
-        """Up to ``size`` bytes of a part, for another member, and how many it has in all; None where it is gone."""
+        """Return up to ``size`` bytes of a snapshot part and its total size, or None if it no longer exists."""
         ...
 
     def keep(self, name: str, content: bytes) -> None:
-        """A part that was missing."""
+        """Store a downloaded snapshot part."""
         ...
 
     def restore(self, snapshot: Snapshot) -> None:
-        """A state from elsewhere takes the place of everything; durable on return, in the log, too."""
+        """Replace the state and the log with ``snapshot``; both are durable on return."""
         ...
 
 
 class Member:
-    """A member of one group. Not to be called by several threads at once."""
+    """One server of a Raft group. Not thread-safe."""
 
     __slots__ = ("_download", "_end", "_log", "_reads", "_writes", "answers", "core", "group", "machine", "outbox")
 
@@ -59,32 +59,32 @@ class Member:
         self.machine = machine
         self.group = group
         self.outbox: list[Said] = []
-        """To be sent now."""
+        """Messages for the caller to send."""
         self.answers: list[Read] = []
-        """Reads that can be answered now: everything that they must see is applied."""
+        """Reads that can be served, because their read index has been applied."""
         self._log = log
         self._writes: deque[tuple[int, Write]] = deque()
-        """What was given to the disk, each with its position in the stream."""
+        """Writes that await a sync, each with its position in the stream."""
         self._reads: list[Read] = []
         self._end = core.log.last_index
-        """Index of the last entry that was given to the disk."""
+        """Index of the last entry passed to the log store."""
         self._download: Download | None = None
         if core.config.lease_reads:
             core.votes_from = core.config.election_ticks
 
-    # --- what comes in
+    # --- inputs
 
     def receive(self, message: Said) -> None:
-        """A message arrived."""
+        """Process a message from another member."""
         if isinstance(message, (InstallSnapshot, Ask, Piece)):
             self._transfer(message)
         else:
-            with suppress(ConsensusError):  # another member passed a proposal on: whoever waits for it will ask again
+            with suppress(ConsensusError):  # a forwarded proposal was dropped; its client will retry
                 self.core.step(message)
         self.work()
 
     def tick(self, count: int = 1) -> None:
-        """So many ticks passed."""
+        """Advance the clock by ``count`` ticks, and retry a stalled snapshot download."""
         self.core.tick(count)
         download = self._download
         if download is not None:
@@ -95,7 +95,7 @@ class Member:
         self.work()
 
     def _transfer(self, message: InstallSnapshot | Transferred) -> None:
-        """A snapshot begins, or goes on."""
+        """Serve a chunk of a snapshot, or start or continue a download."""
         if isinstance(message, Ask):
             self.core.snapshot_continues(message.sender)
             found = self.machine.part(message.part, message.offset, PIECE_BYTES)
@@ -110,7 +110,7 @@ class Member:
         elif self._download is not None:
             part = self._download.take(message)
             if not message.size:
-                self._download = None  # the leader will send a later one
+                self._download = None  # the leader will send a newer snapshot
             elif part is not None:
                 self.machine.keep(*part)
         download = self._download
@@ -123,10 +123,12 @@ class Member:
             self.outbox.append(download.ask())
 
     def check_leads(self) -> None:
-        """Whoever decides by the state what to propose must lead, and have all that earlier leaders committed.
+        """Check that this member is the leader and has applied everything that earlier leaders committed.
+
+        Call this before computing a proposal from the current state.
 
         Raises:
-            NotLeader: it is not so, or not yet.
+            NotLeader: it is not the leader, or has not yet applied an entry of its own term.
         """
         core = self.core
         if core.role is not Role.LEADER:
@@ -136,22 +138,22 @@ class Member:
             raise NotLeader("This member leads, and is not ready yet.")
 
     def propose(self, payload: bytes, time_us: int = 0) -> int:
-        """Append a command; returns its index. It is committed once the state machine is given it, in the same term.
+        """Append a command and return its index. It has committed once that index is applied with the same term.
 
         Raises:
-            NotLeader: another member leads, or none.
-            ProposalDropped: not now.
+            NotLeader: this member is not the leader.
+            ProposalDropped: the leader cannot accept proposals at the moment.
         """
         index = self.core.propose((Entry(0, 0, EntryKind.COMMAND, payload, time_us),))
         self.work()
         return index
 
     def change(self, change: Change) -> int:
-        """Change the members of the group; returns the index of the entry that does it.
+        """Propose a membership change and return the index of its entry.
 
         Raises:
-            MembershipRefused: it cannot be made, or not now.
-            NotLeader, ProposalDropped: as ``propose``.
+            MembershipRefused: the change is invalid or currently unsafe.
+            NotLeader, ProposalDropped: as for ``propose``.
         """
         refusal = self.core.refusal(change) or self._risk(change)
         if refusal is not None:
@@ -161,7 +163,7 @@ class Member:
         return index
 
     def _risk(self, change: Change) -> Refusal | None:
-        """Why the group might be stuck after a change; None where it cannot, as far as the leader knows."""
+        """Return why the change could leave the group without a quorum, or None if it appears safe."""
         core = self.core
         if core.role is not Role.LEADER or change.leaves_joint:
             return None
@@ -175,28 +177,28 @@ class Member:
         return None if len(able) > len(voters) // 2 else Refusal.TOO_FEW
 
     def read(self, context: bytes) -> None:
-        """``answers`` has it once a read sees all that was acknowledged before now; never if the leader is lost."""
+        """Start a linearizable read. It appears in ``answers`` when it can be served, or never if the leader fails."""
         self.core.read(context)
         self.work()
 
-    # --- the disk
+    # --- stable storage
 
     @property
     def needs_sync(self) -> bool:
-        """Whether promises wait for the disk."""
+        """Whether any writes are waiting for the log to be synced."""
         return bool(self._writes)
 
     def has_written(self, index: int) -> bool:
-        """Whether the disk has the entry at ``index`` as it is in the log now.
+        """Return whether the current entry at ``index`` is durable.
 
-        The core may not know it yet, or never hear of it: it does not count a write that ends in a later term.
+        The core may learn this later or never, because it ignores writes that complete after a term change.
         """
         return index <= self.core.log.writing and not any(
             write.entries and write.entries[0].index <= index for _, write in self._writes
         )
 
     def synced(self) -> None:
-        """The log's durable position has moved: what was promised up to there may be said."""
+        """Complete the writes that are now durable and release their replies. Call this after each sync."""
         writes, durable = self._writes, self._log.durable
         while writes and writes[0][0] <= durable:
             self._written(writes.popleft()[1])
@@ -211,10 +213,10 @@ class Member:
                 self.outbox.append(reply)
         core.written(write)
 
-    # --- what is to be done
+    # --- carrying out the core's output
 
     def work(self) -> None:
-        """Do what the core wants done, until it wants nothing more."""
+        """Process the core's ``Ready`` batches until there are none left."""
         core = self.core
         while core.is_ready:
             ready = core.ready()
@@ -233,7 +235,7 @@ class Member:
     def _write(self, write: Write, must_sync: bool) -> None:
         log, group = self._log, self.group
         if must_sync and write.hard_state is not None:
-            # First: a log with entries of a term that the member does not remember could vote twice in it.
+            # The hard state goes first: a member with entries of a term it has not recorded could vote twice in it.
             log.append(encode_hard_state(write.hard_state), HARD_STATE, group=group)
         if write.snapshot is not None:
             self.machine.restore(write.snapshot)
@@ -244,9 +246,9 @@ class Member:
             committed = self.core.log.committed
             for entry in write.entries:
                 if entry.kind is EntryKind.MEMBERSHIP:
-                    # Records say what was committed then. Whoever has a change of the members in the log must know,
-                    # after a restart too, that the one before it is committed: it could else win an election among
-                    # members who have been replaced by others twice since.
+                    # Records carry the commit index. A member with a membership change in its log must know, even after
+                    # a restart, that the previous change is committed. Otherwise it could win an election in a
+                    # configuration that is two changes out of date.
                     log.commit(min(committed, entry.index - 1), group)
                 self._end = log.append(entry.payload, entry.kind, term=entry.term, group=group, time_us=entry.time_us)
             assert self._end == write.entries[-1].index

@@ -1,8 +1,8 @@
-"""Sessions of clients, so that a request that was sent twice happens once (dissertation 6.3).
+"""Client sessions, which make a retried request execute only once (dissertation 6.3).
 
-A client numbers its requests from 1 on, and sends the next one when it has the answer to the last. The log holds client
-and number with each, and whoever follows the log keeps the newest number of each client: a retry is known, whoever
-leads by then. The table is part of the state: snapshots hold it, and equal logs make it equal.
+A client numbers its requests from 1 and has one outstanding at a time. Each log entry carries the client id and serial
+number, and every replica tracks the latest number per client, so any leader can detect a retry. The table is
+deterministic replicated state and is included in snapshots.
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ import msgspec
 from memoradb.core.errors import OutcomeUnknown
 
 SESSIONS_MAX: Final = 10_000
-"""Clients that are remembered; the one that was silent for longest is forgotten first."""
+"""Maximum number of client sessions; the least recently used one is evicted."""
 
 Table: TypeAlias = dict[int, tuple[int, int]]
-"""By client its newest request, and the index of the entry that did it; the one that came last stands last."""
+"""Maps a client to (latest serial number, index of its entry), least recently used first."""
 
 
 def is_new(client: int, newest: int, number: int) -> bool:
-    """Whether a request is the one after the newest of its client, and not that one again.
+    """Return True if ``number`` is the client's next request, and False if it repeats the latest one.
 
     Raises:
-        OutcomeUnknown: it is another: the client was silent for so long that it was forgotten, or is ahead of itself.
+        OutcomeUnknown: it is neither, because the session was evicted or the client is out of sequence.
     """
     if number == newest:
         return False
@@ -37,7 +37,7 @@ def is_new(client: int, newest: int, number: int) -> bool:
 
 
 class Sessions:
-    """The newest request of each client."""
+    """Tracks the latest applied request of each client."""
 
     __slots__ = ("_limit", "_table")
 
@@ -46,12 +46,12 @@ class Sessions:
         self._limit = limit
 
     def done(self, client: int, number: int) -> int | None:
-        """The index of the entry that did this request; None where none has yet. Raises as ``is_new``."""
+        """Return the index at which this request was applied, or None if it is new. Raises like ``is_new``."""
         newest, index = self._table.get(client, (0, 0))
         return None if is_new(client, newest, number) else index
 
     def apply(self, client: int, number: int, index: int) -> bool:
-        """The entry at ``index`` holds this request: whether it is to be done, and not a second time or out of turn."""
+        """Record the request at ``index``; return False if it must be skipped as a duplicate or out of sequence."""
         newest, before = self._table.pop(client, (0, 0))
         if number != newest + 1:
             if newest:
@@ -63,10 +63,10 @@ class Sessions:
         return True
 
     def encode(self) -> bytes:
-        """For a snapshot."""
+        """Encode the session table for a snapshot."""
         return msgspec.msgpack.encode(self._table)
 
     @staticmethod
     def decode(payload: bytes) -> Sessions:
-        """What ``encode`` made."""
+        """Restore the sessions from the output of ``encode``."""
         return Sessions(msgspec.msgpack.decode(payload, type=Table))

@@ -1,9 +1,8 @@
-"""Large states on their way from one member to another: the one who lacks something asks for it, piece by piece.
+"""Chunked transfer of large snapshots, driven by the receiver.
 
-A snapshot names its parts, by names that hold the hash of their content. Whoever receives it asks its sender for those
-that it has not, and takes the snapshot when it has them all. One piece is on its way at a time: the network is not
-flooded, a lost piece is asked for again, and parts that are here already, since an earlier state had them or another
-transfer was cut off, are not sent.
+A snapshot lists its parts under names that contain a content hash. The receiver requests the parts it lacks and
+installs the snapshot once it has them all. Only one chunk is in flight at a time, which bounds network load, and a lost
+chunk is requested again. Parts left from an earlier snapshot or an interrupted transfer are not sent again.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ PIECE_BYTES: Final = 1 << 20
 
 
 class Ask(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=20):
-    """The sender lacks a part, from ``offset`` on."""
+    """A request for the chunk of a snapshot part that starts at ``offset``."""
 
     sender: int
     to: int
@@ -27,7 +26,7 @@ class Ask(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=20):
 
 
 class Piece(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=21):
-    """Some of a part. Without ``size`` there is no such part any more: a later snapshot has taken its place."""
+    """A chunk of a snapshot part. ``size`` is the part's total size, or 0 if a newer snapshot has replaced it."""
 
     sender: int
     to: int
@@ -41,7 +40,7 @@ Transferred: TypeAlias = Ask | Piece
 
 
 class Download:
-    """A snapshot that is not whole yet."""
+    """The receiver's state for a snapshot download in progress."""
 
     __slots__ = ("_data", "_missing", "message", "silent")
 
@@ -50,16 +49,16 @@ class Download:
         self._missing = missing
         self._data = bytearray()
         self.silent = 0
-        """Ticks since something arrived."""
+        """Ticks since the last chunk arrived or was requested again."""
 
     def ask(self) -> Ask:
-        """For what comes next."""
+        """Return the request for the next chunk."""
         return Ask(self.message.to, self.message.sender, self._missing[0], len(self._data))
 
     def take(self, piece: Piece) -> tuple[str, bytes] | None:
-        """A piece arrived: the part that it completes, if it does."""
+        """Add a chunk; return (name, content) if it completes a part."""
         if not self._missing or piece.part != self._missing[0] or piece.offset != len(self._data):
-            return None  # it was asked for twice
+            return None  # duplicate or stale chunk
         self.silent = 0
         self._data += piece.data
         if len(self._data) < piece.size:
@@ -69,5 +68,5 @@ class Download:
 
     @property
     def is_whole(self) -> bool:
-        """Whether nothing is missing."""
+        """Whether all parts have been downloaded."""
         return not self._missing

@@ -1,5 +1,9 @@
-"""Raft as a state machine: messages, ticks and what the disk has done come in, and what to do goes out.
+"""Raft as a pure state machine: messages, ticks and completed writes go in, and ``Ready`` batches come out.
 
-``core`` is the place to start reading. Names are those of Ongaro and Ousterhout 2014 (the paper, its Figure 2) and of
-Ongaro 2014 (the dissertation), which tests quote section by section.
+Start with ``core``. The handlers are in ``election``, ``replication``, ``heartbeat``, ``snapshot``, ``read_index`` and
+``proposal``. They work on ``log``, ``progress``, ``membership`` and ``quorum``. ``config``, ``messages``, ``ready`` and
+``events`` define the inputs and outputs.
+
+Section numbers refer to Ongaro and Ousterhout 2014 (the paper) and Ongaro 2014 (the dissertation), which the tests
+quote. A *member* is what the paper calls a server, and a *group* is a cluster.
 """

@@ -1,4 +1,4 @@
-"""How a member of a group behaves: its clocks and limits."""
+"""Timeouts, limits and feature switches of a Raft member."""
 
 from __future__ import annotations
 
@@ -12,45 +12,45 @@ UNLIMITED: Final = 1 << 62
 
 
 class Config(msgspec.Struct, frozen=True):
-    """Settings of one member. Times are in ticks, whose length the caller decides; sizes in bytes.
+    """The settings of one member. Times are in ticks, whose length the caller chooses.
 
-    The defaults are for ticks of 10 ms: heartbeats every 50 ms, elections after 150 to 300 ms of silence.
+    With 10 ms ticks, the defaults give a heartbeat every 50 ms and an election timeout of 150 to 300 ms.
     """
 
     election_ticks: int = 15
-    """Least silence of a leader after which others campaign; each waits up to twice that, by chance."""
+    """Minimum election timeout. Each member draws its own between this value and twice this value."""
     heartbeat_ticks: int = 5
     pre_vote: bool = True
-    """Ask first whether an election could be won, and change nothing if not (dissertation 9.6)."""
+    """Run a Pre-Vote round before incrementing the term (dissertation 9.6)."""
     check_quorum: bool = True
-    """A leader that hears no majority steps down, and who hears a leader votes for nobody (dissertation 6.2, 4.2.3)."""
+    """A leader without a quorum steps down, and members that hear a leader refuse votes (dissertation 6.2, 4.2.3)."""
     lease_reads: bool = False
-    """Answer reads without asking a majority: right only where clocks run at nearly the same pace."""
+    """Serve reads under a leader lease, without a heartbeat round. Safe only with bounded clock drift."""
     lease_ticks: int = 10
-    """How long an answer of a majority holds for them: less than ``election_ticks`` by as much as clocks may differ."""
+    """Lease duration. It must be shorter than ``election_ticks`` by at least the possible clock drift."""
     forward_proposals: bool = False
-    """Followers pass proposals on. Clients that can find the leader know better what became of theirs."""
+    """Followers forward proposals. Off by default: a client that contacts the leader learns more about the outcome."""
     step_down_when_removed: bool = True
-    """A leader that the configuration no longer has as a voter follows from then on."""
+    """A leader steps down once it is no longer a voter."""
     check_changes: bool = True
-    """Refuse changes of the configuration that cannot be made now."""
+    """Reject membership changes that are not allowed in the current state."""
     applies_unwritten: bool = False
-    """The caller writes what is to be written before it applies what is committed: an entry may be both at once."""
+    """Allow one ``Ready`` to both write and apply an entry. The caller must then write before it applies."""
     quiet_ticks: int = 0
-    """After so long without anything to say a group falls silent (see ``heartbeat``); 0: never."""
+    """Idle time after which the group quiesces (see ``heartbeat``); 0 disables quiescence."""
 
     message_bytes: int = 1 << 20
-    """Entries of one message; a single larger one is sent alone."""
+    """Maximum size of the entries in one AppendEntries. A single larger entry is sent alone."""
     window_messages: int = 256
-    """Messages with entries that may be on their way to one follower."""
+    """Maximum number of non-empty AppendEntries in flight to one follower."""
     window_bytes: int = 16 << 20
-    """Bytes of these; 0: as many as there are."""
+    """Maximum size of the entries in flight to one follower; 0 means unlimited."""
     snapshot_patience: int = 5
-    """Elections' lengths without a word after which a snapshot that was sent is taken for lost."""
+    """Number of election timeouts without progress after which a snapshot transfer counts as failed."""
     uncommitted_bytes: int = 64 << 20
-    """Proposals that wait to be committed; more are refused until some are."""
+    """Maximum total size of uncommitted proposals; further proposals are dropped."""
     apply_bytes: int = 8 << 20
-    """Committed entries that are handed out to be applied and are not yet."""
+    """Maximum size of the committed entries that have been handed out but not yet applied."""
 
     def __post_init__(self) -> None:
         if not 0 < self.heartbeat_ticks < self.election_ticks:

@@ -1,16 +1,18 @@
-"""One member of a Raft group as a state machine: no clock, no network, no disk. The place to start reading.
+"""One Raft server as a state machine, with no clock, network or disk.
 
-    step(message)        something arrived
-    tick(count)          time passed
-    ready()              what to write, send and apply now
-    written(write)       the disk has it
-    applied(entries)     the state machine has them
+docs/architecture/consensus.md shows the caller's loop:
 
-What each kind of message does is told by ``election``, ``replication``, ``heartbeat``, ``read_index`` and ``proposal``.
-The state is that of the paper's Figure 2; anybody may read it, and only those modules change it.
+    step(message)        process a message
+    tick(count)          advance the clock
+    ready()              collect what must be written, sent and applied
+    written(write)       report that a write is durable
+    applied(entries)     report that entries were applied
 
-A promise is a reply: a vote, or that entries are in the log. Replies leave after the disk has what they promise, also
-those to the member itself, so that a leader counts its own log as it counts any other.
+The handlers are in ``election``, ``replication``, ``heartbeat``, ``snapshot``, ``read_index`` and ``proposal``. The
+state follows the paper's Figure 2. Callers may read it, but only the core and its handlers modify it.
+
+Votes and AppendEntries replies are released only after the state they depend on is durable. That includes replies to
+the member itself, so a leader counts its own log towards a majority like any other.
 """
 
 from __future__ import annotations
@@ -46,11 +48,11 @@ from .read_index import Rounds
 from .ready import HardState, Read, Ready, Role, Write
 
 NEVER: Final = 1 << 62
-"""Ticks until something that will not happen by itself."""
+"""The value of ``ticks_left`` when no timer is running."""
 
 
 class RaftCore:
-    """A member. Everything that it does follows from what it is given, and from ``chance``."""
+    """A Raft server. It is deterministic given its inputs and its source of random numbers."""
 
     def __init__(
         self,
@@ -65,18 +67,18 @@ class RaftCore:
         losses: int = 0,
         doubts: bool = False,
     ) -> None:
-        """A member as it was left, or a new one.
+        """Start as a follower from persistent state, which is empty for a new member.
 
         Args:
-            id: its number; never that of another member, nor of one whose disk was lost.
-            config: how it behaves.
-            log: as it was found on the disk.
-            configuration: who is in the group, as of what the log has applied.
-            hard_state: as it was found on the disk.
-            chance: a number from 0 up to its argument, which it never is.
-            observer: is told what happens; see ``events``.
-            losses: how often its disk has lost something that was durable.
-            doubts: what was lost last may be missing still.
+            id: the member's id. It must never be reused, even after the member loses its disk.
+            config: timeouts and limits.
+            log: the log recovered from stable storage.
+            configuration: the membership as of the last applied entry.
+            hard_state: the term, vote and commit index recovered from stable storage.
+            chance: given n, returns a random integer in [0, n).
+            observer: receives trace events; see ``events``.
+            losses: how many times this member's disk has lost durable data.
+            doubts: whether data from the latest loss may still be missing.
         """
         self.id = id
         self.config = config
@@ -88,39 +90,42 @@ class RaftCore:
         self.configuration = Configuration()
         self.losses = losses
         self.doubts = doubts
-        """The disk has lost entries or votes that this member had promised. Until the leader finds that it has them
-        again it votes for nobody: it might elect one who lacks what was committed because of its promise."""
+        """Whether acknowledged entries or votes may be missing after a data loss.
+
+        The member refuses to vote until the leader confirms that it has caught up. Otherwise it could elect a candidate
+        that lacks an entry committed with this member's acknowledgement.
+        """
         self.progress: dict[int, Progress] = {}
-        """Every member's; who does not lead keeps it, too, and each term begins it anew."""
+        """Replication progress of every member. Kept in all roles and reset in each term."""
         self.followers: list[tuple[int, Progress]] = []
-        """The others', by number."""
+        """(id, progress) of all other members, sorted by id."""
         self.votes: dict[int, bool] = {}
         self.transferee = NOBODY
-        """Who is to take over leadership."""
+        """The target of the leadership transfer in progress, if any."""
         self.gave_up_lease = False
-        """Somebody was asked to take over in this term, and may still be elected although others hear this leader."""
+        """Whether a transfer began in this term. Its target may be elected at any time, so the lease is void."""
         self.pending_change = 0
-        """No change of the members is proposed before the entry at this index is applied."""
+        """Log index that must be applied before another membership change can be proposed."""
         self.uncommitted_bytes = 0
         self.rounds = Rounds(config.lease_reads)
 
         self.clock = 0
-        """Ticks since the start."""
+        """Ticks since this member started."""
         self.votes_from = 0
-        """Until then nobody gets its vote: a lease may still hold that it helped to before it was restarted."""
+        """Tick before which this member refuses votes, because it may have granted a lease before a restart."""
         self.patience = 0
-        """Ticks of silence after which this member campaigns."""
+        """The randomised election timeout, in ticks."""
         self.election_elapsed = 0
-        """Ticks since the leader was heard, or since a leader counted its followers."""
+        """Ticks since the last message from the leader or, on the leader, since the last quorum check."""
         self.heartbeat_elapsed = 0
         self.busy_since = 0
-        """When somebody last wanted something."""
+        """Tick of the last append or wake-up."""
         self.is_quiet = False
-        """Nobody wants anything, and no time is counted: see ``heartbeat``."""
+        """Whether the member is quiescent, with its timers stopped; see ``heartbeat``."""
 
         self.messages: list[Message] = []
         self.replies: list[Message] = []
-        """Promises: they wait for the disk."""
+        """Votes and acknowledgements that may be sent only after the next write is durable."""
         self.answered: list[Read] = []
         self._chance = chance
         self._observer = observer
@@ -132,30 +137,30 @@ class RaftCore:
         self.tell(Event.STARTED)
 
     def tell(self, event: Event, *facts: object) -> None:
-        """Let the observer know."""
+        """Report an event to the observer, if there is one."""
         if self._observer is not None:
             self._observer(event, *facts)
 
     @property
     def hard_state(self) -> HardState:
-        """What must survive a restart."""
+        """The persistent state: term, vote and commit index."""
         return HardState(self.term, self.voted_for, self.log.committed)
 
     @property
     def can_lead(self) -> bool:
-        """Whether it is a voter, and has all that it should have."""
+        """Whether this member may campaign: it is a voter with no lost data and no pending snapshot."""
         return not self.doubts and self.log.snapshot is None and self.configuration.is_voter(self.id)
 
     @property
     def is_led(self) -> bool:
-        """Whether a leader counts on this member: it answered, and so promised to vote for nobody else for a while."""
+        """Whether this member must refuse votes, as it may have heard a leader within the minimum election timeout."""
         has_promised = self.leader != NOBODY or self.clock < self.votes_from
         return self.config.check_quorum and has_promised and self.election_elapsed < self.config.election_ticks
 
     # --- roles (Figure 4)
 
     def _begin(self, term: int) -> None:
-        """Forget what belongs to a term, and to a role in it."""
+        """Enter ``term`` and reset the volatile state of the previous role."""
         if term != self.term:
             self.term = term
             self.voted_for = NOBODY
@@ -171,36 +176,36 @@ class RaftCore:
         self.rounds = Rounds(self.config.lease_reads)
 
     def new_progress(self, next_index: int) -> Progress:
-        """Of a member of whom nothing is known."""
+        """Return the initial progress for a member whose log is unknown."""
         return Progress(next_index, self.config.window_messages, self.config.window_bytes)
 
     def list_followers(self) -> None:
-        """Keep ``followers`` in step with ``progress``."""
+        """Rebuild ``followers`` from ``progress``."""
         self.followers = [(member, self.progress[member]) for member in sorted(self.progress) if member != self.id]
 
     def become_follower(self, term: int, leader: int) -> None:
-        """Follow ``leader``, if there is one, in ``term``."""
+        """Convert to follower in ``term``; ``leader`` is NOBODY if unknown."""
         self._begin(term)
         self.leader = leader
         self.role = Role.FOLLOWER
         self.tell(Event.FOLLOWS)
 
     def become_pre_candidate(self) -> None:
-        """Ask whether an election could be won; the term stays."""
+        """Enter the Pre-Vote phase without changing the term."""
         self.votes = {}
         self.leader = NOBODY
         self.role = Role.PRE_CANDIDATE
         self.tell(Event.IS_PRE_CANDIDATE)
 
     def become_candidate(self) -> None:
-        """Stand for election in the next term, and vote for oneself."""
+        """Convert to candidate: increment the term and vote for self."""
         self._begin(self.term + 1)
         self.voted_for = self.id
         self.role = Role.CANDIDATE
         self.tell(Event.IS_CANDIDATE)
 
     def become_leader(self) -> None:
-        """The election is won. An empty entry of the new term lets everything before it be committed (5.4.2, 8)."""
+        """Convert to leader and append a no-op entry, which lets entries of earlier terms commit (5.4.2, 8)."""
         self._begin(self.term)
         self.leader = self.id
         self.role = Role.LEADER
@@ -209,7 +214,7 @@ class RaftCore:
         own.replicate()
         own.is_active = True
         own.losses = self.losses
-        # An entry of an earlier term may change the members: until it is applied, this leader does not know.
+        # Any unapplied entry from an earlier term could be a membership change.
         self.pending_change = self.log.last_index
         proposal.append(self, (Entry(0, 0),))
         self.tell(Event.LEADS)
@@ -218,7 +223,7 @@ class RaftCore:
     # --- time
 
     def tick(self, count: int = 1) -> None:
-        """So many ticks passed; more than ``ticks_left`` of them at once make one time-out, not several."""
+        """Advance the clock by ``count`` ticks. Each timer fires at most once per call."""
         self.clock += count
         if self.is_quiet:
             return
@@ -231,17 +236,17 @@ class RaftCore:
         self.heartbeat_elapsed += count
         if self.election_elapsed >= self.config.election_ticks:
             self.election_elapsed = 0
-            self.transferee = NOBODY  # it had its time
+            self.transferee = NOBODY  # abort a transfer that timed out
             self._await_snapshots()
             if self.config.check_quorum:
                 self._count_active()
-            self._leave_joint()  # a transfer may have come between
+            self._leave_joint()  # retry, in case a transfer blocked the earlier attempt
         if self.heartbeat_elapsed >= self.config.heartbeat_ticks and self.role is Role.LEADER:
             self.send_heartbeats()
 
     @property
     def ticks_left(self) -> int:
-        """Ticks until one of them does something, if nothing arrives before."""
+        """Ticks until the next timer fires, unless a message arrives first."""
         if self.is_quiet:
             return NEVER
         if self.role is Role.LEADER:
@@ -250,12 +255,12 @@ class RaftCore:
         return max(1, self.patience - self.election_elapsed) if self.can_lead else NEVER
 
     def send_heartbeats(self) -> None:
-        """Let everybody know that this member leads."""
+        """Send a round of heartbeats and reset the heartbeat timer."""
         self.heartbeat_elapsed = 0
         heartbeat.send(self)
 
     def _count_active(self) -> None:
-        """A leader that a majority did not answer for so long leads nobody (dissertation 6.2)."""
+        """Step down unless a majority responded during the last election timeout (dissertation 6.2)."""
         heard = {member: int(progress.is_active) for member, progress in self.progress.items()}
         for _, progress in self.followers:
             progress.is_active = False
@@ -264,7 +269,7 @@ class RaftCore:
             self.become_follower(self.term, NOBODY)
 
     def _await_snapshots(self) -> None:
-        """One that was sent may be lost, and nothing else goes to its receiver."""
+        """Time out stalled snapshot transfers, which would otherwise block replication to their followers."""
         for member, progress in self.followers:
             if progress.flow is Flow.SNAPSHOT:
                 progress.snapshot_silence += 1
@@ -272,24 +277,24 @@ class RaftCore:
                     self.snapshot_sent(member, arrived=False)
 
     def wake(self) -> None:
-        """Count time again: somebody wants something, or the leader's machine may be gone."""
+        """Leave quiescence and restart the timers. Called on a request, or when the leader may have failed."""
         if not self.is_quiet:
             return
         self.is_quiet = False
         self.busy_since = self.clock
         self.election_elapsed = 0
         for _, progress in self.followers:
-            progress.is_active = True  # they were told to be silent
+            progress.is_active = True  # silence while quiescent must not fail the quorum check
         if self.role is Role.LEADER:
             self.send_heartbeats()
 
     # --- messages
 
     def step(self, message: Message) -> None:
-        """A message arrived. Terms first (5.1), then what it says.
+        """Process a message: apply the term rules (5.1), then dispatch to its handler.
 
         Raises:
-            ConsensusError: it was a proposal that another member passed on, and it will never happen.
+            ConsensusError: the message is a forwarded proposal, and it was dropped.
         """
         term = message.term
         if term != self.term and term:
@@ -301,39 +306,39 @@ class RaftCore:
         _HANDLERS[type(message)](self, message)
 
     def _goes_on(self, message: Message) -> bool:
-        """A message of a later term: whether to look at what it says."""
+        """Handle a message with a higher term; return whether it should still be dispatched."""
         if isinstance(message, RequestVote):
             if self.is_led and not message.is_transfer:
-                # Who was removed, or cannot hear the leader, must not depose it (dissertation 4.2.3).
+                # A removed or partitioned member must not depose a live leader (dissertation 4.2.3).
                 self.tell(Event.KEEPS_LEADER, message)
                 self.wake()
                 return False
             if message.is_poll:
                 return True
         elif isinstance(message, VoteReply) and message.is_poll and message.granted:
-            return True  # its term is that of the election that might be
+            return True  # a granted pre-vote carries the term of the prospective election
         self.tell(Event.LATER_TERM, message)
         is_leader = isinstance(message, (AppendEntries, Heartbeat, InstallSnapshot))
         self.become_follower(message.term, message.sender if is_leader else NOBODY)
         return True
 
     def _refuse(self, message: Message) -> None:
-        """A message of an earlier term: its sender may need to hear of the later one."""
+        """Reject a message with a stale term, replying if the sender needs to learn the current one."""
         asks_first = self.config.check_quorum or self.config.pre_vote
         is_heard = self.can_lead and self.configuration.is_voter(message.sender) and not asks_first
         if isinstance(message, (AppendEntries, Heartbeat)) and not is_heard:
-            # A member that is alone in its later term deposes no leader by elections, and would hear of none for ever:
-            # it may hold none, nobody listens to them, or it does not know whom to ask.
+            # This member cannot spread its higher term by an election: it may not campaign, its requests are ignored,
+            # or it does not know the sender. Without a reply it would reject the leader forever.
             self.replies.append(AppendReply(self.id, message.sender, self.term, 0, losses=self.losses))
         elif isinstance(message, RequestVote) and message.is_poll:
-            # A member with an earlier term and a longer log would else never learn the later one.
+            # Otherwise a member with a stale term but a longer log would never learn the current term.
             self.tell(Event.VOTES_AGAINST, message)
             self.replies.append(VoteReply(self.id, message.sender, self.term, False, True))
         else:
             self.tell(Event.EARLIER_TERM, message)
 
     def hear_leader(self, leader: int) -> None:
-        """The leader of this term said something."""
+        """Recognise ``leader`` as the leader of the current term and reset the election timer."""
         assert self.role is not Role.LEADER, f"two leaders in term {self.term}: {self.id} and {leader}"
         if self.role is not Role.FOLLOWER:
             self.become_follower(self.term, leader)
@@ -342,46 +347,46 @@ class RaftCore:
         self.is_quiet = False
 
     def trust(self, leader: int) -> None:
-        """The leader finds that nothing is missing any more. Nobody knows of a vote in this term: it counts as used."""
+        """Finish recovery from data loss. A vote in this term may have been lost too, so treat it as cast."""
         self.doubts = False
         if self.voted_for == NOBODY:
             self.voted_for = leader
         self.tell(Event.TRUSTED)
 
-    # --- what clients and operators want
+    # --- requests from clients and operators
 
     def propose(self, drafts: Sequence[Entry]) -> int:
-        """Append entries, whose index and term are given now; returns the index of the last, 0 where it is passed on.
+        """Assign index and term to ``drafts`` and append them. Return the last index, or 0 if they were forwarded.
 
-        Being proposed is no promise: only what ``ready`` gives out as committed will stay.
+        A proposed entry can still be lost until ``ready`` reports it as committed.
 
         Raises:
-            NotLeader: this member does not lead, and does not pass anything on.
-            ProposalDropped: nothing can be taken right now.
+            NotLeader: this member is not the leader and cannot forward the proposal.
+            ProposalDropped: the leader cannot accept proposals at the moment.
         """
         return proposal.propose(self, drafts)
 
     def read(self, context: bytes) -> None:
-        """Let ``ready`` say up to where a read must see the log to miss nothing that was acknowledged before now."""
+        """Request a read index for a linearizable read; a later ``ready`` returns it with ``context``."""
         read_index.ask(self, context, self.id)
 
     def refusal(self, change: Change) -> Refusal | None:
-        """Why a change of the members would not be made now; None where it would."""
+        """Return why a membership change would be refused now, or None if it would be accepted."""
         return proposal.refusal(self, change)
 
     def transfer(self, candidate: int) -> None:
-        """Let another member lead; takes as long as an election at most."""
+        """Transfer leadership to ``candidate``. The attempt is abandoned after one election timeout."""
         election.on_transfer(self, TransferRequest(self.id, self.id, candidate))
 
     def campaign(self) -> None:
-        """Try to lead now; not where the leader may have a lease."""
+        """Start an election now, unless the current leader may hold a lease."""
         if self.config.lease_reads and self.role is Role.FOLLOWER and self.is_led:
             self.tell(Event.LEADER_KEPT_FOR_LEASE)
         else:
             election.campaign(self)
 
     def forget_leader(self) -> None:
-        """Somebody knows that the leader is gone: vote for another without waiting."""
+        """Forget a leader known to have failed, so that votes can be granted at once. Ignored with lease reads."""
         if self.role is not Role.FOLLOWER:
             return
         if self.config.lease_reads:
@@ -391,10 +396,10 @@ class RaftCore:
             self.leader = NOBODY
             self.is_quiet = False
 
-    # --- what the network knows
+    # --- reports from the transport
 
     def unreachable(self, member: int) -> None:
-        """What was sent to a member is most likely lost."""
+        """Report that messages to ``member`` were probably lost; replication falls back to probing."""
         progress = self.progress.get(member)
         if self.role is Role.LEADER and progress is not None:
             if progress.flow is Flow.REPLICATE:
@@ -402,7 +407,7 @@ class RaftCore:
             self.tell(Event.UNREACHABLE, member, progress)
 
     def snapshot_sent(self, member: int, *, arrived: bool) -> None:
-        """What became of a snapshot for a member."""
+        """Report whether a snapshot reached ``member``."""
         progress = self.progress.get(member)
         if self.role is not Role.LEADER or progress is None or progress.flow is not Flow.SNAPSHOT:
             return
@@ -410,21 +415,21 @@ class RaftCore:
             progress.pending_snapshot = 0
         progress.probe()
         self.tell(Event.SNAPSHOT_REPORTED if arrived else Event.SNAPSHOT_FAILED, member, progress)
-        # It says itself when it has taken the snapshot; where that failed, wait for the next heartbeat.
+        # Wait for the follower's acknowledgement or, after a failure, for the next heartbeat.
         progress.is_paused = True
 
     def snapshot_continues(self, member: int) -> None:
-        """A member is busy taking a snapshot."""
+        """Report that ``member`` is still downloading a snapshot, which resets the transfer's timeout."""
         progress = self.progress.get(member)
         if progress is not None:
             progress.is_active = True
             progress.snapshot_silence = 0
 
-    # --- what is to be done, and what was
+    # --- output and its completion
 
     @property
     def is_ready(self) -> bool:
-        """Whether ``ready`` has anything to say."""
+        """Whether ``ready`` has any work to return."""
         return bool(
             self.messages
             or self.replies
@@ -436,7 +441,7 @@ class RaftCore:
         )
 
     def ready(self) -> Ready:
-        """What is to be done now; it is not said again."""
+        """Return the pending work. Each item is returned only once."""
         log = self.log
         hard_state, told = self.hard_state, self._told
         changed = hard_state if hard_state != told else None
@@ -465,7 +470,7 @@ class RaftCore:
         return ready
 
     def written(self, write: Write) -> None:
-        """The disk has all of a write, and of those before it; its replies were sent, or stepped, before."""
+        """Report that ``write`` and all earlier writes are durable. Send or step its replies first."""
         if write.last is not None:
             if write.term == self.term:
                 self.log.written(*write.last)
@@ -476,7 +481,7 @@ class RaftCore:
             self._applied_to(write.snapshot.index, 0)
 
     def applied(self, entries: Sequence[Entry]) -> None:
-        """The state machine has entries that ``ready`` gave out."""
+        """Report that the state machine has applied committed entries returned by ``ready``."""
         self._applied_to(entries[-1].index, size_of(entries))
         payload = sum([len(entry.payload) for entry in entries])
         self.uncommitted_bytes = max(0, self.uncommitted_bytes - payload)
@@ -486,15 +491,15 @@ class RaftCore:
         self._leave_joint()
 
     def _leave_joint(self) -> None:
-        """Go on to the new configuration, if that is wanted and the joint one is applied."""
+        """Propose leaving the joint configuration once it is applied, if ``auto_leave`` is set."""
         if self.configuration.auto_leave and self.log.applied >= self.pending_change and self.role is Role.LEADER:
             proposal.leave_joint(self)
 
     def change(self, change: Change) -> Configuration:
-        """A committed change of the members is applied; returns the new configuration.
+        """Apply a committed membership change and return the new configuration.
 
         Raises:
-            MembershipRefused: it cannot be made, which no log has that was written by these rules.
+            MembershipRefused: the change is invalid, which cannot happen for a log that this implementation wrote.
         """
         proposal.configure(self, self.configuration.after(change), change.steps)
         return self.configuration

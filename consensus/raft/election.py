@@ -1,4 +1,4 @@
-"""Elections: who campaigns, who votes for whom (paper 5.2 and 5.4.1; dissertation 3.10, 4.2.3, 9.6)."""
+"""Leader election, Pre-Vote and leadership transfer (paper 5.2, 5.4.1; dissertation 3.10, 4.2.3, 9.6)."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 
 
 def campaign(core: RaftCore, *, is_transfer: bool = False) -> None:
-    """The leader was silent for too long, or wants this member to take over: ask for votes.
+    """Start an election, after an election timeout or a TimeoutNow.
 
-    Nobody campaigns who could not lead, or whose configuration may be out of date: a committed change that is not
-    applied yet counts already.
+    A member does not campaign if it cannot be leader, or if its configuration is stale because a committed membership
+    change has not been applied yet.
     """
     if core.role is Role.LEADER:
         core.tell(Event.LEADS_ALREADY)
@@ -28,7 +28,7 @@ def campaign(core: RaftCore, *, is_transfer: bool = False) -> None:
         core.tell(Event.CANNOT_CAMPAIGN_YET)
     else:
         core.tell(Event.CAMPAIGNS)
-        # A transfer is no return from a partition: there is nobody to ask whether it would work.
+        # Pre-Vote guards against members returning from a partition; a transfer does not need it.
         _ask(core, is_poll=core.config.pre_vote and not is_transfer, is_transfer=is_transfer)
 
 
@@ -54,7 +54,7 @@ def _ask(core: RaftCore, *, is_poll: bool, is_transfer: bool = False) -> None:
     configuration = core.configuration
     for member in sorted({*configuration.voters, *configuration.outgoing}):
         if member == core.id:
-            # Its own vote counts like any other: once it is durable.
+            # The member's own vote, like any other, counts only once it is durable.
             core.replies.append(VoteReply(member, member, term, True, is_poll))
             continue
         request = RequestVote(core.id, member, term, log.last_index, log.last_term, is_poll, is_transfer)
@@ -63,9 +63,9 @@ def _ask(core: RaftCore, *, is_poll: bool, is_transfer: bool = False) -> None:
 
 
 def on_request(core: RaftCore, request: RequestVote) -> None:
-    """Somebody wants a vote.
+    """Handle RequestVote: grant or deny the vote.
 
-    Learners vote, too: who asks may know that this member is a voter before it knows itself.
+    Learners vote too, because the candidate may know of this member's promotion before the member does.
     """
     sender = request.sender
     may_vote = (
@@ -75,7 +75,7 @@ def on_request(core: RaftCore, request: RequestVote) -> None:
     )
     if may_vote and not core.doubts and core.log.is_up_to_date(request.last_index, request.last_term):
         core.tell(Event.VOTES_FOR, request)
-        # With the term that was asked about: the one who only polls is not there yet.
+        # Reply with the request's term: in a pre-vote it is ahead of the current one.
         core.replies.append(VoteReply(core.id, sender, request.term, True, request.is_poll))
         if not request.is_poll:
             core.election_elapsed = 0
@@ -89,10 +89,10 @@ def on_request(core: RaftCore, request: RequestVote) -> None:
 
 
 def on_reply(core: RaftCore, reply: VoteReply) -> None:
-    """A vote came in.
+    """Count a vote, and change role if the election is decided.
 
-    Who refuses one says what is committed. The candidate may not know it, and ask by a configuration that is left:
-    those who know better may be no members any more, and never lead again.
+    A rejection carries the voter's commit index. Without it, a candidate could stay in an outdated configuration
+    forever, since the members that know the new one may have been removed and never become leader.
     """
     log = core.log
     if reply.committed > log.committed and log.has(reply.committed, reply.committed_term):
@@ -115,11 +115,11 @@ def on_reply(core: RaftCore, reply: VoteReply) -> None:
             core.become_leader()
 
 
-# --- handing leadership over
+# --- leadership transfer
 
 
 def on_transfer(core: RaftCore, request: TransferRequest) -> None:
-    """Somebody wants ``candidate`` to lead: it is brought up to date, then told to campaign (3.10)."""
+    """Handle a transfer request: bring the target's log up to date, then send it TimeoutNow (3.10)."""
     candidate = request.candidate
     if core.role is not Role.LEADER:
         if core.leader != NOBODY:
@@ -143,7 +143,7 @@ def on_transfer(core: RaftCore, request: TransferRequest) -> None:
             return
         core.tell(Event.TRANSFER_BEGINS, candidate)
         core.wake()
-        # It has as long as an election takes; after that proposals are taken again.
+        # The transfer has one election timeout to finish; after that, proposals are accepted again.
         core.election_elapsed = 0
         core.transferee = candidate
         core.gave_up_lease = True
@@ -155,7 +155,7 @@ def on_transfer(core: RaftCore, request: TransferRequest) -> None:
 
 
 def on_timeout_now(core: RaftCore, message: TimeoutNow) -> None:
-    """The leader wants this member to be elected."""
+    """Handle TimeoutNow: a follower starts an election immediately."""
     if core.role is Role.FOLLOWER:
         core.tell(Event.TIMEOUT_NOW, message.sender)
         campaign(core, is_transfer=True)

@@ -1,7 +1,7 @@
-"""What a member says about itself while it works: for logs, for diagrams, and for tests that compare word by word.
+"""Trace events that a member emits, for logs, diagrams and golden tests.
 
-An observer is called at once, while the member is in the middle of it, with the event and its facts; it may read the
-member's state and must not change it.
+The observer is called synchronously, in the middle of a state transition, with the event and its arguments. It may read
+the member's state but must not modify it.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import TypeAlias
 
 
 class Event(Enum):
-    """What happened. Behind each: the facts that come with it."""
+    """The kinds of trace event. An event's arguments are listed in parentheses in its docstring."""
 
     # --- roles and elections
     FOLLOWS = auto()
@@ -23,52 +23,52 @@ class Event(Enum):
     LEADS_ALREADY = auto()
     CANNOT_LEAD = auto()
     CANNOT_CAMPAIGN_YET = auto()
-    """A committed change of the members is not applied yet."""
+    """A committed membership change has not been applied yet."""
     ASKS_FOR_VOTE = auto()
-    """The request."""
+    """A RequestVote was sent (request)."""
     VOTE_CAME = auto()
-    """The reply."""
+    """A vote reply was received (reply)."""
     VOTES_COUNTED = auto()
-    """How many said yes, and no; the reply."""
+    """The votes were tallied (granted, denied, reply)."""
     LEARNS_OF_COMMIT = auto()
-    """The reply of one who refused a vote, and knows that more is committed."""
+    """A denied vote revealed a higher commit index (reply)."""
     VOTES_FOR = auto()
-    """The request."""
+    """A vote was granted (request)."""
     VOTES_AGAINST = auto()
-    """The request."""
+    """A vote was denied (request)."""
     KEEPS_LEADER = auto()
-    """The request that is ignored, since a leader is there."""
+    """A RequestVote was ignored because the leader is alive (request)."""
     LEADER_FORGOTTEN = auto()
     LEADER_KEPT_FOR_LEASE = auto()
     STEPS_DOWN = auto()
-    """No majority was heard."""
+    """The leader failed its quorum check."""
 
     # --- terms
     LATER_TERM = auto()
-    """The message."""
+    """A message had a higher term (message)."""
     EARLIER_TERM = auto()
-    """The message that is ignored."""
+    """A message with a stale term was ignored (message)."""
     EARLIER_WRITE = auto()
-    """The term in which entries were given to the disk: it says nothing of those that are there now."""
+    """A completed write was ignored because it began in an earlier term (that term)."""
 
-    # --- leadership is handed over
+    # --- leadership transfer
     TRANSFER_BEGINS = auto()
-    """To whom."""
+    """A transfer started (target)."""
     TRANSFER_GOES_ON = auto()
-    """To whom."""
+    """The requested transfer is already in progress (target)."""
     TRANSFER_ENDS = auto()
-    """To whom: another one was asked for."""
+    """A transfer was aborted in favour of another (old target)."""
     TRANSFER_TO_LEARNER = auto()
     TRANSFER_TO_SELF = auto()
     TRANSFER_DROPPED = auto()
     TIMEOUT_SENT_AT_ONCE = auto()
-    """To whom."""
+    """TimeoutNow was sent to a target that was already up to date (target)."""
     TIMEOUT_SENT = auto()
-    """To whom."""
+    """TimeoutNow was sent after the target caught up (target)."""
     TIMEOUT_NOW = auto()
-    """From whom."""
+    """A follower received TimeoutNow (sender)."""
     TIMEOUT_IGNORED = auto()
-    """From whom."""
+    """TimeoutNow was ignored because this member is not a follower (sender)."""
 
     # --- proposals and reads
     PROPOSAL_WITHOUT_LEADER = auto()
@@ -79,66 +79,66 @@ class Event(Enum):
 
     # --- replication
     APPEND_REJECTED = auto()
-    """The message."""
+    """An AppendEntries failed the consistency check (message)."""
     REJECTION_CAME = auto()
-    """The reply."""
+    """A follower rejected an AppendEntries (reply)."""
     PROGRESS_LOWERED = auto()
-    """Whose; how it stands."""
+    """A follower's next index was decreased (member, progress)."""
     UNKNOWN_MEMBER = auto()
-    """Who."""
+    """A message named a member outside the configuration (member)."""
     UNREACHABLE = auto()
-    """Who; how it stands."""
+    """The transport reported a member as unreachable (member, progress)."""
     CONFLICT = auto()
-    """Index, own term, the leader's."""
+    """An entry conflicts with the leader's (index, own term, leader's term)."""
     ENTRIES_REPLACED = auto()
-    """From which index on: none of them was known to be durable."""
+    """The log was truncated, and all remaining entries are durable (first removed index)."""
     ENTRIES_CUT = auto()
-    """From which index on; some before it are not known to be durable."""
+    """The log was truncated, and some remaining entries are not durable yet (first removed index)."""
     WRITE_UNKNOWN = auto()
-    """Index of what became durable: it is known to be, or gone, or a snapshot stands there."""
+    """A write completed for an entry that is already durable, truncated or in a snapshot (index)."""
     WRITE_OUTDATED = auto()
-    """Index, the term that became durable, the term that is there now."""
+    """A write completed for an entry that has since been replaced (index, written term, current term)."""
 
     ENTRIES_LOST = auto()
-    """Whose; how it stood."""
+    """A follower reported data loss (member, previous progress)."""
     TRUSTED = auto()
-    """What was lost is here again."""
+    """This member finished recovering from data loss."""
 
     # --- snapshots
     SNAPSHOT_FOR_ABSENT = auto()
-    """Who."""
+    """No snapshot was sent because the follower is inactive (member)."""
     SNAPSHOT_NOT_READY = auto()
-    """For whom."""
+    """No snapshot is available to send yet (member)."""
     SNAPSHOT_SENT = auto()
-    """Snapshot, to whom, how it stands."""
+    """A snapshot was sent (snapshot, member, progress)."""
     SNAPSHOT_AWAITED = auto()
-    """By whom, how it stands."""
+    """Replication is paused until a snapshot arrives (member, progress)."""
     SNAPSHOT_ARRIVED = auto()
-    """At whom, how it stands: it is replicated to again."""
+    """Replication resumed after a snapshot (member, progress)."""
     SNAPSHOT_REPORTED = auto()
-    """Whose, how it stands."""
+    """The transport delivered a snapshot (member, progress)."""
     SNAPSHOT_FAILED = auto()
-    """Whose, how it stands."""
+    """A snapshot transfer failed (member, progress)."""
     SNAPSHOT_BEGUN = auto()
-    """Snapshot: it takes the place of the log."""
+    """The log is about to be replaced by a snapshot (snapshot)."""
     SNAPSHOT_RESTORED = auto()
-    """Snapshot."""
+    """The log and configuration were restored from a snapshot (snapshot)."""
     SNAPSHOT_TAKEN = auto()
-    """Snapshot: the leader is told."""
+    """A snapshot was accepted and will be acknowledged (snapshot)."""
     SNAPSHOT_IGNORED = auto()
-    """Snapshot."""
+    """A snapshot was not needed (snapshot)."""
     SNAPSHOT_KNOWN = auto()
-    """Snapshot: the log has it all."""
+    """The log already contains a snapshot's last entry (snapshot)."""
 
-    # --- members
+    # --- membership
     CONFIGURED = auto()
     STARTED = auto()
     CHANGE_REFUSED = auto()
-    """Change, refusal."""
+    """A membership change was refused (change, refusal)."""
     LEAVES_JOINT = auto()
     CANNOT_LEAVE_JOINT = auto()
-    """The error."""
+    """The proposal to leave the joint configuration failed (error)."""
 
 
 Observer: TypeAlias = Callable[..., None]
-"""Called with an event and its facts."""
+"""A callback that receives an event followed by its arguments."""

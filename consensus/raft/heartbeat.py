@@ -1,9 +1,9 @@
-"""Heartbeats: the leader is there. Their answers count for reads; and a group with nothing to say can do without.
+"""Heartbeats, which maintain leadership and confirm reads, and the quiescence of idle groups.
 
-A quiet group sends nothing and counts no time. The leader falls silent when everybody has everything, and says so with
-its last heartbeats; a follower that has everything believes it. Whoever is asked for something, or hears of an
-election, counts time again: so does everybody else soon, by the heartbeats or the requests for votes that follow. That
-the leader's machine is gone must come from elsewhere: see ``RaftCore.wake``.
+A quiescent group sends no messages and runs no timers. The leader quiesces when all followers are up to date, and
+announces it in a final heartbeat; a follower whose whole log is committed then quiesces too. A member wakes on a client
+request or a RequestVote, and its messages wake the others. The failure of a quiescent leader must be detected
+externally and reported through ``RaftCore.wake``.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from .core import RaftCore
 
 QUIET_FORMAT: Final = 2
-"""Members that know an older format of messages take silence for the leader's end."""
+"""The first message format with quiescence. Older members would mistake it for a leader failure."""
 
 
 def send(core: RaftCore) -> None:
-    """To all followers. None is told of a commit index that it may not have the entries of."""
+    """Send a heartbeat to every follower, with the commit index capped at that follower's match index."""
     is_last = core.config.quiet_ticks > 0 and _is_settled(core)
     committed, round = core.log.committed, core.rounds.begin(core.id, core.clock)
     for member, progress in core.followers:
@@ -36,7 +36,7 @@ def send(core: RaftCore) -> None:
 
 
 def _is_settled(core: RaftCore) -> bool:
-    """Whether nobody has asked for anything for long, and everybody has everything."""
+    """Return whether the group may quiesce: it has been idle long enough and all followers are up to date."""
     log = core.log
     last = log.last_index
     return (
@@ -51,22 +51,22 @@ def _is_settled(core: RaftCore) -> bool:
 
 
 def on_heartbeat(core: RaftCore, message: Heartbeat) -> None:
-    """The leader is there."""
+    """Handle a heartbeat: reset the election timer, advance the commit index and reply."""
     core.hear_leader(message.sender)
     log = core.log
-    # The leader may not know yet that entries are lost here.
+    # The leader may not know yet that this member lost entries.
     log.commit(min(message.commit_index, log.last_index) if core.doubts else message.commit_index)
     if core.doubts:
         if message.trusted == core.losses:
             core.trust(message.sender)
-        else:  # else it may never hear of it: a leader whose followers have everything sends them nothing
+        else:  # report the loss: a leader sends no AppendEntries to a follower it believes is up to date
             core.replies.append(AppendReply(core.id, message.sender, core.term, log.committed, losses=core.losses))
     core.is_quiet = message.is_last and log.committed == log.last_index
     core.messages.append(HeartbeatReply(core.id, message.sender, core.term, message.round, FORMAT))
 
 
 def on_reply(core: RaftCore, reply: HeartbeatReply) -> None:
-    """A follower is there. What it was sent may be lost: then it is sent something to answer."""
+    """Handle a heartbeat reply: resume replication if the follower is behind, and confirm pending reads."""
     if core.role is not Role.LEADER:
         return
     progress = core.progress.get(reply.sender)

@@ -1,11 +1,11 @@
-"""A member's log: its newest entries in memory, older ones where the store has them, and how far each thing has come.
+"""The Raft log: recent entries in memory, older ones in the store, and the write and apply cursors.
 
     base | ... entries of the store ... | start ... entries in memory ... last
                          applied <= applying <= committed <= last
                                       durable <= writing <= last
 
-An entry is handed out to be written once and to be applied once. What the disk says comes late: a write of entries that
-were replaced since must not pass for one of those that took their place (see ``written``).
+Each entry is handed out once for writing and once for applying. Writes complete asynchronously, so the completion of a
+replaced entry must not be mistaken for that of its replacement (see ``written``).
 """
 
 from __future__ import annotations
@@ -17,34 +17,34 @@ from .events import Event, Observer
 from .messages import Entry, Snapshot
 
 ENTRY_BYTES: Final = 32
-"""What an entry takes besides its payload, about."""
+"""Approximate overhead per entry in bytes, in addition to its payload."""
 _KEPT_ENTRIES: Final = 1_024
-"""Entries that stay in memory although they are durable and applied: followers are rarely further behind."""
+"""Number of durable, applied entries kept in memory; followers rarely lag by more."""
 
 
 class EntryStore(Protocol):
-    """Where entries are that the core no longer has in memory, and the state that stands for those before."""
+    """Read access to entries that are no longer in memory, and to the latest snapshot."""
 
     def entries(self, first: int, last: int, size: int) -> Sequence[Entry]:
-        """The entries from ``first`` to ``last`` (both included), up to ``size`` bytes of payload but one at least."""
+        """Return entries ``first`` to ``last`` inclusive, limited to ``size`` bytes of payload but at least one."""
         ...
 
     def term(self, index: int) -> int:
-        """The term of one of them."""
+        """Return the term of the entry at ``index``."""
         ...
 
     def snapshot(self) -> Snapshot | None:
-        """The newest one that can be sent; None where it takes a moment."""
+        """Return the latest snapshot that can be sent, or None if none is ready yet."""
         ...
 
 
 def size_of(entries: Sequence[Entry]) -> int:
-    """Bytes that entries take, about; never nothing."""
+    """Return the approximate size of the entries in bytes; empty entries count too."""
     return sum([len(entry.payload) for entry in entries]) + ENTRY_BYTES * len(entries)
 
 
 class RaftLog:
-    """One member's log. All positions are indexes; 0 stands before the first entry."""
+    """One member's log. Indexes start at 1; index 0 precedes the first entry."""
 
     __slots__ = (
         "_applies_unwritten",
@@ -82,18 +82,18 @@ class RaftLog:
         applies_unwritten: bool = False,
         observer: Observer | None = None,
     ) -> None:
-        """A log as it was found on the disk: all of it is durable.
+        """Initialise the log from stable storage; all given entries count as durable.
 
         Args:
-            store: has the entries after ``base_index``.
-            base_index: the entry before the first that there is.
-            base_term: its term.
-            entries: the newest ones, without a gap, up to the last.
-            committed: index that is known to be.
-            applied: index up to which the state machine has come.
+            store: holds the entries after ``base_index``.
+            base_index: the index just before the first available entry.
+            base_term: the term at ``base_index``.
+            entries: a contiguous suffix of the log, to keep in memory.
+            committed: the highest index known to be committed.
+            applied: the highest index applied to the state machine.
             applying_bytes: see ``Config.apply_bytes``.
-            applies_unwritten: see ``Config``.
-            observer: is told of conflicts and of late writes.
+            applies_unwritten: see ``Config.applies_unwritten``.
+            observer: receives events about conflicts and stale writes.
         """
         self._store = store
         self._observer = observer
@@ -101,7 +101,7 @@ class RaftLog:
         self._start = entries[0].index if entries else base_index + 1
         """Index of the first entry in memory."""
         self.base_index = base_index
-        """The last entry that is gone: it stands for all before it, and its term is known."""
+        """Index of the last compacted entry (the paper's lastIncludedIndex)."""
         self.base_term = base_term
         self.last_index = self._start + len(entries) - 1
         self.last_term = entries[-1].term if entries else base_term
@@ -110,7 +110,7 @@ class RaftLog:
         self.applied = self.applying = max(applied, base_index)
         self.durable = self.writing = self.last_index
         self.snapshot: Snapshot | None = None
-        """One that came from the leader and is not durable yet."""
+        """A snapshot received from the leader that is not durable yet."""
         self._snapshot_handed_out = False
         self._applying_bytes_max = applying_bytes
         self._applying_bytes = 0
@@ -125,11 +125,11 @@ class RaftLog:
 
     @property
     def first_index(self) -> int:
-        """Of the oldest entry that can be read."""
+        """Index of the oldest entry that has not been compacted."""
         return self.base_index + 1
 
     def term(self, index: int) -> int | None:
-        """The term of the entry at ``index``; None where it is gone or yet to come."""
+        """Return the term of the entry at ``index``, or None if it is compacted or beyond the end."""
         at = index - self._start
         if at >= 0:
             return self._entries[at].term if at < len(self._entries) else None
@@ -138,11 +138,11 @@ class RaftLog:
         return self._store.term(index) if index > self.base_index else None
 
     def has(self, index: int, term: int) -> bool:
-        """Whether the entry at ``index`` is of that term: then both logs are equal up to there (5.3)."""
+        """Return whether the entry at ``index`` has ``term``; if so, the logs match up to it (Log Matching, 5.3)."""
         return self.term(index) == term
 
     def entries(self, first: int, last: int, size: int) -> Sequence[Entry]:
-        """The entries from ``first`` to ``last``, up to ``size`` bytes but one at least; none that is gone."""
+        """Return uncompacted entries ``first`` to ``last``, limited to ``size`` bytes but at least one."""
         start = self._start
         if first < start:
             return self._store.entries(first, min(last, start - 1), size)
@@ -150,13 +150,14 @@ class RaftLog:
         return found if len(found) < 2 else limited(found, size)
 
     def is_up_to_date(self, last_index: int, last_term: int) -> bool:
-        """Whether a log that ends so has all that this one may have committed (5.4.1)."""
+        """Return whether a log with this last entry is at least as up-to-date as this one (5.4.1)."""
         return (last_term, last_index) >= (self.last_term, self.last_index)
 
     def newest_up_to(self, index: int, term: int) -> tuple[int, int]:
-        """The last entry up to ``index`` whose term is not above ``term``, as (index, term); term 0: not known.
+        """Return (index, term) of the last entry at or before ``index`` whose term is at most ``term``.
 
-        Where logs part they can only be equal up to there: a step back for each term, not for each entry (5.3).
+        The returned term is 0 if unknown. Diverging logs cannot match beyond that entry, so the leader can back up a
+        whole term at a time (5.3).
         """
         while index > 0:
             own = self.term(index)
@@ -168,13 +169,13 @@ class RaftLog:
         return 0, 0
 
     def newest_snapshot(self) -> Snapshot | None:
-        """One to send in the place of entries that are gone; None where there is none yet."""
+        """Return the snapshot to send in place of compacted entries, or None if none is ready."""
         return self.snapshot or self._store.snapshot()
 
     # --- writing
 
     def append(self, entries: Sequence[Entry]) -> None:
-        """Put entries at the end, or in the place of those from the first one's index on."""
+        """Append entries, first truncating any existing ones from the first new index on."""
         first = entries[0].index
         assert first > self.committed, f"entry {first} would replace a committed one"
         if first <= self.last_index:
@@ -197,7 +198,7 @@ class RaftLog:
             del self._entries[first - self._start :]
 
     def merge(self, entries: Sequence[Entry]) -> None:
-        """Take over what a leader sent after an entry that both have: only what differs changes anything (5.3)."""
+        """Append the leader's entries, skipping those already present and truncating at the first conflict (5.3)."""
         for i, entry in enumerate(entries):
             own = self.term(entry.index)
             if own != entry.term:
@@ -207,13 +208,13 @@ class RaftLog:
                 return
 
     def unwritten(self) -> Sequence[Entry]:
-        """The entries that were not handed out to be written yet: now they are."""
+        """Return the entries not yet handed out for writing, and mark them as handed out."""
         found = self._entries[self.writing + 1 - self._start :]
         self.writing = self.last_index
         return found
 
     def unwritten_snapshot(self) -> Snapshot | None:
-        """Likewise for a snapshot."""
+        """Return the pending snapshot unless it was already handed out for writing, and mark it as handed out."""
         if self._snapshot_handed_out:
             return None
         self._snapshot_handed_out = self.snapshot is not None
@@ -221,7 +222,7 @@ class RaftLog:
 
     @property
     def has_unwritten(self) -> bool:
-        """Whether something is to be handed out to be written."""
+        """Whether any entries or a snapshot still have to be handed out for writing."""
         return self.last_index > self.writing or (self.snapshot is not None and not self._snapshot_handed_out)
 
     @property
@@ -230,10 +231,10 @@ class RaftLog:
         return self.last_index > self.durable
 
     def written(self, index: int, term: int) -> None:
-        """A write that ended with the entry at ``index`` of that term is done, and so are all before it.
+        """Mark the log as durable up to ``index``, if the entry there still has ``term``.
 
-        The entry may have been replaced since. Its successor may be on its way to the disk, or there and about to be
-        overwritten by what was given to the disk in between: only where the term is right nothing else is coming.
+        The entry may have been replaced since the write began. Its replacement could then still be in flight, or be
+        overwritten by an intervening write, so the completion is ignored.
         """
         if not self.durable < index <= self.last_index:
             self._tell(Event.WRITE_UNKNOWN, index)
@@ -244,7 +245,7 @@ class RaftLog:
             self.writing = max(self.writing, index)
 
     def snapshot_written(self, index: int) -> None:
-        """The snapshot up to ``index`` is durable."""
+        """Record that the snapshot ending at ``index`` is durable."""
         if self.snapshot is not None and self.snapshot.index == index:
             self.snapshot = None
             self._snapshot_handed_out = False
@@ -252,23 +253,23 @@ class RaftLog:
     # --- committing and applying
 
     def commit(self, index: int) -> None:
-        """Everything up to ``index`` stays."""
+        """Advance the commit index to ``index``; it never decreases."""
         if index > self.committed:
             assert index <= self.last_index, f"entry {index} is committed, and the log ends at {self.last_index}"
             self.committed = index
 
     @property
     def applicable(self) -> int:
-        """The last entry that may be handed out to be applied."""
+        """The highest index that may be applied."""
         return self.committed if self._applies_unwritten else min(self.committed, self.durable)
 
     @property
     def has_unapplied(self) -> bool:
-        """Whether there are entries to hand out."""
+        """Whether any committed entries can be handed out for applying now."""
         return self.applying < self.applicable and not self._applying_paused and self.snapshot is None
 
     def unapplied(self) -> Sequence[Entry]:
-        """The committed entries that were not handed out to be applied yet, as many as may be: now they are."""
+        """Return the next committed entries to apply, within the size limit, and mark them as handed out."""
         if not self.has_unapplied:
             return ()
         last = self.applicable
@@ -279,7 +280,7 @@ class RaftLog:
         return found
 
     def applied_to(self, index: int, size: int) -> None:
-        """The state machine has come to ``index``, through entries of so many bytes."""
+        """Record that ``size`` bytes of entries up to ``index`` were applied, and evict old entries from memory."""
         if index > self.applied:
             self.applied = index
             self.applying = max(self.applying, index)
@@ -290,10 +291,10 @@ class RaftLog:
             del self._entries[:spare]
             self._start += spare
 
-    # --- what stands in the place of entries
+    # --- compaction and snapshots
 
     def compact(self, index: int) -> None:
-        """The store no longer has the entries up to ``index``, which are applied: a snapshot stands for them."""
+        """Discard the entries up to ``index``, which must be applied and covered by a snapshot."""
         if index <= self.base_index:
             return
         assert index <= self.applied, f"entry {index} is not applied yet"
@@ -305,7 +306,7 @@ class RaftLog:
             self._start = index + 1
 
     def restore(self, snapshot: Snapshot) -> None:
-        """A snapshot takes the place of the whole log."""
+        """Replace the whole log with a snapshot."""
         self._tell(Event.SNAPSHOT_BEGUN, snapshot)
         self.snapshot = snapshot
         self._snapshot_handed_out = False
@@ -317,7 +318,7 @@ class RaftLog:
 
 
 def limited(entries: Sequence[Entry], size: int) -> Sequence[Entry]:
-    """As many of them from the first on as have up to ``size`` bytes, but one at least."""
+    """Return the longest prefix of ``entries`` that fits in ``size`` bytes, but at least one entry."""
     total = 0
     for i, entry in enumerate(entries):
         total += len(entry.payload) + ENTRY_BYTES

@@ -1,7 +1,7 @@
-"""Who is in a group, and how that changes: one voter at a time, or any number through a joint configuration.
+"""Cluster membership changes: one voter at a time, or any number through joint consensus.
 
-In a joint configuration both the old voters and the new ones must agree, by a majority each (paper, section 6;
-dissertation 4.3). A voter that becomes a learner stays a voter of the outgoing half until that is left.
+A joint configuration needs separate majorities of the old and the new voters (paper, section 6; dissertation 4.3). A
+voter that is demoted to learner keeps its vote in the old half until the joint configuration ends.
 """
 
 from __future__ import annotations
@@ -14,35 +14,35 @@ from memoradb.core.errors import CorruptionError, MembershipRefused
 
 
 class Transition(IntEnum):
-    """How a change is made."""
+    """Whether a change uses joint consensus, and how the joint configuration ends."""
 
     AUTO = 0
-    """Directly where one member changes; else jointly, and the joint configuration is left by itself."""
+    """Apply a single step directly; with several steps, behave like IMPLICIT."""
     IMPLICIT = 1
-    """Jointly; left by itself."""
+    """Use a joint configuration and leave it automatically."""
     EXPLICIT = 2
-    """Jointly; left when told to, by an empty change."""
+    """Use a joint configuration until an empty change is proposed."""
 
 
 class Operation(IntEnum):
-    """What happens to one member."""
+    """The operation that a change performs on one member."""
 
     ADD_VOTER = 0
     ADD_LEARNER = 1
     REMOVE = 2
     UPDATE = 3
-    """Nothing here: the context of the change says what is new about it."""
+    """Leave the configuration unchanged; the change's context carries the member's new details."""
 
 
 class Refusal(Enum):
-    """Why a change cannot be made."""
+    """The reason for refusing a membership change."""
 
     UNAPPLIED = "An earlier change has not been applied yet."
-    """The next leader might not know of it (Ongaro's correction of 2015 to dissertation 4.1)."""
+    """The next leader might not know of that change (Ongaro's 2015 correction to dissertation 4.1)."""
     NOT_CAUGHT_UP = "A new voter must be a learner first, and have nearly everything."
-    """Else the group may need the vote of one who cannot give it (dissertation 4.2.1)."""
+    """Otherwise the quorum could depend on a member that is still catching up (dissertation 4.2.1)."""
     TOO_FEW = "Too few of the voters that there would be are there, with everything that they promised."
-    """Else the group might never elect a leader again."""
+    """Otherwise the group might never elect a leader again."""
     IN_JOINT = "The joint configuration must be left first."
     NOT_JOINT = "The configuration is not joint: there is nothing to leave."
     JOINT_ALREADY = "The configuration is joint already."
@@ -51,45 +51,45 @@ class Refusal(Enum):
     SEVERAL_VOTERS = "More than one voter can be changed only through a joint configuration."
 
     def error(self) -> MembershipRefused:
-        """As an error."""
+        """Return the exception to raise for this refusal."""
         return MembershipRefused(self.value, reason=self.name)
 
 
 class MemberStep(msgspec.Struct, frozen=True, array_like=True):
-    """One operation on one member; member 0 stands for nobody."""
+    """One operation on one member; a step for member 0 is ignored."""
 
     operation: Operation
     member: int
 
 
 class Change(msgspec.Struct, frozen=True, array_like=True):
-    """What a membership entry holds. Without steps it leaves the joint configuration."""
+    """The payload of a membership entry. A change without steps ends the joint configuration."""
 
     steps: tuple[MemberStep, ...] = ()
     transition: Transition = Transition.AUTO
     context: bytes = b""
-    """For whoever applies it: where new members are found."""
+    """Opaque data for the application, such as the addresses of new members."""
 
     @property
     def leaves_joint(self) -> bool:
-        """Whether it ends a joint configuration."""
+        """Whether this change ends a joint configuration."""
         return not self.steps and self.transition is Transition.AUTO
 
     @property
     def is_joint(self) -> bool:
-        """Whether it begins one."""
+        """Whether this change enters a joint configuration."""
         return self.transition is not Transition.AUTO or len(self.steps) > 1
 
     def encode(self) -> bytes:
-        """As bytes."""
+        """Encode the change as an entry payload."""
         return msgspec.msgpack.encode(self)
 
     @staticmethod
     def decode(payload: bytes) -> Change:
-        """What ``encode`` made.
+        """Decode the payload of a membership entry.
 
         Raises:
-            CorruptionError: it did not.
+            CorruptionError: the payload is not a valid change.
         """
         try:
             return msgspec.msgpack.decode(payload, type=Change)
@@ -98,44 +98,44 @@ class Change(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Configuration(msgspec.Struct, frozen=True, array_like=True):
-    """The members of a group, each tuple ascending."""
+    """The membership of a group, as sorted tuples of member ids."""
 
     voters: tuple[int, ...] = ()
     outgoing: tuple[int, ...] = ()
-    """Voters of the old configuration while both count."""
+    """The voters of the old configuration during joint consensus; otherwise empty."""
     learners: tuple[int, ...] = ()
-    """They are sent everything and count for nothing."""
+    """Non-voting members, which receive the log but do not count towards majorities."""
     next_learners: tuple[int, ...] = ()
-    """Voters of the outgoing half who will be learners when it is left."""
+    """Outgoing voters that become learners when the joint configuration ends."""
     auto_leave: bool = False
-    """The leader leaves the joint configuration by itself."""
+    """Whether the leader ends the joint configuration automatically."""
 
     @property
     def is_joint(self) -> bool:
-        """Whether two majorities are needed."""
+        """Whether this is a joint configuration, which needs two majorities."""
         return bool(self.outgoing)
 
     @property
     def members(self) -> tuple[int, ...]:
-        """Everybody, ascending."""
+        """The sorted ids of all voters and learners."""
         return tuple(sorted({*self.voters, *self.outgoing, *self.learners}))
 
     def is_voter(self, member: int) -> bool:
-        """Whether the member's vote counts in either half."""
+        """Return whether ``member`` is a voter in the new or the old configuration."""
         return member in self.voters or member in self.outgoing
 
     def after(self, change: Change) -> Configuration:
-        """The configuration that a change leads to.
+        """Return the configuration that results from ``change``.
 
         Raises:
-            MembershipRefused: it cannot be made from here.
+            MembershipRefused: the change is not valid for this configuration.
         """
         if change.leaves_joint:
             return self._left()
         return self._joint(change) if change.is_joint else self.changed(change.steps)
 
     def changed(self, steps: tuple[MemberStep, ...]) -> Configuration:
-        """Without a joint configuration: at most one voter comes or goes."""
+        """Apply ``steps`` without joint consensus; they may add or remove at most one voter."""
         if self.is_joint:
             raise Refusal.IN_JOINT.error()
         made = self._with(steps)

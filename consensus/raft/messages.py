@@ -1,7 +1,7 @@
-"""What members of a group say to each other: the remote calls of the paper's Figure 2, and those of the dissertation.
+"""The Raft messages: the RPCs of the paper's Figure 2 and the dissertation's extensions.
 
-All begin with who says it, to whom, and in which term; term 0 stands for none: what is passed on to the leader has no
-term of its own. Replies name no request: each is true by itself, whenever it comes and however often.
+Every message has a sender, a recipient and a term. Requests forwarded to the leader have term 0. Replies carry no
+request id: each is self-contained, so it is safe to delay or duplicate.
 """
 
 from __future__ import annotations
@@ -14,19 +14,19 @@ import msgspec
 from .membership import Configuration
 
 NOBODY: Final = 0
-"""No member has this number."""
+"""The id that stands for "no member"."""
 
 FORMAT: Final = 2
-"""Newest format of messages that this program knows: see ``consensus.codec``."""
+"""The latest message format that this version supports; see ``consensus.codec``."""
 
 
 class EntryKind(IntEnum):
-    """What an entry of the log is. The numbers are those of the log's records."""
+    """The type of a log entry. The values are also the record kinds in the log store."""
 
     COMMAND = 1
-    """For the state machine; consensus does not look into it."""
+    """A state machine command, opaque to consensus."""
     EMPTY = 2
-    """A new leader's first, by which it learns what is committed."""
+    """A no-op, which a new leader appends to establish its commit index."""
     MEMBERSHIP = 3
 
 
@@ -38,21 +38,21 @@ class Entry(msgspec.Struct, frozen=True, gc=False, array_like=True):
     kind: EntryKind = EntryKind.EMPTY
     payload: bytes = b""
     time_us: int = 0
-    """When the leader appended it: microseconds since 1970, never less than in the entry before."""
+    """The leader's append time in microseconds since the Unix epoch; never decreases along the log."""
 
 
 class Snapshot(msgspec.Struct, frozen=True, array_like=True):
-    """What stands in the place of the log up to ``index``."""
+    """A snapshot of the state machine, which replaces the log up to ``index``."""
 
     index: int
     term: int
     configuration: Configuration
     data: bytes = b""
-    """The state, or what leads to it; consensus does not look into it."""
+    """The state or a reference to it, opaque to consensus."""
 
 
 class RequestVote(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=1):
-    """A candidate asks for a vote (5.2). Before a real election it asks whether it would get one (9.6)."""
+    """A candidate's request for a vote (5.2) or a pre-vote (9.6)."""
 
     sender: int
     to: int
@@ -60,13 +60,13 @@ class RequestVote(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=1)
     last_index: int
     last_term: int
     is_poll: bool = False
-    """Nothing changes by it: the term is the one that the election would have."""
+    """Marks a pre-vote, which changes no state; ``term`` is that of the prospective election."""
     is_transfer: bool = False
-    """The leader itself wants it: the vote may be given although a leader is there (3.10)."""
+    """Marks a leadership transfer: the vote may be granted even though the leader is alive (3.10)."""
 
 
 class VoteReply(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=2):
-    """The answer to it."""
+    """The response to RequestVote."""
 
     sender: int
     to: int
@@ -74,13 +74,13 @@ class VoteReply(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=2):
     granted: bool
     is_poll: bool = False
     committed: int = 0
-    """Where the vote is refused: the newest entry that the sender knows to be committed,"""
+    """The sender's commit index, if the vote is denied."""
     committed_term: int = 0
-    """and its term."""
+    """The term of the entry at ``committed``."""
 
 
 class AppendEntries(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=3):
-    """The leader has these entries after ``previous_index``, where its log has ``previous_term`` (5.3)."""
+    """The leader's request to append entries after the entry with ``previous_index`` and ``previous_term`` (5.3)."""
 
     sender: int
     to: int
@@ -92,9 +92,10 @@ class AppendEntries(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=
 
 
 class AppendReply(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=4):
-    """The sender's log is durable and equal to the leader's up to ``index``.
+    """The response to AppendEntries: the sender's log is durable and matches the leader's up to ``index``.
 
-    Or, ``rejected``, it has nothing equal at ``index``; it may at ``hint_index``, where its own term is ``hint_term``.
+    If ``rejected``, the logs do not match at ``index``. They may match at ``hint_index``, where the sender's term is
+    ``hint_term``.
     """
 
     sender: int
@@ -105,37 +106,37 @@ class AppendReply(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=4)
     hint_index: int = 0
     hint_term: int = 0
     losses: int = 0
-    """How often the sender has lost what it had promised: see ``RaftCore.doubts``."""
+    """How many times the sender has lost durable data; see ``RaftCore.doubts``."""
 
 
 class Heartbeat(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=5):
-    """The leader is there."""
+    """The leader's periodic message, which prevents elections and carries the commit index."""
 
     sender: int
     to: int
     term: int
     commit_index: int
     round: int = 0
-    """Reads up to this number wait for the answer; see ``read_index``."""
+    """The heartbeat round, echoed in the reply to confirm reads; see ``read_index``."""
     is_last: bool = False
-    """The group falls silent: no more of these until there is something to say."""
+    """Marks the final heartbeat before the group quiesces."""
     trusted: int = 0
-    """The receiver has everything again that it may have lost in so many losses."""
+    """The receiver's loss count, once the leader has seen it recover from all those losses."""
 
 
 class HeartbeatReply(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=6):
-    """The sender knows no later leader."""
+    """The response to a heartbeat, confirming that the sender knows of no later term."""
 
     sender: int
     to: int
     term: int
     round: int = 0
     format: int = 1
-    """The newest format of messages that it knows."""
+    """The latest message format that the sender supports."""
 
 
 class InstallSnapshot(msgspec.Struct, frozen=True, array_like=True, tag=7):
-    """The leader no longer has what the follower needs, and gives the state in its place (section 7)."""
+    """A snapshot for a follower that needs entries the leader has compacted (section 7)."""
 
     sender: int
     to: int
@@ -144,7 +145,7 @@ class InstallSnapshot(msgspec.Struct, frozen=True, array_like=True, tag=7):
 
 
 class TimeoutNow(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=8):
-    """The leader wants the other to be elected at once (3.10)."""
+    """The leader's instruction to a transfer target to start an election immediately (3.10)."""
 
     sender: int
     to: int
@@ -152,7 +153,7 @@ class TimeoutNow(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=8):
 
 
 class Proposal(msgspec.Struct, frozen=True, array_like=True, tag=9):
-    """A follower passes on what it was asked to append."""
+    """Proposed entries that a follower forwards to the leader."""
 
     sender: int
     to: int
@@ -161,7 +162,7 @@ class Proposal(msgspec.Struct, frozen=True, array_like=True, tag=9):
 
 
 class ReadRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=10):
-    """A follower asks up to where it must have applied the log to answer a read (6.4)."""
+    """A follower's request for a read index (6.4)."""
 
     sender: int
     to: int
@@ -170,7 +171,7 @@ class ReadRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=10
 
 
 class ReadReply(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=11):
-    """Up to ``index``."""
+    """The response to ReadRequest: the read may be served once ``index`` is applied."""
 
     sender: int
     to: int
@@ -180,7 +181,7 @@ class ReadReply(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=11):
 
 
 class TransferRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=12):
-    """``candidate`` should lead."""
+    """A request to transfer leadership to ``candidate``."""
 
     sender: int
     to: int

@@ -1,4 +1,4 @@
-"""How far a leader's followers are, and how much may be on its way to them (paper, Figure 2; dissertation 10.2.1)."""
+"""The leader's replication state and flow control per follower (paper, Figure 2; dissertation 10.2.1)."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ class Flow(Enum):
     """How entries are sent to a follower."""
 
     PROBE = "probe"
-    """One message at a time: the leader does not know yet where the logs part."""
+    """Send one message at a time, until the point where the logs match is found."""
     REPLICATE = "replicate"
-    """One after the other without waiting, as far as the window allows."""
+    """Pipeline messages up to the window limit."""
     SNAPSHOT = "snapshot"
-    """None: a snapshot is on its way."""
+    """Send no entries while a snapshot is in flight."""
 
 
 class Progress:
-    """What the leader knows of one member. ``match_index`` is below ``next_index`` at all times."""
+    """The leader's view of one member's log. Invariant: ``match_index < next_index``."""
 
     __slots__ = (
         "_bytes",
@@ -41,52 +41,52 @@ class Progress:
 
     def __init__(self, next_index: int, window_messages: int, window_bytes: int) -> None:
         self.match_index = 0
-        """The member's log is known to be durable and equal up to here."""
+        """The highest index known to be durably replicated on the member."""
         self.next_index = next_index
-        """The next entry to send."""
+        """Index of the next entry to send."""
         self.flow = Flow.PROBE
         self.is_paused = False
-        """Nothing is sent until the member says something."""
+        """Whether replication is paused until the member responds."""
         self.is_active = False
-        """It was heard since the leader last counted."""
+        """Whether the member has responded since the last quorum check."""
         self.probed = 0
-        """What it has if it agrees with the newest probe."""
+        """The match index that the member reaches if it accepts the latest probe."""
         self.pending_snapshot = 0
-        """The index of the snapshot that is on its way."""
+        """The last index of the snapshot in flight, or 0."""
         self.snapshot_silence = 0
-        """How often the leader counted its followers since something was heard of that snapshot."""
+        """Number of election timeouts since the snapshot transfer last made progress."""
         self.sent_commit = 0
-        """The highest commit index that it was told."""
+        """The highest commit index sent to the member."""
         self.format = 1
-        """The newest format of messages that it knows."""
+        """The latest message format that the member supports."""
         self.losses = 0
-        """How often the member has lost entries that it had promised."""
+        """How many times the member has lost acknowledged entries."""
         self.whole_at = 0
-        """Where it must come to have them all again."""
+        """The match index at which the member has recovered from its latest loss."""
         self._window_messages = window_messages
         self._window_bytes = window_bytes
         self._in_flight: deque[tuple[int, int]] = deque()
-        """Last index and bytes of each message with entries that was not answered."""
+        """(last index, size in bytes) of each unacknowledged, non-empty AppendEntries."""
         self._bytes = 0
 
     # --- the window
 
     @property
     def in_flight(self) -> int:
-        """Messages with entries that were not answered."""
+        """The number of unacknowledged, non-empty AppendEntries."""
         return len(self._in_flight)
 
     @property
     def is_full(self) -> bool:
-        """Whether no more entries may be sent."""
+        """Whether the in-flight window is full."""
         return len(self._in_flight) >= self._window_messages or 0 < self._window_bytes <= self._bytes
 
     @property
     def is_blocked(self) -> bool:
-        """Whether nothing may be sent now."""
+        """Whether replication is paused or waiting for a snapshot."""
         return self.is_paused or self.flow is Flow.SNAPSHOT
 
-    # --- changes of flow
+    # --- state transitions
 
     def _begin(self, flow: Flow, next_index: int) -> None:
         self.flow = flow
@@ -98,26 +98,26 @@ class Progress:
         self._bytes = 0
 
     def probe(self) -> None:
-        """Find out where the logs part; after a snapshot that arrived, from there on."""
+        """Switch to probing, starting after the match index or a delivered snapshot."""
         self._begin(Flow.PROBE, max(self.match_index, self.pending_snapshot) + 1)
         self.sent_commit = min(self.sent_commit, self.next_index - 1)
 
     def replicate(self) -> None:
-        """The logs are equal up to ``match_index``: go on from there."""
+        """Switch to pipelined replication, starting after ``match_index``."""
         self._begin(Flow.REPLICATE, self.match_index + 1)
 
     def await_snapshot(self, index: int) -> None:
-        """A snapshot up to ``index`` is on its way."""
+        """Suspend replication while a snapshot ending at ``index`` is in flight."""
         self._begin(Flow.SNAPSHOT, index + 1)
         self.pending_snapshot = self.sent_commit = index
 
     def lost(self, losses: int, index: int, last_index: int) -> None:
-        """The member has lost entries: what it said before counts no more.
+        """Discard the member's earlier acknowledgements after it reports data loss.
 
         Args:
-            losses: how often it has.
-            index: what it says something about now.
-            last_index: of the leader's log: nothing that it had promised this leader is beyond.
+            losses: the member's new loss count.
+            index: the index in the member's reply, where probing resumes.
+            last_index: the leader's last index, an upper bound on what the member had acknowledged.
         """
         self.losses, self.whole_at = losses, last_index
         self.match_index = 0
@@ -126,23 +126,23 @@ class Progress:
 
     @property
     def trusted(self) -> int:
-        """The losses that are made up for."""
+        """The member's loss count if it has recovered, otherwise 0."""
         return self.losses if self.match_index >= self.whole_at else 0
 
     @property
     def is_whole(self) -> bool:
-        """Whether nothing that it lost is missing."""
+        """Whether the member has recovered all the entries it lost."""
         return self.trusted == self.losses
 
     @property
     def is_ready(self) -> bool:
-        """Whether it could be a voter: it follows closely, and is whole."""
+        """Whether the member can be promoted to voter: replication is pipelined and no lost data is missing."""
         return self.flow is Flow.REPLICATE and self.is_whole
 
-    # --- what was sent and said
+    # --- sends and replies
 
     def sent(self, count: int, size: int, commit_index: int) -> None:
-        """Entries left: so many, with so many bytes, and the commit index with them."""
+        """Record an AppendEntries that carried ``count`` entries of ``size`` bytes in total, and ``commit_index``."""
         if self.flow is Flow.REPLICATE:
             if count:
                 self.next_index += count
@@ -155,11 +155,11 @@ class Progress:
         self.sent_commit = commit_index
 
     def misses_commit(self, commit_index: int) -> bool:
-        """Whether telling it the commit index would let it apply more."""
+        """Return whether sending ``commit_index`` would let the member apply more entries."""
         return self.sent_commit < min(commit_index, self.next_index - 1)
 
     def matched(self, index: int) -> bool:
-        """It has everything up to ``index``: whether that is news."""
+        """Raise ``match_index`` to ``index``; return whether it advanced."""
         if index <= self.match_index:
             return False
         self.match_index = index
@@ -168,19 +168,19 @@ class Progress:
         return True
 
     def acknowledged(self, index: int) -> None:
-        """Make room in the window: what goes up to ``index`` has arrived."""
+        """Release the window space of the messages acknowledged up to ``index``."""
         in_flight = self._in_flight
         while in_flight and in_flight[0][0] <= index:
             self._bytes -= in_flight.popleft()[1]
 
     def rejected(self, index: int, hint: int) -> bool:
-        """Its log is not equal at ``index``, but may be at ``hint``: whether that is news, and not a late answer."""
+        """Lower ``next_index`` after a rejection at ``index``, using ``hint``; return False if the reply is stale."""
         if self.flow is Flow.REPLICATE:
             if index <= self.match_index:
                 return False
             self.next_index = self.match_index + 1
         else:
-            # One message at a time: any other index was answered before.
+            # Only one probe is outstanding, so a rejection of any other index is stale.
             if index != self.next_index - 1:
                 return False
             self.next_index = max(min(index, hint + 1), self.match_index + 1)

@@ -1,4 +1,4 @@
-"""Proposals: what clients want in the log, and how its members change (paper 5.3 and 6; dissertation 4)."""
+"""Handle proposed commands and membership changes (paper 5.3 and 6; dissertation 4)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def propose(core: RaftCore, drafts: Sequence[Entry]) -> int:
-    """See ``RaftCore.propose``."""
+    """Append and replicate ``drafts``, or forward them to the leader; see ``RaftCore.propose``."""
     core.wake()
     if core.role is not Role.LEADER:
         return _pass_on(core, drafts)
@@ -38,7 +38,7 @@ def propose(core: RaftCore, drafts: Sequence[Entry]) -> int:
 
 
 def on_proposal(core: RaftCore, message: Proposal) -> None:
-    """A follower passed on what it was asked for."""
+    """Handle a proposal forwarded by a follower."""
     propose(core, message.entries)
 
 
@@ -54,7 +54,7 @@ def _pass_on(core: RaftCore, drafts: Sequence[Entry]) -> int:
 
 
 def append(core: RaftCore, drafts: Sequence[Entry]) -> bool:
-    """Give entries their place in the leader's log, unless too much waits to be committed already."""
+    """Append ``drafts`` to the leader's log; return False if they would exceed the limit on uncommitted bytes."""
     size = sum([len(draft.payload) for draft in drafts])
     waiting = core.uncommitted_bytes
     if waiting and size and waiting + size > core.config.uncommitted_bytes:
@@ -73,11 +73,11 @@ def append(core: RaftCore, drafts: Sequence[Entry]) -> bool:
     return True
 
 
-# --- members
+# --- membership
 
 
 def _checked(core: RaftCore, draft: Entry, number: int) -> Entry:
-    """A change of the members that cannot be made becomes an empty entry: whoever waits for it learns that."""
+    """Return ``draft``, or a no-op if it is a refused membership change; the proposer sees that when it commits."""
     if draft.kind is EntryKind.MEMBERSHIP:
         change = Change.decode(draft.payload)
         refused = refusal(core, change)
@@ -89,7 +89,7 @@ def _checked(core: RaftCore, draft: Entry, number: int) -> Entry:
 
 
 def refusal(core: RaftCore, change: Change) -> Refusal | None:
-    """Why the leader would not make a change of the members now; None where it would."""
+    """Return why the leader would refuse a membership change now, or None."""
     if core.pending_change > core.log.applied:
         return Refusal.UNAPPLIED
     if core.configuration.is_joint:
@@ -98,30 +98,30 @@ def refusal(core: RaftCore, change: Change) -> Refusal | None:
 
 
 def configure(core: RaftCore, configuration: Configuration, steps: Sequence[MemberStep] = ()) -> None:
-    """These are the members from now on; ``steps`` led to it."""
+    """Switch to ``configuration``, the result of ``steps``, and update progress and role to match."""
     known, following = core.progress, max(core.log.last_index, 1)
     for step in steps:
         if step.operation is Operation.REMOVE and step.member not in configuration.outgoing:
-            known.pop(step.member, None)  # who comes back is a new member
+            known.pop(step.member, None)  # a member that is added again starts with fresh progress
     core.configuration = configuration
     core.progress = {}
     for member in configuration.members:
         progress = known.get(member)
         if progress is None:
             progress = core.new_progress(following)
-            progress.is_active = True  # else a leader might step down before it could answer
+            progress.is_active = True  # or the leader could fail its quorum check before the first reply
         core.progress[member] = progress
     core.list_followers()
     core.tell(Event.CONFIGURED)
     if core.role is not Role.LEADER:
         if core.role is not Role.FOLLOWER and not configuration.is_voter(core.id):
-            core.become_follower(core.term, NOBODY)  # votes that are on their way must not make it lead others
+            core.become_follower(core.term, NOBODY)  # votes still in flight must not elect a non-voter
         return
     if core.id not in core.progress or core.id in configuration.learners:
         if core.config.step_down_when_removed:
             core.become_follower(core.term, NOBODY)
         return
-    if advance_commit(core):  # fewer may be needed now
+    if advance_commit(core):  # the quorum may have shrunk
         broadcast(core)
     else:
         for member, progress in core.followers:
@@ -131,7 +131,7 @@ def configure(core: RaftCore, configuration: Configuration, steps: Sequence[Memb
 
 
 def leave_joint(core: RaftCore) -> None:
-    """The joint configuration is applied everywhere it must be: go on to the new one by oneself."""
+    """Propose the empty change that ends the joint configuration."""
     try:
         propose(core, (Entry(0, 0, EntryKind.MEMBERSHIP, Change().encode()),))
     except ConsensusError as error:

@@ -1,4 +1,4 @@
-"""Majorities, and two of them at once while the configuration changes (paper, section 6)."""
+"""Quorum arithmetic for simple and joint configurations (paper, section 6)."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from enum import Enum
 from typing import Final
 
 EVERYTHING: Final = 1 << 64
-"""What a majority of nobody agrees on: the other half of a joint configuration decides."""
+"""The index agreed by an empty set of voters: effectively infinite, so the other half of a joint quorum decides."""
 
 
 class Vote(Enum):
-    """How an election stands."""
+    """The status of an election."""
 
     PENDING = "pending"
     WON = "won"
@@ -19,7 +19,7 @@ class Vote(Enum):
 
 
 def agreed(voters: tuple[int, ...], indexes: Mapping[int, int]) -> int:
-    """The highest index that a majority has reached; who is not in ``indexes`` has reached nothing.
+    """Return the highest index that a majority has reached; voters missing from ``indexes`` count as 0.
 
     >>> agreed((1, 2, 3), {1: 12, 2: 5, 3: 6})
     6
@@ -31,13 +31,13 @@ def agreed(voters: tuple[int, ...], indexes: Mapping[int, int]) -> int:
 
 
 def jointly_agreed(voters: tuple[int, ...], outgoing: tuple[int, ...], indexes: Mapping[int, int]) -> int:
-    """The highest index that a majority of each has reached."""
+    """Return the highest index reached by majorities of both the new and the old voters."""
     index = agreed(voters, indexes)
     return min(index, agreed(outgoing, indexes)) if outgoing else index
 
 
 def outcome(voters: tuple[int, ...], votes: Mapping[int, bool]) -> Vote:
-    """Whether a majority says yes, or can no longer.
+    """Tally votes: WON with a majority, LOST if a majority is no longer possible, otherwise PENDING.
 
     >>> outcome((1, 2, 3), {1: True, 2: False})
     <Vote.PENDING: 'pending'>
@@ -51,7 +51,7 @@ def outcome(voters: tuple[int, ...], votes: Mapping[int, bool]) -> Vote:
 
 
 def joint_outcome(voters: tuple[int, ...], outgoing: tuple[int, ...], votes: Mapping[int, bool]) -> Vote:
-    """Both majorities must say yes."""
+    """Tally votes in a joint configuration, where winning needs both majorities."""
     first, second = outcome(voters, votes), outcome(outgoing, votes)
     if Vote.LOST in (first, second):
         return Vote.LOST

@@ -1,12 +1,12 @@
-"""Reads that see every write that was acknowledged before them, without an entry in the log (dissertation 6.4).
+"""Linearizable reads that bypass the log, using a read index (dissertation 6.4).
 
-The leader remembers its commit index when a read arrives, and asks a majority whether it still leads. Its heartbeats
-are numbered in rounds, and a reply names the round that it answers: a read waits for a round that began after it, so
-that an answer to an earlier one can never pass for it.
+The leader records its commit index when a read arrives, then confirms its leadership with a round of heartbeats. Rounds
+are numbered and replies echo the number. A read waits for a round that started after it, so a delayed reply cannot
+confirm it.
 
-With lease reads (6.4.1) the leader relies on what a majority promised by answering: to vote for nobody else for as long
-as an election takes. That holds from when the round began by the leader's clock, and where clocks run at nearly the
-same pace. A leader that asked another to take over has given such promises back.
+With lease reads (6.4.1), the leader skips the round: members that replied will refuse votes for one election timeout.
+The lease runs from the start of the acknowledged round on the leader's clock, and assumes bounded clock drift. Starting
+a leadership transfer gives up the lease.
 """
 
 from __future__ import annotations
@@ -27,31 +27,31 @@ if TYPE_CHECKING:
 
 class _Waiting(msgspec.Struct, frozen=True, gc=False):
     round: int
-    """The round of heartbeats that must be answered."""
+    """The heartbeat round that a majority must acknowledge."""
     sender: int
     read: Read
 
 
 class Rounds:
-    """A leader's rounds of heartbeats in its term, who answered them, and what waits for that."""
+    """Tracks the leader's heartbeat rounds in one term, their acknowledgements and the reads waiting for them."""
 
     __slots__ = ("_began", "_heard", "_keeps_times", "early", "number", "waiting")
 
     def __init__(self, keeps_times: bool) -> None:
-        """``keeps_times``: there are lease reads."""
+        """Set ``keeps_times`` to record when each round starts, which lease reads need."""
         self._keeps_times = keeps_times
         self.number = 0
-        """Of the newest round."""
+        """The number of the latest round."""
         self.waiting: deque[_Waiting] = deque()
         self.early: list[tuple[int, bytes]] = []
-        """Who asked, and for what, before anything was committed in the term."""
+        """(sender, context) of the reads that arrived before the first commit of this term."""
         self._heard: dict[int, int] = {}
-        """By member the newest round that it answered."""
+        """The latest round acknowledged by each member."""
         self._began: deque[tuple[int, int]] = deque()
-        """Rounds that a majority has not answered yet, and the newest that it has: when each began."""
+        """(round, start tick) of the latest round acknowledged by a majority and of all later rounds."""
 
     def begin(self, leader: int, now: int) -> int:
-        """One more round, to be sent now; the leader agrees with itself."""
+        """Start a round, count the leader's own acknowledgement and return the round's number."""
         self.number += 1
         self._heard[leader] = self.number
         if self._keeps_times:
@@ -59,12 +59,12 @@ class Rounds:
         return self.number
 
     def heard(self, member: int, round: int) -> None:
-        """A member answered: it knew no later leader when it did."""
+        """Record that ``member`` acknowledged ``round``."""
         if round > self._heard.get(member, 0):
             self._heard[member] = round
 
     def agreed(self, voters: tuple[int, ...], outgoing: tuple[int, ...]) -> int:
-        """The newest round that a majority has answered."""
+        """Return the latest round acknowledged by a majority."""
         round = jointly_agreed(voters, outgoing, self._heard)
         began = self._began
         while len(began) > 1 and began[1][0] <= round:
@@ -73,12 +73,12 @@ class Rounds:
 
     @property
     def agreed_since(self) -> int:
-        """When the newest round that a majority answered began."""
+        """The start tick of the latest round acknowledged by a majority."""
         return self._began[0][1]
 
 
 def ask(core: RaftCore, context: bytes, sender: int) -> None:
-    """A client of ``sender`` wants to read."""
+    """Obtain a read index for a client of member ``sender``; a follower forwards the request."""
     core.wake()
     if core.role is not Role.LEADER:
         if core.leader == NOBODY:
@@ -89,7 +89,7 @@ def ask(core: RaftCore, context: bytes, sender: int) -> None:
     committed = core.log.committed
     configuration = core.configuration
     if core.log.term(committed) != core.term:
-        # What earlier leaders committed is known only once something of this term is.
+        # A new leader's commit index is reliable only once it has committed an entry of its own term.
         core.rounds.early.append((sender, context))
     elif (configuration.voters == (core.id,) and not configuration.outgoing) or _has_lease(core):
         _answer(core, sender, Read(context, committed))
@@ -110,17 +110,17 @@ def _has_lease(core: RaftCore) -> bool:
 
 
 def on_request(core: RaftCore, request: ReadRequest) -> None:
-    """A follower asks for one of its clients."""
+    """Handle a read request forwarded by a follower."""
     ask(core, request.context, request.sender)
 
 
 def on_answer(core: RaftCore, reply: ReadReply) -> None:
-    """The leader has answered."""
+    """Handle the leader's reply to a forwarded read request."""
     core.answered.append(Read(reply.context, reply.index))
 
 
 def release(core: RaftCore) -> None:
-    """Something was committed: reads that waited for the first entry of the term go on."""
+    """Resume the reads that were waiting for the first commit of this term."""
     early = core.rounds.early
     if early and core.log.term(core.log.committed) == core.term:
         core.rounds.early = []
@@ -136,7 +136,7 @@ def _answer(core: RaftCore, sender: int, read: Read) -> None:
 
 
 def on_round(core: RaftCore, member: int, round: int) -> None:
-    """A member answered a round: maybe a majority has, and reads can be answered."""
+    """Record a heartbeat acknowledgement and answer the reads that a majority has now confirmed."""
     rounds, configuration = core.rounds, core.configuration
     rounds.heard(member, round)
     waiting = rounds.waiting

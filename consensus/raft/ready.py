@@ -1,4 +1,4 @@
-"""What a member wants done: things to write, to send and to apply."""
+"""The output of ``RaftCore``: state to persist, messages to send and entries to apply."""
 
 from __future__ import annotations
 
@@ -11,27 +11,27 @@ from .messages import NOBODY, Entry, Message, Snapshot
 
 
 class Role(Enum):
-    """What a member is in its term (paper, Figure 4)."""
+    """The server states of the paper's Figure 4, plus pre-candidate."""
 
     FOLLOWER = "follower"
     PRE_CANDIDATE = "pre-candidate"
-    """It asks whether an election could be won."""
+    """The member is running a Pre-Vote round."""
     CANDIDATE = "candidate"
     LEADER = "leader"
 
 
 class Read(msgspec.Struct, frozen=True, gc=False):
-    """A read may be answered once ``index`` is applied; ``context`` is what its client knows it by."""
+    """A read that may be served once ``index`` is applied; ``context`` identifies it to the caller."""
 
     context: bytes
     index: int
 
 
 class HardState(msgspec.Struct, frozen=True, gc=False, array_like=True):
-    """What a member must know after a restart (Figure 2, persistent state).
+    """The state that must survive a restart (Figure 2, persistent state).
 
-    Where configurations count from when they are committed, and not from when they are in the log, the commit index
-    belongs to it: as of the newest change of the members in the log it must be known (see ``Member``).
+    Unlike in the paper, configurations take effect when committed rather than when appended. The commit index must
+    therefore be persisted too, at least as of the latest membership entry in the log (see ``Member``).
     """
 
     term: int = 0
@@ -40,36 +40,36 @@ class HardState(msgspec.Struct, frozen=True, gc=False, array_like=True):
 
 
 class Write(msgspec.Struct, frozen=True):
-    """What the disk must have, all of it, before the replies may leave: in this order.
+    """State to persist, in field order, before ``replies`` may be sent.
 
-    Writes are done one after another. After each: send ``replies``, step those to the member itself, and call
+    Writes must complete in order. After each, send ``replies``, step those addressed to this member, and call
     ``RaftCore.written``.
     """
 
     hard_state: HardState | None
     snapshot: Snapshot | None
-    """It takes the place of the whole log."""
+    """A snapshot that replaces the whole log."""
     entries: Sequence[Entry]
-    """They take the place of whatever the log has from the first one's index on."""
+    """Entries to append, replacing any existing ones from the first entry's index on."""
     replies: Sequence[Message]
     term: int
-    """The member's term now."""
+    """The member's term when the write was issued."""
     last: tuple[int, int] | None
-    """Index and term of the log's end, if that is not known to be durable."""
+    """(index, term) of the last log entry, if it is not known to be durable."""
 
 
 class Ready(msgspec.Struct, frozen=True):
-    """What is to be done since the last one."""
+    """The work that has accumulated since the previous ``RaftCore.ready`` call."""
 
     role: Role | None
-    """The new one; None where neither it nor the leader has changed."""
+    """The current role, or None if neither the role nor the leader has changed."""
     leader: int
     write: Write | None
     messages: Sequence[Message]
-    """To be sent at once: none of them promises anything that the disk does not have."""
+    """Messages that may be sent immediately, without waiting for the write."""
     committed: Sequence[Entry]
-    """To be applied; then call ``RaftCore.applied`` with them."""
+    """Entries to apply and then report through ``RaftCore.applied``."""
     reads: Sequence[Read]
-    """They may be answered once what they wait for is applied."""
+    """Reads that may be served once their index is applied."""
     must_sync: bool
-    """Whether the write must be durable; else only the commit index has changed."""
+    """Whether the write needs a sync, because it has entries or changes the term or vote."""

@@ -1,4 +1,4 @@
-"""Replication: what the leader has, everybody gets (paper 5.3, 5.4.2, section 7; dissertation 10.2)."""
+"""Log replication and commitment (paper 5.3, 5.4.2, section 7; dissertation 10.2)."""
 
 from __future__ import annotations
 
@@ -16,13 +16,14 @@ if TYPE_CHECKING:
     from .core import RaftCore
 
 
-# --- the leader sends
+# --- leader: sending entries
 
 
 def send_append(core: RaftCore, member: int, progress: Progress, *, even_empty: bool = True) -> bool:
-    """The next entries for a follower, as many as fit; whether something was sent.
+    """Send a follower its next entries, or a snapshot if they are compacted; return whether anything was sent.
 
-    With ``even_empty`` also none: that tells the commit index, and asks a follower whose window is full to answer.
+    ``even_empty`` allows a message without entries, which carries the commit index and prompts a reply from a follower
+    whose window is full.
     """
     if progress.is_blocked:
         return False
@@ -58,21 +59,21 @@ def _send_snapshot(core: RaftCore, member: int, progress: Progress) -> bool:
 
 
 def broadcast(core: RaftCore) -> None:
-    """To all followers."""
+    """Send AppendEntries to every follower that is not blocked."""
     for member, progress in core.followers:
         send_append(core, member, progress)
 
 
-# --- the follower answers
+# --- follower: receiving entries
 
 
 def on_append(core: RaftCore, message: AppendEntries) -> None:
-    """Entries from the leader of this term."""
+    """Handle AppendEntries: run the consistency check, append the new entries and reply."""
     core.hear_leader(message.sender)
     log = core.log
     previous = message.previous_index
     if previous < log.committed:
-        # A late one. What is committed is equal; it may even be gone from here.
+        # A stale message. Committed entries always match, and may already be compacted.
         core.replies.append(AppendReply(core.id, message.sender, core.term, log.committed, losses=core.losses))
         return
     if log.has(previous, message.previous_term):
@@ -89,11 +90,11 @@ def on_append(core: RaftCore, message: AppendEntries) -> None:
     core.replies.append(AppendReply(core.id, message.sender, core.term, previous, True, hint, term, core.losses))
 
 
-# --- the leader learns
+# --- leader: handling replies
 
 
 def on_reply(core: RaftCore, reply: AppendReply) -> None:
-    """A member's log is equal up to somewhere, or not. The leader's own disk answers the same way."""
+    """Update a member's progress and the commit index. The leader acknowledges its own writes this way too."""
     if core.role is not Role.LEADER:
         return
     member = reply.sender
@@ -103,7 +104,7 @@ def on_reply(core: RaftCore, reply: AppendReply) -> None:
         return
     if reply.losses != progress.losses:
         if reply.losses < progress.losses:
-            return  # it was said before that was lost
+            return  # sent before the latest data loss
         core.tell(Event.ENTRIES_LOST, member, progress)
         core.wake()
         progress.lost(reply.losses, reply.index, core.log.last_index)
@@ -114,14 +115,14 @@ def on_reply(core: RaftCore, reply: AppendReply) -> None:
     index = reply.index
     flow = progress.flow
     if not progress.matched(index) and not (flow is Flow.PROBE and progress.match_index == index == progress.probed):
-        return  # nothing new, and no answer to a probe: were those to pass for one, each could set off a stream
+        return  # stale reply; treating it as the answer to a probe could start a duplicate stream
     if flow is Flow.REPLICATE:
         progress.acknowledged(index)
     elif flow is Flow.PROBE:
-        if index >= progress.probed:  # else it is a late answer, and others like it may follow
+        if index >= progress.probed:  # otherwise the reply is stale, and more may follow
             progress.replicate()
     elif progress.match_index >= core.log.base_index:
-        # Whatever became of the snapshot: what comes after is still here.
+        # The follower can continue from the log, whether or not the snapshot arrived.
         core.tell(Event.SNAPSHOT_ARRIVED, member, progress)
         progress.probe()
         progress.replicate()
@@ -132,7 +133,7 @@ def on_reply(core: RaftCore, reply: AppendReply) -> None:
         send_append(core, member, progress)
     if member == core.id:
         return
-    # The window has moved, maybe by several messages.
+    # The reply may have freed window space for several messages.
     while send_append(core, member, progress, even_empty=False):
         pass
     if member == core.transferee and progress.match_index == core.log.last_index:
@@ -141,7 +142,7 @@ def on_reply(core: RaftCore, reply: AppendReply) -> None:
 
 
 def _step_back(core: RaftCore, progress: Progress, reply: AppendReply) -> None:
-    """Where do the logs part? Both sides skip whole terms, so that each of them costs a message at most."""
+    """Lower the next index after a rejection and retry. Each conflicting term costs at most one round trip."""
     core.tell(Event.REJECTION_CAME, reply)
     hint = reply.hint_index
     if reply.hint_term:
@@ -154,10 +155,10 @@ def _step_back(core: RaftCore, progress: Progress, reply: AppendReply) -> None:
 
 
 def advance_commit(core: RaftCore) -> bool:
-    """Commit what a majority has; whether that is more than before.
+    """Advance the commit index to the highest entry stored on a majority; return whether it moved.
 
-    Only an entry of the leader's own term is committed by counting, and all before it with it: an older one that a
-    majority has may still be overwritten (5.4.2, Figure 8).
+    Only entries of the leader's current term are committed by counting replicas; earlier ones commit indirectly. An
+    older entry can still be overwritten even though a majority stores it (5.4.2, Figure 8).
     """
     matches = {member: progress.match_index for member, progress in core.progress.items()}
     index = jointly_agreed(core.configuration.voters, core.configuration.outgoing, matches)

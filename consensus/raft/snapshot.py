@@ -1,4 +1,4 @@
-"""A snapshot from the leader takes the place of a log that has fallen too far behind (paper, section 7)."""
+"""Install the leader's snapshot on a follower that has fallen too far behind (paper, section 7)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def on_snapshot(core: RaftCore, message: InstallSnapshot) -> None:
-    """The state in the place of entries that the leader no longer has."""
+    """Handle InstallSnapshot and acknowledge the resulting log position."""
     core.hear_leader(message.sender)
     snapshot = message.snapshot
     if _restore(core, snapshot):
@@ -26,9 +26,9 @@ def on_snapshot(core: RaftCore, message: InstallSnapshot) -> None:
 
 
 def _restore(core: RaftCore, snapshot: Snapshot) -> bool:
-    """Let the snapshot stand for everything; False where the log is better.
+    """Replace the log and configuration with the snapshot; return False if the log already covers it.
 
-    It may be older than the entry that made this one a member: that comes after it.
+    The snapshot need not list this member, because it may predate the entry that added it.
     """
     log = core.log
     if snapshot.index <= log.committed:
