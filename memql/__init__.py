@@ -1,4 +1,14 @@
-"""The query language: from text to rows."""
+"""The MemQL query engine. Start with ``session``, which takes a statement from text to result.
+
+The stages are ``syntax`` (parse), ``bind`` (build the logical ``plan``), ``rewrite`` (apply rules), ``optimize``
+(choose a physical plan by ``cost``) and ``exec`` (run it, using ``kernels`` and ``aggregates``). ``explain`` renders
+plans. ``functions`` and ``procedures`` declare what queries can call, in terms of the static ``types``.
+
+- ``preparation`` compiles statements and caches their plans.
+- ``options`` and ``parameters`` are a statement's inputs; ``result`` and ``notifications`` are its outputs.
+- ``nested`` runs the statements that procedures issue.
+- ``as_of`` and ``past`` implement time travel, and ``changes`` the change feed.
+"""
 
 if __name__ != "memoradb.memql":
     raise ImportError("memql/ is the package memoradb.memql: write `import memoradb.memql`")

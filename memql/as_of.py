@@ -1,9 +1,8 @@
-"""AS OF: which state of the past a statement reads.
+"""Split the AS OF prefix from a time-travel statement.
 
-``AS OF datetime('2025-06-15T10:30:00Z') MATCH ...`` and ``AS OF TRANSACTION 7 MATCH ...`` run on the graph as it was
-then. A statement is read once and taken apart: the moment, a constant expression, and the rest, which is a statement
-like any other and has the same plan whatever the moment. The rest is kept with spaces where AS OF stood, so that places
-in it are places in the text as written.
+``AS OF datetime('2025-06-15T10:30:00Z') MATCH ...`` and ``AS OF TRANSACTION 7 MATCH ...`` read a historical state. The
+statement is split once into a constant expression for the point in time, and an ordinary statement whose plan does not
+depend on it. The prefix is replaced by spaces, so that source positions stay valid.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ _MOMENTS: Final = Type.DATETIME | Type.LOCAL_DATETIME | Type.DATE | Type.STRING
 
 
 def is_timed(text: str) -> bool:
-    """Whether a statement begins with AS OF, after EXPLAIN or PROFILE: no other begins with the word AS.
+    """Return whether the statement starts with AS OF, possibly after EXPLAIN or PROFILE.
 
     >>> is_timed("AS OF TRANSACTION 3 MATCH (n) RETURN n"), is_timed("RETURN 1 AS of")
     (True, False)
@@ -47,10 +46,10 @@ def is_timed(text: str) -> bool:
 
 
 class Timed(Struct, frozen=True):
-    """A statement with AS OF, taken apart.
+    """A statement split into its AS OF prefix and its body.
 
-    ``rest`` has spaces where AS OF stood. ``evaluate`` gives the moment on a batch of one row; ``parameters`` are those
-    that it reads. ``span`` is that of AS OF and its moment.
+    ``rest`` is the text with the prefix blanked out, and ``span`` is the prefix's location. ``evaluate`` computes the
+    point in time on a one-row batch, reading ``parameters``.
     """
 
     rest: str
@@ -60,15 +59,15 @@ class Timed(Struct, frozen=True):
     span: Span
 
     def moment(self, context: Context) -> Value:
-        """The moment as a value: a transaction's number, or a time."""
+        """Evaluate the AS OF expression to a transaction number or a time."""
         return self.evaluate(Batch({}, 1), context).item(0)
 
 
 def take_apart(text: str, catalog: Catalog) -> Timed:
-    """A statement that begins with AS OF.
+    """Parse a statement that starts with AS OF and split off that prefix.
 
     Raises:
-        MemQLSyntaxError: it is no statement, it writes, or its moment is no constant; with its span.
+        MemQLSyntaxError: the statement is invalid or writes, or the AS OF expression is not constant.
     """
     from .syntax.parser import parse
     from .syntax.retag import Retagger
@@ -89,11 +88,11 @@ def take_apart(text: str, catalog: Catalog) -> Timed:
     return Timed(text[:start] + blank + text[end:], evaluate, parameters, as_of.transaction, as_of.span)
 
 
-# --- what may follow
+# --- the statement body
 
 
 def _check_reads(statement: a.Statement, text: str, catalog: Catalog) -> None:
-    """The past cannot be changed: refuse the first clause that would, wherever it stands."""
+    """Reject the first writing clause at any depth, since historical states are read-only."""
     as_of = statement.as_of
     assert as_of is not None
     updates = sorted((span.start, span.end) for span in _updates(statement, catalog))
@@ -123,7 +122,7 @@ def _updates(statement: a.Statement, catalog: Catalog) -> list[Span]:
     return found
 
 
-# --- the moment
+# --- the AS OF expression
 
 
 def _bound(

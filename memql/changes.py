@@ -1,4 +1,4 @@
-"""What transactions did, element by element, and a feed of it that can be followed without gaps or repeats."""
+"""The change feed: committed transactions as per-element changes, resumable without gaps or duplicates."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ ChangeKind: TypeAlias = Literal["created", "changed", "deleted"]
 
 
 class Change(Struct):
-    """What one transaction did to one element.
+    """The effect of one transaction on one element.
 
-    ``element`` is its element id; of an index or a constraint its name. A created element has its labels or its type
-    and ends (element ids), and its properties; a changed one the labels that it gained and lost, and new values of the
-    properties that changed, null where one was removed; a deleted one is only named.
+    ``element`` is the element id, or the name of an index or constraint. A creation carries the properties, and either
+    the labels or the type and endpoint ids. An update carries the added and removed labels and the new values of
+    changed properties (null if removed). A deletion carries only the id.
     """
 
     element: str
@@ -41,18 +41,18 @@ class Change(Struct):
     properties: dict[str, Value] = field(default_factory=dict)
 
     def to_dict(self) -> dict[str, Value]:
-        """By name, without what is empty: as it is sent."""
+        """Return the wire representation, which omits empty fields."""
         shown = {name: getattr(self, name) for name in type(self).__struct_fields__}
         return {name: value for name, value in shown.items() if value not in (None, [], {})}
 
 
 def element_id(element: Element, identity: int, uuid: str) -> str:
-    """The element id of an element of the graph ``uuid``, there or not."""
+    """Format an element id for the graph ``uuid``; the element need not exist."""
     return f"{'n' if element is Element.NODE else 'r'}:{uuid}:{identity}"
 
 
 def changes_of(changeset: Changeset, uuid: str) -> list[Change]:
-    """A changeset, element by element, in the order in which it names them: indexes last."""
+    """Convert a changeset to one change per element, in changeset order, with index changes last."""
     found: dict[tuple[Element, int], Change] = {}
 
     def change(element: Element, identity: int, kind: ChangeKind = "changed") -> Change:
@@ -96,7 +96,7 @@ def changes_of(changeset: Changeset, uuid: str) -> list[Change]:
 
 
 def _rows(columns: Iterable[tuple[str, Column]], count: int) -> Iterator[dict[str, Value]]:
-    """Columns as a map for each row, without nulls."""
+    """Transpose property columns to one dict per row, omitting nulls."""
     named = [(key, column.values()) for key, column in columns]
     for i in range(count):
         yield {key: values[i] for key, values in named if values[i] is not None}
@@ -117,21 +117,21 @@ def _delete(
 
 
 class CommittedChanges(Struct, frozen=True):
-    """What one transaction did. Whoever goes on after its ``position`` misses nothing and sees nothing twice."""
+    """The changes of one transaction. Resume the feed after ``position`` to avoid gaps and duplicates."""
 
     position: int
     transaction: int
     time: DateTime
     changes: tuple[Change, ...]
     principal: str | None = None
-    """Who asked for it: the name of a client."""
+    """The name of the client that issued the transaction."""
     tool: str | None = None
-    """The operation or procedure that asked."""
+    """The operation or procedure that issued the transaction."""
     reason: str | None = None
 
 
 def who_and_why(origin: Origin | None) -> dict[str, str | None]:
-    """What is shown of a transaction's origin."""
+    """Return the public fields of a transaction's origin: principal, tool and reason."""
     origin = origin or _UNKNOWN
     return {"principal": origin.principal, "tool": origin.tool, "reason": origin.reason}
 
@@ -140,10 +140,10 @@ _UNKNOWN: Final = Origin()
 
 
 def check_after(after: int, past: Past) -> None:
-    """ArgumentError for a position that is none, or that the log has not reached.
+    """Raise ArgumentError if ``after`` is not a valid position or is beyond the end of the log.
 
-    Whoever asks for what comes after a position that was never there follows another database, or one that was
-    restored from an older copy: waiting for it would leave a gap.
+    A position beyond the end comes from another database, or from before a restore of an older copy. Waiting for the
+    log to reach it would skip changes.
     """
     if type(after) is not int or after < 0:
         raise ArgumentError(f"A position of the log is a whole number, 0 or more, not {after!r}.")
@@ -155,10 +155,10 @@ def check_after(after: int, past: Past) -> None:
 
 
 def committed_changes(past: Past, after: int, upto: int | None = None) -> Iterator[CommittedChanges]:
-    """Each transaction after a position, up to another, in order.
+    """Yield the transactions after position ``after`` and up to ``upto``, in commit order.
 
     Raises:
-        HistoryUnavailable: what comes after ``after`` is no longer kept.
+        HistoryUnavailable: the history following ``after`` is no longer retained.
     """
     for commit in past.history.changes(after, upto):
         changes = tuple(changes_of(commit.changeset, past.uuid))
@@ -167,7 +167,7 @@ def committed_changes(past: Past, after: int, upto: int | None = None) -> Iterat
 
 
 def followed_changes(past: Past, after: int) -> Iterator[CommittedChanges]:
-    """Likewise, and then each that is still to come, as soon as it is committed; ends when the database is closed."""
+    """Yield the transactions after position ``after``, then wait for new commits until the database closes."""
     try:
         while True:
             newest = past.position
@@ -178,11 +178,11 @@ def followed_changes(past: Past, after: int) -> Iterator[CommittedChanges]:
         return
 
 
-# --- what was there before ---------------------------------------------------
+# --- before and after images -------------------------------------------------
 
 
 class State(Struct):
-    """An element between two transactions."""
+    """The state of an element between two transactions."""
 
     labels: list[str]
     properties: dict[str, Value]
@@ -192,14 +192,14 @@ class State(Struct):
 
 
 class States:
-    """Elements as they were, while transactions go by. Begins with a view, and keeps what changed since."""
+    """Reconstructs element states by replaying changes on top of a starting view."""
 
     def __init__(self, view: GraphView) -> None:
         self._view = view
         self._known: dict[str, State | None] = {}
 
     def before(self, change: Change) -> State | None:
-        """The element before its change; None where it was not there."""
+        """Return the element's state before ``change``, or None if it did not exist."""
         if change.element not in self._known:
             self._known[change.element] = self._seen(change)
         return self._known[change.element]
@@ -220,7 +220,7 @@ class States:
         return State([], properties, view.relationship_type(slots)[0], start, end)
 
     def apply(self, change: Change) -> State | None:
-        """The element after its change, which the next one finds as what was before; None where it is gone."""
+        """Apply ``change`` and return the element's new state, or None if it was deleted."""
         before = self.before(change)
         after: State | None = None
         if change.change == "created":

@@ -1,18 +1,18 @@
-"""Statements that procedures run: a part of the statement that called the procedure.
+"""Run the statements that a procedure issues as part of the statement that called it.
 
-They come through the procedure's context, or through the database itself, on the thread that the procedure runs on.
-What they may do follows from the procedure's mode:
+They arrive through the procedure's context, or through the database object on the procedure's thread. The procedure's
+mode determines their behaviour:
 
-===========  ==============================================  =================================================
-mode         called by a statement in a transaction          called by a statement that reads alone
-===========  ==============================================  =================================================
-``READ``     they see what the statement sees                the same
-``WRITE``    they write in its transaction                   there is none: such a call makes a statement write
-``DEFAULT``  the same                                        they see the newest state; the first that writes
-                                                             begins a transaction that ends with the statement
-===========  ==============================================  =================================================
+===========  =====================================  =====================================================
+mode         caller is in a transaction             caller is a standalone read
+===========  =====================================  =====================================================
+``READ``     read the caller's view                 read the caller's view
+``WRITE``    write in the caller's transaction      cannot occur: the call makes the caller a writer
+``DEFAULT``  write in the caller's transaction      read the latest state; the first write starts a
+                                                    transaction that ends with the calling statement
+===========  =====================================  =====================================================
 
-Where the calling statement may only read, nothing writes.
+If the caller is restricted to reading, so are all nested statements.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 
 def limited(options: Options, caller: Context) -> Options:
-    """The options of a statement that a procedure runs, within those of the statement that called it."""
+    """Return the options for a nested statement, restricted by the caller's access mode and deadline."""
     outer, procedure = caller.options, caller.procedure
     assert outer is not None and procedure is not None
     read_only = outer.read_only or options.read_only or outer.as_of is not None or procedure.mode == "READ"
@@ -47,7 +47,7 @@ def limited(options: Options, caller: Context) -> Options:
     if own is not None:
         cancellation = own if cancellation is None else Cancellation(caller.clock, others=(own, cancellation))
     if outer.read_only == read_only and outer.cancellation is cancellation:
-        if outer.as_of is options.as_of is outer.origin is options.origin is None:  # as mostly
+        if outer.as_of is options.as_of is outer.origin is options.origin is None:  # the common case
             return outer
     return structs.replace(
         outer,
@@ -61,7 +61,7 @@ def limited(options: Options, caller: Context) -> Options:
 
 
 def check_import(caller: Context) -> None:
-    """Refuse an import that a procedure begins where it may only read."""
+    """Reject a bulk import started by a procedure in a read-only context."""
     assert caller.procedure is not None
     if limited(PLAIN_OPTIONS, caller).read_only:
         raise _refused(caller.procedure, "import")
@@ -79,7 +79,7 @@ def _refused(procedure: Procedure, what: str) -> MemQLError:
 def run(
     engine: QueryEngine, caller: Context, text: str, given: Mapping[str, Value], options: Options
 ) -> tuple[StatementResult, int]:
-    """The result of a statement that a procedure runs, and when it was compiled; ``options`` are ``limited``."""
+    """Run a nested statement with ``limited`` options; return its result and when compilation ended, in ns."""
     procedure = caller.procedure
     assert procedure is not None
     view, overlay = caller.view, caller.overlay
@@ -107,16 +107,16 @@ def run(
 
 
 class NestedTransaction:
-    """An explicit transaction that a procedure begins: a part of the calling statement, to keep or to take back.
+    """An explicit transaction opened by a procedure, implemented as a savepoint in the calling statement.
 
-    It ends with the procedure. Its methods are those of ``storage.transaction.Transaction``.
+    It ends with the procedure at the latest. Its interface mirrors that of the storage ``Transaction``.
     """
 
     def __init__(self, caller: Context, timeout_ms: int | None, origin: Origin | None) -> None:
         self._caller = caller
         self._overlay = caller.overlay if caller.own is None else caller.own.overlay
         self._mark = None if self._overlay is None else self._overlay.savepoint()
-        """What to go back to; None where nothing was written yet."""
+        """The savepoint to roll back to, or None if the caller had no transaction yet."""
         self._is_ended = False
         self._cancellation: Cancellation | None = None
         if timeout_ms is not None:
@@ -127,21 +127,21 @@ class NestedTransaction:
 
     @property
     def is_open(self) -> bool:
-        """Whether it still takes statements."""
+        """Whether the transaction still accepts statements."""
         return not self._is_ended and self._caller.procedure is not None
 
     @property
     def is_ended(self) -> bool:
-        """Whether it was committed or rolled back."""
+        """Whether the transaction was committed or rolled back."""
         return self._is_ended
 
     def check_open(self) -> None:
-        """TransactionClosed where it takes no more statements."""
+        """Raise TransactionClosed unless the transaction is open."""
         if not self.is_open:
             raise TransactionClosed("The transaction was committed or rolled back before, or its procedure has ended.")
 
     def within(self, options: Options) -> tuple[Context, Options]:
-        """The statement that it is a part of, and the options of one more statement in it."""
+        """Return the caller's context, and ``options`` with this transaction's deadline applied."""
         self.check_open()
         if self._cancellation is not None:
             self._cancellation.check()
@@ -150,7 +150,7 @@ class NestedTransaction:
 
     @property
     def origin(self) -> Origin | None:
-        """What was said of who asks, and why."""
+        """The principal, tool and reason recorded for this transaction."""
         return self._origin
 
     @origin.setter
@@ -160,14 +160,14 @@ class NestedTransaction:
             self._caller.put_origin(origin)
 
     def commit(self) -> None:
-        """Leave what it did to the calling statement."""
+        """End the transaction and keep its changes; they commit with the calling statement."""
         self.check_open()
         if self._cancellation is not None:
             self._cancellation.check()
         self._is_ended = True
 
     def rollback(self) -> None:
-        """Take back what the procedure did since it began; a second time is no error."""
+        """Undo the changes made since the transaction began; do nothing if it has already ended."""
         if not self.is_open:
             return
         self._is_ended = True

@@ -1,7 +1,7 @@
-"""What a statement's writer should know although the statement runs: likely mistakes, slow forms, old forms.
+"""Notifications about valid statements: likely mistakes, slow patterns and deprecated syntax.
 
-A ``Remark`` is what the compiler finds, with a span; a ``Notification`` is what a client sees, with a position. Codes,
-categories and GQLSTATUS are those that Neo4j's drivers know.
+The binder produces a ``Remark`` with a span; clients receive a ``Notification`` with a line and column. The codes,
+categories and GQLSTATUS values are compatible with Neo4j's drivers.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ class _Kind(NamedTuple):
 
 
 class NotificationKind(Enum):
-    """Every kind of notification."""
+    """The kinds of notification, each with its code, GQLSTATUS, severity, category and title."""
 
     CARTESIAN_PRODUCT = _Kind(
         "Neo.ClientNotification.Statement.CartesianProduct",
@@ -85,10 +85,10 @@ class NotificationKind(Enum):
 
 
 class Remark(Struct, frozen=True):
-    """A notification in the making.
+    """A notification as stored with a plan, before it is resolved against a statement's text.
 
-    ``name``: what is not known; the remark falls away once the graph has it. ``quoted``: parts of the statement that
-    stand for the ``{}`` of the description, in each text as it is written there.
+    ``name`` is the unknown label, type or key, if any; the remark is dropped once the graph has it. ``quoted`` lists
+    the spans whose source text fills the ``{}`` placeholders in the description.
     """
 
     kind: NotificationKind
@@ -99,7 +99,7 @@ class Remark(Struct, frozen=True):
 
 
 class Notification(Struct, frozen=True):
-    """One entry of ``summary.notifications``. ``position`` is None where the statement as a whole is meant."""
+    """An entry of ``summary.notifications``. ``position`` is None if it concerns the whole statement."""
 
     code: str
     gqlstatus: str
@@ -111,12 +111,12 @@ class Notification(Struct, frozen=True):
 
     @classmethod
     def of(cls, remark: Remark, position: Position | None, quoted: Sequence[str] = ()) -> Notification:
-        """What a client sees of a remark; ``quoted`` are the texts of its quoted spans."""
+        """Build a notification from a remark; ``quoted`` holds the source text of its quoted spans."""
         description = remark.description.format(*quoted) if remark.quoted else remark.description
         return cls(*remark.kind.value, description, position)
 
     def to_dict(self) -> dict[str, Any]:
-        """What protocols send."""
+        """Return the wire representation."""
         position = self.position
         return {
             "code": self.code,
@@ -132,7 +132,7 @@ class Notification(Struct, frozen=True):
 
     @classmethod
     def from_dict(cls, fields: Mapping[str, Any]) -> Notification:
-        """What ``to_dict`` sent."""
+        """Rebuild a notification from the output of ``to_dict``."""
         position = fields.get("position")
         texts = (str(fields.get(k, "")) for k in ("code", "gqlstatus", "severity", "category", "title", "description"))
         return cls(*texts, position=None if position is None else Position(**position))

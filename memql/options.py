@@ -1,4 +1,4 @@
-"""How to run one statement."""
+"""Per-statement execution options."""
 
 from __future__ import annotations
 
@@ -15,15 +15,18 @@ from .result import StatementResult
 
 
 class Options(Struct):
-    """How to run one statement; what tests and protocols vary.
+    """The options for executing one statement.
 
-    ``timeout_ms`` None: no limit. ``disabled_rules``: what is left out of ``rewrite.switches``: rewrite rules, physical
-    alternatives, kernels (such plans are not cached).
-    ``batch_rows``: the most rows in a batch. ``kernels``: whether vectorised kernels run on batches that are large
-    enough for them (``auto``), on every batch (``always``), or not at all (``never``: list columns and scalar
-    semantics throughout); no result depends on it. ``as_of``: read the graph of then, as AS OF in the text does: a
-    transaction's number, or a time. ``origin``: who asks, and why; kept with what the statement
-    changes. ``answer``: makes of the result what is kept as the answer to ``origin.request``.
+    Attributes:
+        timeout_ms: the time limit, or None for no limit.
+        batch_rows: the maximum number of rows in a batch.
+        disabled_rules: rewrite rules, physical alternatives and kernels to disable (see ``rewrite.switches``). Such
+            plans are not cached.
+        kernels: when to use vectorised kernels: on large enough batches (``auto``), ``always``, or ``never`` (list
+            columns and scalar semantics throughout). Results do not depend on it.
+        as_of: a transaction number or time at which to read the graph, like AS OF in the text.
+        origin: the principal and reason to record with the statement's changes.
+        answer: encodes the result that is stored as the response to ``origin.request``.
     """
 
     timeout_ms: int | None = None
@@ -40,4 +43,4 @@ class Options(Struct):
 
 
 PLAIN_OPTIONS: Final = Options()
-"""What most statements are run with; never changed."""
+"""The default options. This instance is shared and must not be modified."""

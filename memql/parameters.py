@@ -1,4 +1,4 @@
-"""Parameters from a client: checked, and made values of the engine."""
+"""Validate client parameters and convert them to engine values."""
 
 from __future__ import annotations
 
@@ -26,17 +26,17 @@ _TYPES: dict[type, Type] = {
 
 
 def type_of(value: Value) -> Type:
-    """The static type of a known value."""
+    """Return the static type of a value, or ANY if it is not a basic Python type."""
     return _TYPES.get(type(value), Type.ANY)
 
 
 def normalise_parameters(parameters: Mapping[str, Any]) -> dict[str, Value]:
-    """All parameters as values of the engine.
+    """Validate all parameters and convert them to engine values.
 
     Raises:
-        TypeMismatch: a value that MemQL has no type for, named by its path, or text that is none.
-        ArithmeticOverflow: an integer beyond 64 bits.
-        LimitError: too many parameters, or nested too deep.
+        TypeMismatch: a value has no MemQL type or is not valid Unicode; the message gives its path.
+        ArithmeticOverflow: an integer does not fit in 64 bits.
+        LimitError: there are too many parameters, or they are nested too deeply.
     """
     if type(parameters) is not dict and not isinstance(parameters, Mapping):  # pyright: ignore[reportUnnecessaryIsInstance]
         raise TypeMismatch(
@@ -57,7 +57,7 @@ def normalise_parameters(parameters: Mapping[str, Any]) -> dict[str, Value]:
             raise TypeMismatch(
                 f"Parameter names are strings, not a Python {type(name).__name__}.", detail="InvalidParameterType"
             )
-        # The common case in one look: exact scalar types need no walk.
+        # Fast path: plain scalars need no conversion.
         kind = type(value)
         if (
             (kind is int and INTEGER_MIN <= value <= INTEGER_MAX)
@@ -76,7 +76,7 @@ _SCALARS = frozenset((str, float, bool, int, type(None)))
 
 
 def _is_plain(values: Collection[Any]) -> bool:
-    """Whether all are scalars that may stay as they are: the usual values of an UNWIND, looked at without a walk."""
+    """Return whether all values are scalars that need no conversion; a fast path for typical UNWIND lists."""
     kinds = set(map(type, values))
     if not kinds <= _SCALARS:
         return False
@@ -89,7 +89,7 @@ def _is_plain(values: Collection[Any]) -> bool:
 
 
 def _plain_rows(rows: Sequence[Any]) -> bool:
-    """Whether all are dictionaries of names and plain scalars: the usual rows of an UNWIND, taken as one."""
+    """Return whether all rows are dicts with ASCII keys and plain scalars; a fast path for typical UNWIND rows."""
     if set(map(type, rows)) != {dict}:
         return False
     names = set(chain.from_iterable(rows))
@@ -99,7 +99,7 @@ def _plain_rows(rows: Sequence[Any]) -> bool:
 
 
 def _text(value: str, where: str) -> str:
-    """A string that can be stored and sent."""
+    """Return ``value``, or raise TypeMismatch if it cannot be encoded as UTF-8."""
     if not value.isascii():
         try:
             value.encode()
@@ -113,12 +113,12 @@ def _text(value: str, where: str) -> str:
 
 
 def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
-    """One value: tuples as lists, numpy and datetime values as MemQL's.
+    """Convert a Python value to an engine value: tuples to lists, numpy and datetime values to MemQL types.
 
     Args:
-        value: what the client gave.
-        where: how to name it in an error.
-        depth: how many lists and maps it stands in.
+        value: the value passed by the client.
+        where: its path, for error messages.
+        depth: the number of enclosing lists and maps.
     """
     kind = type(value)
     if kind is str:

@@ -1,4 +1,4 @@
-"""The past as statements and procedures ask for it: what the storage engine must offer, and where moments stand."""
+"""The history interface that queries need from storage, and the mapping from times to log positions."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Element, GraphView
 
 SETTLED_MAX: Final = 10_000
-"""Moments whose positions are remembered."""
+"""Maximum number of cached AS OF lookups; the cache is cleared when it is full."""
 
 
 class Commit(Protocol):
-    """One transaction of the past: its place in the log, its number, when it was committed, and what it did."""
+    """A committed transaction: its log position, number, commit time and changeset."""
 
     @property
     def position(self) -> int: ...
@@ -33,7 +33,7 @@ class Commit(Protocol):
 
 
 class Version(Protocol):
-    """One element after one transaction; ``kind`` is ``kept``, ``created``, ``changed`` or ``deleted``."""
+    """An element's state after a transaction; ``kind`` is ``kept``, ``created``, ``changed`` or ``deleted``."""
 
     @property
     def position(self) -> int: ...
@@ -54,7 +54,7 @@ class Version(Protocol):
 
 
 class History(Protocol):
-    """States that are kept, and what led from one to the next; ``storage.history`` says more."""
+    """Access to the retained states and the commits between them; implemented by ``storage.history``."""
 
     @property
     def horizon(self) -> int: ...
@@ -71,7 +71,7 @@ class History(Protocol):
 
 
 class Past(Protocol):
-    """The engine, as far as the past is concerned: ``position`` is the newest, ``uuid`` the graph's identity."""
+    """The part of the storage engine used for time travel. ``position`` is the latest; ``uuid`` is the graph's id."""
 
     @property
     def uuid(self) -> str: ...
@@ -83,27 +83,27 @@ class Past(Protocol):
 
 
 def time_of(time_us: int) -> DateTime:
-    """A time of the log as a value."""
+    """Convert a log timestamp in microseconds to a UTC datetime."""
     return at_instant(time_us * 1_000, 0)
 
 
 class Moments:
-    """Where moments stand in the log. What cannot change any more is remembered: finding it means reading the log."""
+    """Resolves times and transaction numbers to log positions, caching final answers to avoid reading the log."""
 
     def __init__(self, past: Past, clock: Clock) -> None:
         self._past = past
         self._clock = clock
         self._settled: dict[tuple[bool, int], int] = {}
-        """Positions by transaction (true) or by time in microseconds (false)."""
+        """Cached positions, keyed by (True, transaction number) or (False, time in microseconds)."""
         self._newest = (0, 0)
-        """The newest position that was seen, and the time of its commit in microseconds."""
+        """The latest position seen and its commit time in microseconds."""
 
     def position_of(self, moment: Value, transaction: bool) -> int:
-        """The log position of the state that was there at ``moment``.
+        """Return the log position of the state that was current at ``moment``.
 
         Raises:
-            TypeMismatch: it is no moment, and no number where ``transaction``.
-            HistoryUnavailable: nothing was there yet, nothing is kept of then, or it is yet to come.
+            TypeMismatch: ``moment`` is not a time or, with ``transaction``, not an integer.
+            HistoryUnavailable: it precedes the first commit, is no longer retained, or is in the future.
         """
         try:
             return self._of_transaction(moment) if transaction else self._at_time(utc_ns(moment, "AS OF"))
@@ -131,7 +131,7 @@ class Moments:
             return found
         history, newest = self._past.history, self._past.position
         newest_us = self._time_of(newest)
-        # Times in the log never go back, clocks may.
+        # Log timestamps are monotonic, but the wall clock may go backwards.
         if time_us > newest_us and time_ns > self._clock.now_ns():
             raise HistoryUnavailable(f"{at_instant(time_ns, 0)} is yet to come.", horizon=history.horizon)
         if time_us >= newest_us:
@@ -145,11 +145,11 @@ class Moments:
             raise HistoryUnavailable(
                 f"At {at_instant(time_ns, 0)} there was no transaction yet.", horizon=history.horizon
             )
-        # A later commit is there, and has a later time: nothing can come between any more.
+        # The answer is final, and can be cached, once a later commit exists.
         return self._settle((False, time_us), position) if position < newest else position
 
     def _time_of(self, newest: int) -> int:
-        """When the newest transaction was committed; 0 where that is not known."""
+        """Return the commit time at position ``newest`` in microseconds, or 0 if unknown."""
         position, time_us = self._newest
         if position != newest:
             commit = self._past.history.commit_at(newest)
@@ -165,11 +165,13 @@ class Moments:
 
 
 def utc_ns(moment: Value, what: str) -> int:
-    """A moment as nanoseconds since 1970: what has no zone is UTC, a date is its first moment, a string ISO 8601.
+    """Convert a time to nanoseconds since the Unix epoch.
+
+    Values without a zone are UTC, a date means its midnight, and strings are parsed as ISO 8601.
 
     Raises:
-        TypeMismatch: a value of another type.
-        ArgumentError: a string that is no time.
+        TypeMismatch: the value is not a datetime, date or string.
+        ArgumentError: the string is not a valid time.
     """
     if isinstance(moment, str):
         moment = parse_datetime(moment, 0)
@@ -185,7 +187,7 @@ def utc_ns(moment: Value, what: str) -> int:
 
 
 def _known(past: Past) -> str:
-    """What can be read, for hints."""
+    """Describe the range of available history, for error hints."""
     newest = past.history.commit_at(past.position)
     if newest is None:
         return "Only the present is kept." if past.history.horizon else "Nothing was written yet."

@@ -1,4 +1,4 @@
-"""What running a statement leaves: columns of plain values, and a summary."""
+"""The result of a statement: columns of values and a summary."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from .notifications import Notification
 
 
 class Summary(Struct):
-    """What a statement did.
+    """Counters, timings and other metadata about an executed statement.
 
-    ``query_type`` is ``r``, ``w``, ``rw`` or ``s`` (schema), as Neo4j's drivers name them. ``plan`` is the text of
-    EXPLAIN or PROFILE, ``plan_tree`` the same as nested maps; both None otherwise. Times are in nanoseconds.
+    ``query_type`` is ``r``, ``w``, ``rw`` or ``s`` (schema), as in Neo4j's drivers. For EXPLAIN and PROFILE, ``plan``
+    holds the plan as text and ``plan_tree`` as nested maps; otherwise both are None. Times are in nanoseconds.
     """
 
     query: str
@@ -31,19 +31,19 @@ class Summary(Struct):
     time_ns: int = 0
     compile_ns: int = 0
     position: int | None = None
-    """Log position of the commit, None where nothing was written."""
+    """Log position of the commit, or None if nothing was written."""
     transaction: int | None = None
-    """The number of the transaction, for AS OF TRANSACTION; None where nothing was written."""
+    """The transaction number, usable in AS OF TRANSACTION, or None if nothing was written."""
     as_of: int | None = None
-    """Log position of the state of the past that was read; None for the present."""
+    """Log position of the historical state that was read, or None for the current state."""
 
 
 Shown: TypeAlias = Column | list[Value]
-"""Some rows of one result column: plain values, or a column of nothing but such."""
+"""A chunk of one result column: a list of client-ready values, or a ``Column`` that holds only such values."""
 
 
 class StatementResult:
-    """Rows under named columns. Values that stand in arrays become Python objects when they are asked for."""
+    """A statement's rows, stored by column. Array values are converted to Python objects on demand."""
 
     __slots__ = ("_pieces", "_values", "columns", "row_count", "summary")
 
@@ -55,7 +55,7 @@ class StatementResult:
         summary: Summary,
         pieces: Sequence[Sequence[Shown]] | None = None,
     ) -> None:
-        """``values``: each column's, all of one length; or some rows after others as ``pieces``, by column each."""
+        """Take the data from ``pieces`` (batches, each a sequence of columns) if given, else from ``values``."""
         self.columns = columns
         self.row_count = row_count
         self.summary = summary
@@ -74,7 +74,7 @@ class StatementResult:
         return found
 
     def rows(self) -> Iterator[tuple[Value, ...]]:
-        """Row by row; of a large result no more values are made at once than some rows have."""
+        """Iterate over the rows, converting one batch at a time to limit memory use."""
         if self._pieces is None:
             return zip(*self.values, strict=True)
         return chain.from_iterable(map(_rows, self._pieces))

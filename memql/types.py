@@ -1,8 +1,8 @@
-"""Static types: a type is the set of kinds that a value may be.
+"""Static types, represented as the set of runtime types that an expression may have.
 
-Coarse on purpose: enough for the errors that openCypher wants at compile time, and for choosing kernels. A parameter
-or a property is ``ANY``, so its faults come at run time. Union is ``|``, intersection ``&``; an expression is surely
-wrong when what it may be and what its place takes have nothing in common.
+The system is deliberately coarse: enough for openCypher's compile-time errors and for choosing kernels. Parameters and
+properties are ``ANY``, so their type errors surface at run time. ``|`` is union and ``&`` is intersection. An
+expression is rejected when its type and the expected type are disjoint.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from memoradb.core.values import Value
 
 
 class Type(Flag):
-    """A set of kinds of value."""
+    """A set of possible runtime types."""
 
     NULL = auto()
     BOOLEAN = auto()
@@ -52,19 +52,19 @@ _LITERALS = {bool: Type.BOOLEAN, int: Type.INTEGER, float: Type.FLOAT, str: Type
 
 
 def literal_type(value: Value) -> Type:
-    """The type of a literal's value."""
+    """Return the static type of a literal value."""
     return _LITERALS.get(type(value), Type.NULL)
 
 
 def require(kind: Type, allowed: Type, what: str, span: Span, error: str = "SyntaxError") -> None:
-    """InvalidArgumentType where no value of ``kind`` is ``allowed``; null alone always passes.
+    """Raise InvalidArgumentType if ``kind`` and ``allowed`` share no non-null type. A plain null always passes.
 
     Args:
-        kind: what the expression at ``span`` may be.
-        allowed: what its place takes.
-        what: the place, as the end of a sentence: "be negated by NOT".
-        span: where the expression stands.
-        error: the openCypher kind of the error.
+        kind: the static type of the expression.
+        allowed: the types accepted in its position.
+        what: completes the message "... cannot <what>", for example "be negated by NOT".
+        span: the location of the expression.
+        error: the openCypher error kind.
     """
     if not kind & (allowed & ~Type.NULL) and kind & ~Type.NULL:
         wanted = type_text(allowed)
@@ -102,7 +102,7 @@ _TEXTS = {
 
 
 def type_text(kind: Type) -> str:
-    """A static type for a message: "a list or a string", "a value" where it may be nearly anything.
+    """Describe a static type for an error message; very broad types become "a value".
 
     >>> type_text(Type.LIST | Type.STRING | Type.NULL), type_text(Type.NUMBER), type_text(Type.ANY)
     ('a string or a list', 'a number', 'a value')

@@ -1,4 +1,4 @@
-"""A line shell: statements end with a semicolon and may take several lines; errors do not end it."""
+"""The MemQL shell. Statements end with a semicolon and may span lines; the shell continues after errors."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ if TYPE_CHECKING:
     from .target import Target
 
 HELP = """\
-A statement ends with a semicolon and may take several lines. Ctrl-C drops what was typed.
-  :help                this text
+A statement ends with a semicolon and may span several lines. Ctrl-C discards the current input.
+  :help                show this help
   :param NAME VALUE    set the parameter $NAME to a JSON value (anything else is a string)
   :params              show the parameters
-  :clear               forget the parameters
+  :clear               remove all parameters
   :begin               open a transaction: statements take effect together, at :commit
   :commit              make the transaction's changes durable
-  :rollback            forget the transaction's changes
-  :quit                leave; so does the end of input"""
+  :rollback            discard the transaction's changes
+  :quit                exit the shell (or press Ctrl-D)"""
 
 HISTORY_LINES = 1_000
 
 
 class Shell:
-    """One session at a terminal or over a script."""
+    """A shell session that reads from a terminal or a piped script."""
 
     def __init__(self, target: Target, *, interactive: bool) -> None:
         self._target = target
@@ -44,7 +44,7 @@ class Shell:
         self.failed = False
 
     def run(self) -> None:
-        """Read from standard input until it ends or ``:quit``."""
+        """Execute statements and commands from standard input until EOF or ``:quit``."""
         if self._interactive:
             print("MemoraDB. A statement ends with a semicolon; :help for help.")
         pending = ""
@@ -127,13 +127,13 @@ class Shell:
 
 
 def history_file() -> Path:
-    """Where the lines of earlier sessions are kept."""
+    """Return the path of the shell's history file."""
     home = os.environ.get("XDG_STATE_HOME") or str(Path.home() / ".local" / "state")
     return Path(home) / "memoradb" / "history"
 
 
 def _remember_lines() -> None:
-    """Line editing, and a history that outlives the session, where the platform has readline."""
+    """Enable line editing and persistent history, if readline is available."""
     try:
         import readline
     except ImportError:
@@ -146,7 +146,7 @@ def _remember_lines() -> None:
     readline.set_history_length(HISTORY_LINES)
 
     def save() -> None:
-        with suppress(OSError):  # no home to write to: then there is no history
+        with suppress(OSError):  # history is optional; the home directory may be read-only
             path.parent.mkdir(parents=True, exist_ok=True)
             readline.write_history_file(path)
 
@@ -154,7 +154,7 @@ def _remember_lines() -> None:
 
 
 def run_shell(target: Target) -> bool:
-    """Read statements from standard input until it ends; whether all went well."""
+    """Run the shell on standard input. Return False if a non-interactive script had an error."""
     interactive = sys.stdin.isatty()
     if interactive:
         _remember_lines()
