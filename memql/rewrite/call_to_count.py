@@ -18,11 +18,12 @@ from ..plan.failure import plan_is_safe
 from ..plan.nodes import Aggregate, Aggregation, Apply, ApplyKind, LogicalNode, Projection
 from ..plan.properties import argument_variables, plan_is_volatile
 from ..syntax.ast_expr import SubqueryKind
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Apply)
 def call_to_count(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Turn a CALL subquery that only counts rows into a COUNT expression."""
     match node:
         case Apply(outer, Aggregation(input, (), (Aggregate(name, "count", ()),)), ApplyKind.CROSS, (shown,)):
             if name != shown or not plan_is_safe(input) or plan_is_volatile(input):

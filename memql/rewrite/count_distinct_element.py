@@ -14,11 +14,12 @@ from ..plan.expr import Property, Variable
 from ..plan.nodes import Aggregate, Aggregation, LogicalNode
 from ..plan.properties import bound_elements
 from .identity import identifies
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Aggregation)
 def count_distinct_element(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Count distinct nodes instead of distinct values of a key property."""
     match node:
         case Aggregation(input, _, aggregates) if any(a.function == "count" and a.distinct for a in aggregates):
             bound = bound_elements(input)

@@ -18,11 +18,12 @@ from memoradb.storage.view import NeverNull
 from ..plan.expr import Expr, Property, Variable
 from ..plan.nodes import Aggregate, Aggregation, LogicalNode
 from ..plan.properties import bound_elements
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Aggregation)
 def count_never_null(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Replace count(x) with count(*) when x is never null."""
     match node:
         case Aggregation(input, keys, aggregates) if any(a.function == "count" and a.arguments for a in aggregates):
             bound = bound_elements(input)

@@ -18,14 +18,15 @@ from msgspec.structs import replace
 from ..plan.expr import TRUE, Variable
 from ..plan.nodes import Aggregate, Aggregation, Apply, ApplyKind, LogicalNode, Projection
 from ..plan.properties import bound_elements
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 HIT = " hit "
 """Prefix of the marker column's name. It cannot clash with user names; the variable's name makes it unique."""
 
 
+@rule(on=Aggregation)
 def count_optional_hits(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Count the matches of an OPTIONAL MATCH without materialising them."""
     match node:
         case Aggregation(input, keys, aggregates):
             counted = {a.arguments[0].name for a in aggregates if _is_plain(a) and isinstance(a.arguments[0], Variable)}

@@ -18,14 +18,15 @@ from ..plan.nodes import LogicalNode
 from ..plan.transform import is_logical
 from ..syntax.ast_expr import SubqueryKind
 from .expressions import map_expressions
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 _SOME = frozenset(((">", 0), (">=", 1), ("<>", 0)))
 _NONE = frozenset((("=", 0), ("<", 1), ("<=", 0)))
 
 
+@rule(on=Subquery)
 def count_to_exists(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Turn a comparison of COUNT with zero into EXISTS."""
     return map_expressions(node, lambda expr: rewrite_up(expr, _asked))
 
 

@@ -12,7 +12,6 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from ..plan import expr as e
-from ..plan import nodes
 from ..plan.nodes import LogicalNode
 from ..plan.properties import expressions_of
 from ..plan.transform import children, is_logical, map_children
@@ -80,43 +79,6 @@ RULES: Final[tuple[Rule, ...]] = (
     order_terms,
 )
 
-_ON: Final[dict[Rule, tuple[type, ...]]] = {
-    call_to_count: (nodes.Apply,),
-    push_filter_below_grouping: (nodes.Selection,),
-    push_filter_below_rows: (nodes.Selection,),
-    push_filter_into_union: (nodes.Selection,),
-    optional_to_match: (nodes.Selection,),
-    push_filter_past_apply: (nodes.Selection,),
-    unnest_apply: (nodes.Apply,),
-    push_filter_down: (nodes.Selection,),
-    label_tests_to_pattern: (nodes.Match,),
-    merge_matches: (nodes.Match,),
-    transitive_equalities: (nodes.Match,),
-    drop_existing_not_null: (nodes.Match,),
-    remove_redundant_distinct: (nodes.Distinct, nodes.Aggregation),
-    count_never_null: (nodes.Aggregation,),
-    count_distinct_element: (nodes.Aggregation,),
-    count_optional_hits: (nodes.Aggregation,),
-    group_by_element: (nodes.Aggregation,),
-    order_by_limit_to_top: (nodes.Limit,),
-    order_by_distance_to_knn: (nodes.Top,),
-    fetch_after_top: (nodes.Top, nodes.Projection),
-    push_top_down: (nodes.Top,),
-    push_limit_down: (nodes.Limit,),
-    merge_projections: (nodes.Projection,),
-}
-"""The nodes that a rule looks at, where it does not look at all: planning is timed, and few nodes concern a rule."""
-
-_OF_SUBQUERIES: Final = frozenset((size_to_count, count_to_exists, simplify_exists))
-"""Rules that look at subqueries alone."""
-
-_OF_EXPRESSIONS: Final[dict[Rule, frozenset[type]]] = {
-    fold_constants: frozenset((e.Call,)),
-    simplify_predicates: frozenset((e.And, e.Or, e.Call)),
-    order_terms: frozenset((e.And,)),
-}
-"""The expressions that a rule looks at, where it looks at nothing else of a node (a Selection aside)."""
-
 PASSES_MAX: Final = 10
 """Maximum number of passes over the plan. Rules reduce or push down, so plans converge in about three passes."""
 
@@ -148,8 +110,6 @@ class _Rewriting:
         self._firings = firings
         self._catalog = catalog
         self._rules = [rule for rule in RULES if rule.__name__ not in disabled]
-        self._of: dict[tuple[type, bool], list[Rule]] = {}
-        """Candidate rules, keyed by node class and by whether the node contains a subquery."""
         self._settled: dict[int, LogicalNode] = {}
         """Subquery-free subplans at their fixpoint, by id. Rules never look upwards, so later passes skip these."""
 
@@ -158,44 +118,41 @@ class _Rewriting:
         if id(node) in self._settled:
             return node
         node = map_children(node, self.everywhere)
-        found: set[type] = set()
-        for expr in expressions_of(node):
-            _note_kinds(expr, found)
-        asks = e.Subquery in found
-        if asks:
+        kinds = _kinds(node)
+        has_subquery = e.Subquery in kinds
+        if has_subquery:
             node = map_expressions(node, lambda expr: e.rewrite_up(expr, self._inside))
-        scanned = node
         while True:
-            kind, before = type(node), node
-            for rule in self._rules_of(kind, asks):
-                looks = _OF_EXPRESSIONS.get(rule)
-                if looks is not None and node is scanned and kind is not nodes.Selection and looks.isdisjoint(found):
+            before = node
+            for rule in self._rules:
+                if rule.on.isdisjoint(kinds):
                     continue
-                after = rule(node, self._catalog)
+                after = rule.apply(node, self._catalog)
                 if after is not node:
                     self.fired.append(rule.__name__)
                     if self._firings is not None:
                         self._firings.append(Firing(rule, node, after))
-                    node = after
-                    if type(node) is not kind:
-                        break
+                    node, kinds = after, _kinds(after)
+                    if type(node) is not type(before):
+                        break  # earlier rules may match the new class of node
             else:
-                if node is before and not asks and all(id(child) in self._settled for child in children(node)):
+                if node is before and not has_subquery and all(id(child) in self._settled for child in children(node)):
                     self._settled[id(node)] = node
                 return node
-
-    def _rules_of(self, kind: type, asks: bool) -> list[Rule]:
-        found = self._of.get((kind, asks))
-        if found is None:
-            found = [r for r in self._rules if kind in _ON.get(r, (kind,)) and (asks or r not in _OF_SUBQUERIES)]
-            self._of[kind, asks] = found
-        return found
 
     def _inside(self, expr: e.Expr) -> e.Expr:
         if not isinstance(expr, e.Subquery) or not is_logical(expr.plan):
             return expr
         plan = self.everywhere(expr.plan)  # pyright: ignore[reportArgumentType]
         return expr if plan is expr.plan else replace(expr, plan=plan)
+
+
+def _kinds(node: LogicalNode) -> set[type]:
+    """Return the class of ``node`` and the classes of all its expressions and subexpressions."""
+    kinds: set[type] = {type(node)}
+    for expr in expressions_of(node):
+        _note_kinds(expr, kinds)
+    return kinds
 
 
 def _note_kinds(expr: e.Expr, found: set[type]) -> None:

@@ -15,11 +15,12 @@ from memoradb.storage.view import Element, IndexKind, NeverNull
 
 from ..plan.expr import Expr, IsNull, Property, Variable
 from ..plan.nodes import LogicalNode, Match
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Match)
 def drop_existing_not_null(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Remove IS NOT NULL tests that the pattern or a constraint guarantees."""
     match node:
         case Match(_, graph) if graph.predicates:
             labels = {n.variable: n.labels for n in graph.nodes}

@@ -23,11 +23,12 @@ from ..plan.expr import Expr, Property, Subquery, Variable, free_variables
 from ..plan.failure import is_safe
 from ..plan.nodes import LogicalNode, Projection, SortKey, Top
 from ..plan.properties import is_volatile, writes
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=(Top, Projection))
 def fetch_after_top(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Defer property reads that the sort does not need until after the Top."""
     match node:
         case Top(Projection(input, items, False), keys) if not writes(input):
             return _split(node, input, items, keys)

@@ -18,13 +18,14 @@ from ..functions.registry import lookup
 from ..plan.expr import Call, Expr, Literal, rewrite_up
 from ..plan.nodes import LogicalNode
 from .expressions import map_expressions
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 FOLDED: Final = frozenset(("+", "-", "*", "/", "%", "^", "=", "<>", "<", "<=", ">", ">=", "NOT", "unary -", "unary +"))
 
 
+@rule(on=Call)
 def fold_constants(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Evaluate constant expressions at planning time."""
     return map_expressions(node, lambda expr: rewrite_up(expr, _fold))
 
 

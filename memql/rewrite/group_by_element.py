@@ -15,11 +15,12 @@ from ..plan.expr import Expr, Property, Variable
 from ..plan.nodes import Aggregation, LogicalNode, Projection
 from ..plan.properties import bound_elements
 from .identity import identifies
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Aggregation)
 def group_by_element(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Group by a node instead of by several of its properties."""
     match node:
         case Aggregation(input, keys, aggregates) if keys:
             subjects = {_subject(e) for _, e in keys}

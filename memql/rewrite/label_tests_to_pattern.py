@@ -12,11 +12,12 @@ from msgspec.structs import replace
 
 from ..plan.expr import Expr, HasLabels, LabelOperator, LabelTest, Variable
 from ..plan.nodes import LogicalNode, Match
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Match)
 def label_tests_to_pattern(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Move label predicates into the pattern."""
     match node:
         case Match(_, graph) if any(isinstance(p, HasLabels) for p in graph.predicates):
             matched = {n.variable for n in graph.nodes}

@@ -20,11 +20,12 @@ from ..plan.failure import cannot_fail
 from ..plan.nodes import LogicalNode, Match, Projection
 from ..plan.pattern import PatternGraph, PatternNode
 from ..plan.properties import is_volatile
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Match)
 def merge_matches(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Merge consecutive MATCH clauses so that the planner can order all their joins."""
     match node:
         case Match(Match(input, first), second) if _mergeable(first, second):
             return Match(input, _merged(first, second))

@@ -15,11 +15,12 @@ from collections import Counter
 
 from ..plan.expr import Variable
 from ..plan.nodes import LogicalNode, Projection
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Projection)
 def merge_projections(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Merge two projections when the upper one only selects and renames columns."""
     match node:
         case Projection(Projection(input, below, _), items, False) if all(isinstance(e, Variable) for _, e in items):
             made = dict(below)

@@ -18,14 +18,15 @@ from msgspec.structs import replace
 from ..plan.expr import And, Call, Expr, HasLabels, IsNull, Or, Property, Variable, conjuncts
 from ..plan.failure import cannot_fail
 from ..plan.nodes import Apply, ApplyKind, LogicalNode, Selection
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 _STRICT = frozenset(("=", "<>", "<", "<=", ">", ">=", "STARTS WITH", "ENDS WITH", "CONTAINS"))
 """Operators that return null if any operand is null."""
 
 
+@rule(on=Selection)
 def optional_to_match(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Turn an OPTIONAL MATCH into a MATCH when a filter rejects its null rows."""
     match node:
         case Selection(Apply(_, _, ApplyKind.OPTIONAL, made) as apply, predicate):
             missing = frozenset(made)

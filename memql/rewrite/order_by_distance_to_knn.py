@@ -19,13 +19,14 @@ from memoradb.storage.view import Element, IndexDefinition, IndexKind
 from ..cost.selectivity import is_row_independent
 from ..plan.expr import Call, Expr, IsNull, Property, Variable
 from ..plan.nodes import Argument, LogicalNode, Match, Projection, Top, VectorSearch
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 SIMILARITIES = {"vector.similarity.cosine": "cosine", "vector.similarity.euclidean": "euclidean"}
 
 
+@rule(on=Top)
 def order_by_distance_to_knn(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Turn ORDER BY similarity LIMIT k over a label into a vector search."""
     match node:
         case Top(input=Match() as match, keys=(key,), limit=limit, skip=None) if key.descending:
             search = _search(match, key.expression, limit, catalog)

@@ -14,11 +14,12 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from ..plan.nodes import Limit, LogicalNode, Projection, Skip, Sort, Top
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Limit)
 def order_by_limit_to_top(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Replace a sort followed by a limit with a top-k."""
     match node:
         case Limit(Sort(input, keys), count):
             return Top(input, keys, count)

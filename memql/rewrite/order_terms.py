@@ -15,11 +15,12 @@ from ..cost.evaluation import cheap_first
 from ..plan.expr import And, Expr, rewrite_up
 from ..plan.nodes import LogicalNode
 from .expressions import map_expressions
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=And)
 def order_terms(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Evaluate cheap conjuncts before expensive ones."""
     return map_expressions(node, lambda expr: rewrite_up(expr, _ordered))
 
 

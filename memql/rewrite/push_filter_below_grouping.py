@@ -21,12 +21,13 @@ from ..plan.expr import Expr, HasLabels, Property, Subquery, Variable, children,
 from ..plan.failure import SAFE_AGGREGATES, cannot_fail, is_safe
 from ..plan.nodes import Aggregation, Distinct, LogicalNode, Selection
 from ..plan.properties import bound_elements
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 from .substitution import below, parted
 
 
+@rule(on=Selection)
 def push_filter_below_grouping(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Push filters on grouping keys below an aggregation or DISTINCT."""
     match node:
         case Selection(Aggregation(input, keys, aggregates), predicate) if keys:
             safe = all(a.function in SAFE_AGGREGATES and all(map(is_safe, a.arguments)) for a in aggregates)

@@ -17,12 +17,13 @@ from ..plan.expr import conjunction, conjuncts, free_variables
 from ..plan.failure import cannot_fail, is_safe
 from ..plan.nodes import LogicalNode, Selection, Sort, Unwind
 from ..plan.properties import is_volatile
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 from .substitution import parted
 
 
+@rule(on=Selection)
 def push_filter_below_rows(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Push filters below UNWIND and sorts."""
     match node:
         case Selection(Unwind(input, source, variable) as below, predicate) if _is_fixed(source):
             made = frozenset((variable,))

@@ -22,12 +22,13 @@ from msgspec.structs import replace
 from ..plan.expr import conjunction, conjuncts
 from ..plan.nodes import LogicalNode, Match, Projection, Selection
 from ..plan.properties import is_volatile
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 from .substitution import below, parted
 
 
+@rule(on=Selection)
 def push_filter_down(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Push filters into patterns and below projections."""
     match node:
         case Selection(Match() as match, predicate):
             graph = match.graph

@@ -19,11 +19,12 @@ from ..plan.expr import Expr, HasLabels, Property, Subquery, children
 from ..plan.failure import cannot_fail
 from ..plan.nodes import LogicalNode, Selection, Union
 from ..plan.properties import is_volatile
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Selection)
 def push_filter_into_union(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Push a filter into each branch of a UNION."""
     match node:
         case Selection(Union(inputs, _, all_rows) as union, predicate):
             if is_volatile(predicate) or not (all_rows or (cannot_fail(predicate) and _reads_whole(predicate))):

@@ -26,12 +26,13 @@ from ..plan.expr import Expr, conjunction, conjuncts, free_variables
 from ..plan.failure import cannot_fail, plan_is_safe
 from ..plan.nodes import Apply, ApplyKind, LogicalNode, Selection
 from ..plan.properties import is_volatile, output_columns, writes
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 from .substitution import parted
 
 
+@rule(on=Selection)
 def push_filter_past_apply(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Push filters to the outer or inner side of a subquery."""
     match node:
         case Selection(Apply(outer, inner, ApplyKind.CROSS | ApplyKind.OPTIONAL as kind, made) as apply, predicate):
             if writes(inner):

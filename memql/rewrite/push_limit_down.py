@@ -25,11 +25,12 @@ from msgspec.structs import replace
 from ..plan.expr import Expr, Literal, Parameter
 from ..plan.nodes import Apply, ApplyKind, Limit, LogicalNode, Projection, Sort, Union
 from ..plan.properties import writes
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Limit)
 def push_limit_down(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Push LIMIT towards the operators that produce the rows."""
     match node:
         case Limit(below, (Literal() | Parameter()) as count) if not writes(below):
             return _pushed(node, below, count)

@@ -21,12 +21,13 @@ from ..plan.expr import Expr, Literal, Parameter, free_variables
 from ..plan.failure import is_safe, plan_is_safe
 from ..plan.nodes import Apply, ApplyKind, LogicalNode, Projection, SortKey, Top
 from ..plan.properties import is_volatile, output_columns, plan_is_volatile, writes
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 from .substitution import below as said_below
 
 
+@rule(on=Top)
 def push_top_down(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Select the top rows before running an OPTIONAL MATCH for them."""
     match node:
         case Top(input, keys, limit, skip):
             count = _sum(limit, skip)

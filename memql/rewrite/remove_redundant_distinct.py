@@ -21,12 +21,13 @@ from ..plan.expr import Expr, Property, Variable
 from ..plan.failure import SAFE_AGGREGATES, is_safe
 from ..plan.nodes import Aggregation, Argument, Distinct, LogicalNode, Match, Projection, Selection
 from .identity import identifies
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 from .substitution import below
 
 
+@rule(on=(Distinct, Aggregation))
 def remove_redundant_distinct(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Remove a DISTINCT whose input rows are already distinct."""
     match node:
         case Distinct(Distinct() as inner, columns) if inner.columns == columns:
             return inner

@@ -3,6 +3,9 @@
 A rule takes a logical node and returns an equivalent one, or the same object if it does not apply. It either always
 helps or enables other rules; cost-based choices belong in ``optimize``. The rule, its function and its file share one
 name. The file of that name in ``tests/golden/plans`` shows where it fires and where it must not.
+
+To add a rule, decorate its function with ``@rule(on=...)`` and list it in ``driver.RULES``. Its module docstring
+appears in the manual, and the first sentence in EXPLAIN VERBOSE.
 """
 
 from __future__ import annotations
@@ -27,4 +30,22 @@ class RuleCatalog(Protocol):
         ...
 
 
-Rule: TypeAlias = Callable[[LogicalNode, RuleCatalog], LogicalNode]
+Rewrite: TypeAlias = Callable[[LogicalNode, RuleCatalog], LogicalNode]
+
+
+class Rule:
+    """A rewrite function and the classes that it matches. Takes its name and module from the function."""
+
+    def __init__(self, apply: Rewrite, on: frozenset[type]) -> None:
+        self.apply = apply
+        self.on = on
+        self.__name__ = apply.__name__
+        self.__module__ = apply.__module__
+
+
+def rule(*, on: type | tuple[type, ...]) -> Callable[[Rewrite], Rule]:
+    """Declare a rewrite rule that matches the given classes of logical nodes or expressions.
+
+    To keep planning fast, the driver tries the rule only on nodes of such a class, or that contain such an expression.
+    """
+    return lambda apply: Rule(apply, frozenset(on if isinstance(on, tuple) else (on,)))

@@ -18,11 +18,12 @@ from ..plan.properties import plan_is_volatile
 from ..plan.transform import is_logical
 from ..syntax.ast_expr import SubqueryKind
 from .expressions import map_expressions
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Subquery)
 def simplify_exists(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Remove operators that cannot change the result of EXISTS."""
     return map_expressions(node, lambda expr: rewrite_up(expr, _simplified))
 
 

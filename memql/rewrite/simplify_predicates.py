@@ -14,11 +14,12 @@ from __future__ import annotations
 from ..plan.expr import And, Call, Expr, Literal, Or, rewrite_up
 from ..plan.nodes import LogicalNode, Selection
 from .expressions import map_expressions
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=(Selection, And, Or, Call))
 def simplify_predicates(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Flatten boolean expressions and remove redundant operands."""
     node = map_expressions(node, lambda expr: rewrite_up(expr, _simplify))
     match node:
         case Selection(input, Literal(True)):

@@ -14,11 +14,12 @@ from ..plan.nodes import LogicalNode, Projection
 from ..plan.properties import is_volatile
 from ..syntax.ast_expr import SubqueryKind
 from .expressions import map_expressions
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Subquery)
 def size_to_count(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Count the rows of a subquery instead of collecting them."""
     return map_expressions(node, lambda expr: rewrite_up(expr, _counted))
 
 

@@ -13,11 +13,12 @@ from msgspec.structs import replace
 
 from ..plan.expr import Call, Expr, Literal, Parameter, Property, Variable
 from ..plan.nodes import LogicalNode, Match
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Match)
 def transitive_equalities(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Propagate constants through equalities between properties."""
     match node:
         case Match(_, graph):
             known = {p: c for term in graph.predicates for p, c in _constants(term)}

@@ -20,11 +20,12 @@ from msgspec.structs import replace
 from ..plan.expr import Variable
 from ..plan.nodes import Apply, ApplyKind, Argument, LogicalNode, Match, Projection, Selection, Unwind
 from ..plan.properties import plan_is_volatile
-from .rule import RuleCatalog
+from .rule import RuleCatalog, rule
 
 
+@rule(on=Apply)
 def unnest_apply(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
-    """See the module."""
+    """Inline a subquery that only matches, filters and projects."""
     match node:
         case Apply(Argument(()), inner, ApplyKind.CROSS):
             return inner
