@@ -28,7 +28,7 @@ from .call import CallBuilder
 from .catalog import Catalog
 from .expressions import ExpressionBinder
 from .index_options import remarks_on_options
-from .patterns import PatternBinder, with_arguments
+from .patterns import GraphBuilder, PatternBinder, with_arguments
 from .projection import ProjectionBuilder
 from .remarks import remarks
 from .schema import build_schema
@@ -193,11 +193,11 @@ class StatementBuilder:
             inner = with_arguments(inner, missing & frozenset(v.column for _, v in before.items()))
         return nodes.Apply(plan, inner, ApplyKind.OPTIONAL, made)
 
-    def _outer_reads(self, builder: object, where: b.Expr | None, before: Scope) -> tuple[str, ...]:
-        reads: set[str] = set(builder.arguments)  # pyright: ignore[reportAttributeAccessIssue]
-        for predicate in builder.predicates:  # pyright: ignore[reportAttributeAccessIssue]
+    def _outer_reads(self, builder: GraphBuilder, where: b.Expr | None, before: Scope) -> tuple[str, ...]:
+        reads: set[str] = set(builder.arguments)
+        for predicate in builder.predicates:
             reads |= b.free_variables(predicate)
-        for relationship in builder.relationships:  # pyright: ignore[reportAttributeAccessIssue]
+        for relationship in builder.relationships:
             if relationship.hop_predicate is not None:
                 reads |= b.free_variables(relationship.hop_predicate)
         if where is not None:
@@ -205,9 +205,9 @@ class StatementBuilder:
         outer = {v.column for _, v in before.items()}
         return tuple(sorted(reads & outer))
 
-    def _matched(self, plan: LogicalNode, builder: object, where: b.Expr | None) -> LogicalNode:
-        graph = builder.graph()  # pyright: ignore[reportAttributeAccessIssue]
-        paths = builder.paths  # pyright: ignore[reportAttributeAccessIssue]
+    def _matched(self, plan: LogicalNode, builder: GraphBuilder, where: b.Expr | None) -> LogicalNode:
+        graph = builder.graph()
+        paths = builder.paths
         terms = b.conjuncts(where)
         if paths:
             named = frozenset(name for name, _ in paths)
