@@ -170,14 +170,3 @@ def parse_expression(text: str) -> Expression:
         if len(projection.items) == 1 and not (projection.star or projection.distinct or projection.order_by):
             return projection.items[0].expression
     raise MemQLSyntaxError("This is more than one expression.", span=Span(0, len(text)))
-
-
-def split_statements(text: str) -> list[str]:
-    """The statements of a script, cut at semicolons outside strings and comments."""
-    statements, start = [], 0
-    for token in tokenize(text):
-        if token.type == "SEMI":
-            statements.append(text[start : token.start_pos].strip())
-            start = token.end_pos
-    statements.append(text[start:].strip())
-    return [s for s in statements if s]

@@ -42,7 +42,7 @@ from memoradb import Database, Result
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.rng import SeededRandom
-from memoradb.memql.syntax.parser import split_statements
+from memoradb.memql.syntax.script import split_statements
 from tests.docs.doc_blocks import Block, Page, read_page
 from tests.docs.doc_rendering import json_text, result_text
 

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from memoradb.core.errors import MemoraDBError
+from memoradb.memql.syntax.script import split_script
 
 from .output import show
-from .script import split_script
 from .target import parse_parameters
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.core.errors import MemoraDBError, MemQLSyntaxError
-from memoradb.memql.syntax.parser import split_statements
+from memoradb.memql.syntax.script import split_statements
 from memoradb.memql.syntax.tokens import tokenize
 
 

@@ -1,4 +1,7 @@
-"""A script cut into statements while it is being typed: at semicolons outside strings, quoted names and comments."""
+"""Split a script into statements at semicolons outside strings, quoted names and comments.
+
+This does not use the lexer, because the shell must also split incomplete or invalid input.
+"""
 
 from __future__ import annotations
 
@@ -18,9 +21,9 @@ _PIECE: Final = re.compile(
 
 
 def split_script(text: str) -> tuple[list[str], str]:
-    r"""The statements that are complete, without their semicolons, and what is left.
+    r"""Return the complete statements, without their semicolons, and the remaining text.
 
-    A quote or comment that is still open takes the rest of the text with it.
+    An unterminated quote or comment extends to the end of the text.
 
     >>> split_script("RETURN ';'; RETURN 2;\nRETURN")
     (["RETURN ';'", 'RETURN 2'], 'RETURN')
@@ -39,3 +42,9 @@ def split_script(text: str) -> tuple[list[str], str]:
             start = piece.end()
         position = piece.end()
     return [s for s in statements if s], text[start:].strip()
+
+
+def split_statements(text: str) -> list[str]:
+    """Return all statements of a complete script; the last one needs no semicolon."""
+    statements, rest = split_script(text)
+    return [*statements, rest] if rest else statements

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.cli.script import split_script
+from memoradb.memql.syntax.script import split_script
 
 
 @pytest.mark.parametrize(
