@@ -42,11 +42,6 @@ class Type(Flag):
     TEMPORAL = DATE | LOCAL_TIME | TIME | LOCAL_DATETIME | DATETIME
     ANY = NULL | BOOLEAN | NUMBER | STRING | BYTES | LIST | MAP | ELEMENT | PATH | TEMPORAL | DURATION | POINT | VECTOR
 
-    @property
-    def may_be_null(self) -> bool:
-        """Whether null is one of the kinds."""
-        return Type.NULL in self
-
 
 _LITERALS = {bool: Type.BOOLEAN, int: Type.INTEGER, float: Type.FLOAT, str: Type.STRING}
 

@@ -13,10 +13,8 @@ from typing import Any
 
 from memoradb.core.errors import MemQLSyntaxError, QueryTooComplex
 from memoradb.core.limits import NESTING_DEPTH_MAX
-from memoradb.core.spans import Span
 
 from . import ast
-from .ast_expr import Expression
 from .diagnosis import accepted, unexpected
 from .lower import Lower
 from .retag import retag
@@ -154,19 +152,3 @@ def parse(text: str) -> ast.Statement:
         return _run(retag(tokenize(text)), text)
     except (MemQLSyntaxError, QueryTooComplex) as error:
         raise error.located(text) from None
-
-
-def parse_expression(text: str) -> Expression:
-    """One expression's syntax tree; patterns as predicates may stand in it.
-
-    Raises:
-        MemQLSyntaxError: the text is no expression; located in ``RETURN`` and the text.
-        QueryTooComplex: too long or nested too deep.
-    """
-    statement = parse(f"RETURN {text}")
-    body = statement.body
-    if isinstance(body, ast.SingleQuery) and len(body.clauses) == 1 and isinstance(body.clauses[0], ast.Return):
-        projection = body.clauses[0].projection
-        if len(projection.items) == 1 and not (projection.star or projection.distinct or projection.order_by):
-            return projection.items[0].expression
-    raise MemQLSyntaxError("This is more than one expression.", span=Span(0, len(text)))

@@ -66,8 +66,8 @@ def _quoted(name: str) -> str:
 def print_expression(expr: e.Expression) -> str:
     """Format an expression as canonical MemQL.
 
-    >>> from .parser import parse_expression
-    >>> print_expression(parse_expression("(a+ (b*c)) *-d[ 0 ]"))
+    >>> from .parser import parse
+    >>> print_expression(parse("UNWIND (a+ (b*c)) *-d[ 0 ] AS x").body.clauses[0].source)
     '(a + b * c) * -d[0]'
     """
     return _print(expr, _OR)
@@ -266,8 +266,8 @@ def print_pattern_list(patterns: Iterable[p.PathPattern]) -> str:
 def print_path(path: p.PathPattern) -> str:
     """Format a path pattern.
 
-    >>> from .parser import parse_expression
-    >>> print_path(parse_expression("(a)<-[ :T|S *1..3 ]-( :B{k:1} )").pattern)
+    >>> from .parser import parse
+    >>> print_path(parse("MATCH (a)<-[ :T|S *1..3 ]-( :B{k:1} )").body.clauses[0].patterns[0])
     '(a)<-[:T|S*1..3]-(:B {k: 1})'
     """
     named = "" if path.variable is None else f"{print_name(path.variable.name)} = "

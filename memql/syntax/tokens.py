@@ -102,9 +102,6 @@ class Token:
 
     __slots__ = ("end_pos", "start_pos", "type", "value")
 
-    # Lark reads these of tokens when it reports; ours are computed from offsets.
-    line = column = end_line = end_column = None
-
     def __init__(self, type: str, value: str, start_pos: int, end_pos: int) -> None:
         self.type = type
         self.value = value

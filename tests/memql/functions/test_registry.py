@@ -43,8 +43,8 @@ def test_signatures_are_readable():
 
 def test_every_null_argument_is_declared_possible():
     for definition in all_functions():
-        assert definition.result.may_be_null
-        assert all(p.may_be_null for p in definition.parameters)
+        assert Type.NULL in definition.result
+        assert all(Type.NULL in p for p in definition.parameters)
         assert definition.required <= len(definition.parameters)
 
 

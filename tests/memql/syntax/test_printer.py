@@ -12,9 +12,10 @@ from hypothesis import strategies as st
 from memoradb.core.errors import MemoraDBError
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
-from memoradb.memql.syntax.parser import parse, parse_expression
+from memoradb.memql.syntax.parser import parse
 from memoradb.memql.syntax.printer import print_expression, print_statement
 from tests.external import OPENCYPHER_KIT
+from tests.memql.syntax.parsing import parse_expression
 
 HERE = Path(__file__).parent
 from tests.kit.kit_queries import kit_queries  # noqa: E402  # pyright: ignore[reportMissingImports]

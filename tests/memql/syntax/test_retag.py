@@ -8,7 +8,8 @@ from memoradb.core.errors import MemQLSyntaxError, UnsupportedFeature
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax import ast_pattern as p
-from memoradb.memql.syntax.parser import parse, parse_expression
+from memoradb.memql.syntax.parser import parse
+from tests.memql.syntax.parsing import parse_expression
 
 
 def kind(text: str) -> str:
