@@ -1,4 +1,4 @@
-"""The shell over a script: statements, commands, errors that do not end it."""
+"""The shell with piped input: statements, commands and recovery from errors."""
 
 from pathlib import Path
 

@@ -1,13 +1,13 @@
-"""A Raft group whose messages arrive when a test says so: for tests that read like the paper.
+"""A Raft group with test-controlled message delivery, for tests that follow the paper.
 
     group = Group(3)                   three servers, 1 to 3, with empty logs
-    group.elect(1)                     server 1 leads
-    group.cut_off(3)                   from now on nobody hears it
+    group.elect(1)                     make server 1 the leader
+    group.cut_off(3)                   partition server 3 from the others
     group[1].propose("a")
-    group.settle()                     everything that is said arrives, until nobody says anything
+    group.settle()                     deliver messages until none are left
 
-A log is written as the paper draws it, by the terms of its entries: ``Group(["1123", "11"])``. Nothing happens by
-itself: time passes by ``group.wait``, and no server campaigns before a test lets it, or waits for long.
+A log is written as in the paper's figures, by the terms of its entries: ``Group(["1123", "11"])``. Time advances only
+through ``group.wait``, so a server campaigns only when the test tells it to or waits long enough.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ from memoradb.consensus.raft.messages import AppendEntries, Entry, EntryKind, Sn
 from memoradb.consensus.raft.ready import HardState, Role
 
 PAPER: Final = {"pre_vote": False, "check_quorum": False}
-"""Settings of a group without what the dissertation has added."""
+"""Settings that disable the dissertation's extensions."""
 
 
 class Server:
-    """A member, its disk, and a state machine that remembers what it was told."""
+    """A member with a simulated disk and a state machine that records the applied commands."""
 
     def __init__(self, id: int, configuration: Configuration, config: Config, log: str = "", term: int = 0) -> None:
         self.id = id
@@ -45,20 +45,20 @@ class Server:
         self.disk.sync()
         self.saved = Snapshot(0, 0, configuration)
         self.syncs = True
-        """Whatever is written is durable at once; else when ``sync`` is called."""
+        """Whether writes are synced automatically, rather than by calling ``sync``."""
         self.chance = 1.1 - id / 10
-        """How long it waits for a leader, from an election's length (0) up to twice that (1): server 1 longest."""
+        """Position of the election timeout between its minimum (0) and maximum (1); server 1 waits longest."""
         self.losses = 0
-        """How often the disk has forgotten something."""
+        """How many times the disk has lost data."""
         self.doubts = False
-        """What it has forgotten last may be missing still."""
+        """Whether data from the latest loss may still be missing."""
         self.start()
 
     def start(self) -> None:
-        """Run on what the disk has."""
+        """Start the server from the state on its disk."""
         disk, saved = self.disk, self.saved
         self.applied: list[str] = msgspec.msgpack.decode(saved.data, type=list[str]) if saved.data else []
-        """Commands, in the order in which they came."""
+        """The applied commands, in order."""
         log = RaftLog(
             self,
             disk.base_index,
@@ -82,33 +82,33 @@ class Server:
         self.is_up = True
 
     def crash(self, kept: int = 0) -> None:
-        """The machine stops; of the records that were not synced the first ``kept`` survive."""
+        """Crash the server; only the first ``kept`` unsynced records survive."""
         self.disk.crash(kept)
         self.doubts = self.core.doubts
         self.is_up = False
 
     def restart(self, kept: int = 0) -> None:
-        """It stops, and comes back."""
+        """Crash the server and start it again."""
         self.crash(kept)
         self.start()
 
     def forget(self, index: int) -> None:
-        """It stops; its disk has lost the entries after ``index``, though they were durable, and knows that it did."""
+        """Simulate a detected loss of the durable entries after ``index``."""
         self.crash()
         del self.disk.entries_held[index - self.disk.base_index :]
         self.disk.committed = min(self.disk.committed, index)
         self.losses += 1
         self.doubts = True
 
-    # --- what is told to it, and what it says
+    # --- inputs and outputs
 
     def hear(self, message: Said) -> list[Said]:
-        """A message arrives; returns what the server says then."""
+        """Deliver a message and return the messages that the server sends in response."""
         self.member.receive(message)
         return self.say()
 
     def say(self) -> list[Said]:
-        """What it wants to send now."""
+        """Drain and return the outbox."""
         self.member.work()
         if self.syncs:
             self.sync()
@@ -116,38 +116,38 @@ class Server:
         return said
 
     def sync(self) -> None:
-        """What was written is durable."""
+        """Make all writes durable."""
         while self.member.needs_sync:
             self.disk.sync()
             self.member.synced()
 
     def propose(self, *commands: str) -> int:
-        """A client wants these; returns the index of the last."""
+        """Propose the commands and return the index of the last."""
         return [self.member.propose(command.encode()) for command in commands][-1]
 
     def change(self, *steps: MemberStep, transition: Transition = Transition.AUTO) -> int:
-        """An operator wants other members; without steps: to leave a joint configuration."""
+        """Propose a membership change; without steps, leave the joint configuration."""
         return self.member.change(Change(steps, transition))
 
     def read(self, name: str) -> None:
-        """A client wants to read; ``answers`` will have the name."""
+        """Start a read; ``name`` appears in ``answers`` when it can be served."""
         self.member.read(name.encode())
 
     @property
     def answers(self) -> list[str]:
-        """Reads that may be answered."""
+        """The names of the reads that can be served."""
         return [read.context.decode() for read in self.member.answers]
 
-    # --- how it is
+    # --- state
 
     @property
     def leads(self) -> bool:
-        """Whether it takes itself for the leader."""
+        """Whether the server believes it is the leader."""
         return self.core.role is Role.LEADER
 
     @property
     def terms(self) -> str:
-        """The log, as the paper draws it."""
+        """The log as a string of entry terms."""
         log = self.core.log
         return "".join([str(log.term(index)) for index in range(log.first_index, log.last_index + 1)])
 
@@ -176,7 +176,7 @@ class Server:
         self.disk.reset(snapshot.index, snapshot.term)
 
     def compact(self) -> None:
-        """A snapshot takes the place of all that is applied."""
+        """Replace the applied entries with a snapshot."""
         log = self.core.log
         index, term = log.applied, log.term(log.applied)
         assert term is not None
@@ -197,53 +197,53 @@ class Server:
 
 
 class Group:
-    """Some servers, and what they say to each other."""
+    """A set of servers and the network between them."""
 
     def __init__(self, logs: int | Sequence[str] = 3, term: int = 0, **settings: Any) -> None:
-        """Servers with these logs, or so many without entries; ``settings`` are those of ``Config``."""
+        """Create servers from their logs, or a number of empty ones; ``settings`` are passed to ``Config``."""
         logs = [""] * logs if isinstance(logs, int) else logs
         self.config = Config(**settings)
         self.begins = Configuration(tuple(range(1, len(logs) + 1)))
         self.servers = {id: Server(id, self.begins, self.config, log, term) for id, log in enumerate(logs, 1)}
         self.mail: list[Said] = []
-        """What is on its way, the oldest first."""
+        """The messages in flight, oldest first."""
         self.cut: set[tuple[int, int]] = set()
-        """From whom to whom nothing arrives."""
+        """The (sender, receiver) links that drop all messages."""
 
     def __getitem__(self, id: int) -> Server:
         return self.servers[id]
 
     def join(self, id: int) -> None:
-        """A new server stands ready, with an empty disk."""
+        """Start a new server with an empty disk."""
         self.servers[id] = Server(id, self.begins, self.config)
 
     @property
     def leaders(self) -> list[int]:
-        """Who takes itself for the leader."""
+        """The servers that believe they are the leader."""
         return [id for id, server in self.servers.items() if server.is_up and server.leads]
 
     # --- the network
 
     def cut_off(self, *ids: int) -> None:
-        """These servers and the others no longer hear each other."""
+        """Partition these servers from the others."""
         for id in ids:
             for other in self.servers:
                 if other not in ids:
                     self.cut |= {(id, other), (other, id)}
 
     def heal(self) -> None:
-        """Everybody hears everybody."""
+        """Remove all partitions."""
         self.cut.clear()
 
     def collect(self) -> list[Said]:
-        """Everything that is on its way, with what servers want to say now."""
+        """Drain the outboxes and return all messages in flight."""
         for server in self.servers.values():
             if server.is_up:
                 self.mail += server.say()
         return self.mail
 
     def deliver(self, kind: Any = object, to: int = 0) -> list[Said]:
-        """Let messages of a kind, or to a server, arrive; answers to them do not. Returns those that did."""
+        """Deliver and return the messages that match ``kind`` and ``to``, leaving their replies undelivered."""
         mail = self.collect()
         chosen = [message for message in mail if isinstance(message, kind) and to in (0, message.to)]
         self.mail = [message for message in mail if message not in chosen]
@@ -254,18 +254,18 @@ class Group:
         return chosen
 
     def lose(self, kind: Any = object, to: int = 0) -> None:
-        """Let them be lost."""
+        """Drop the messages that match ``kind`` and ``to``."""
         self.mail = [m for m in self.collect() if not (isinstance(m, kind) and to in (0, m.to))]
 
     def settle(self) -> None:
-        """Let everything arrive, and all answers, until nobody says anything."""
+        """Deliver messages and their replies until none are left."""
         while self.deliver():
             pass
 
     # --- time and elections
 
     def wait(self, ticks: int) -> None:
-        """Time passes for everybody."""
+        """Advance the clock of every server."""
         for _ in range(ticks):
             for server in self.servers.values():
                 if server.is_up:
@@ -273,9 +273,9 @@ class Group:
             self.settle()
 
     def elect(self, id: int, *, settle: bool = True) -> None:
-        """Whoever hears this server knows that the old leader is gone, and lets it lead.
+        """Elect server ``id``, after making the servers it can reach forget the old leader.
 
-        Without ``settle`` nobody has heard yet that it does.
+        Without ``settle``, the new leader's first messages stay undelivered.
         """
         for other, server in self.servers.items():
             if not {(id, other), (other, id)} & self.cut:
@@ -288,36 +288,33 @@ class Group:
 
 
 def leased_group() -> Group:
-    """Server 1 leads, and may answer reads for ten ticks after a majority has answered it."""
+    """Return a group led by server 1, with a lease of ten ticks."""
     group = Group(3, lease_reads=True, lease_ticks=10, election_ticks=15, heartbeat_ticks=5)
-    group.wait(15)  # who starts votes for nobody yet: it may have helped to a lease before
+    group.wait(15)  # a starting server refuses votes, since it may have granted a lease
     group.elect(1)
     return group
 
 
 def entries(log: str) -> tuple[Entry, ...]:
-    """The entries of a log that is written by their terms; equal ones where index and term are equal."""
+    """Build entries from a string of terms; entries with the same index and term are identical."""
     return tuple(
         Entry(index, int(term), EntryKind.COMMAND, f"{index} of {term}".encode()) for index, term in enumerate(log, 1)
     )
 
 
 def append(sender: int, to: int, term: int, log: str, after: int, committed: int = 0) -> AppendEntries:
-    """The message by which a leader with this log sends what comes ``after`` an index."""
+    """Build the AppendEntries that a leader with this log sends for the entries following ``after``."""
     previous_term = int(log[after - 1]) if after else 0
     return AppendEntries(sender, to, term, after, previous_term, committed, entries(log)[after:])
 
 
 def voter(id: int) -> MemberStep:
-    """It becomes a voter."""
     return MemberStep(Operation.ADD_VOTER, id)
 
 
 def learner(id: int) -> MemberStep:
-    """It becomes a learner."""
     return MemberStep(Operation.ADD_LEARNER, id)
 
 
 def removed(id: int) -> MemberStep:
-    """It goes."""
     return MemberStep(Operation.REMOVE, id)

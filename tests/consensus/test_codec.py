@@ -1,4 +1,4 @@
-"""Messages as bytes: whole on both sides, also between members of different versions."""
+"""Message encoding round-trips, including between members of different versions."""
 
 from contextlib import suppress
 from typing import Any
@@ -47,7 +47,7 @@ NUMBERS: dict[type, int] = {
     Ask: 20,
     Piece: 21,
 }
-"""How each kind begins: for ever, since members of other versions know it by that."""
+"""The type tag of each message. Tags must never change, since other versions rely on them."""
 
 INDEXES = st.integers(0, (1 << 64) - 1)
 MEMBERS = st.lists(st.integers(1, 9), unique=True).map(lambda members: tuple(sorted(members)))
@@ -79,7 +79,7 @@ def test_each_kind_keeps_its_number(message: Said) -> None:
 
 @given(MESSAGES)
 def test_an_older_member_is_told_what_it_understands(message: Said) -> None:
-    """New fields stand at the end: it is sent none of them, and the rest means the same."""
+    """The newer trailing fields are omitted, and the others keep their meaning."""
     newest = msgspec.msgpack.decode(encode(message, FORMAT))
     older = msgspec.msgpack.decode(encode(message, 1))
     assert older == newest[: len(older)]
@@ -90,7 +90,7 @@ def test_an_older_member_is_told_what_it_understands(message: Said) -> None:
 
 
 def test_what_an_older_member_does_not_say_has_a_harmless_default() -> None:
-    """It has lost nothing, trusts nobody, knows of no silence."""
+    """The defaults mean no data loss, no confirmed recovery and no quiescence."""
     assert decode(encode(Heartbeat(1, 2, 3, 4, 5, True, 6), 1)) == Heartbeat(1, 2, 3, 4, 5)
     assert decode(encode(HeartbeatReply(1, 2, 3, 4, 2), 1)) == HeartbeatReply(1, 2, 3, 4, 1)
     assert decode(encode(AppendReply(1, 2, 3, 4, True, 5, 6, 7), 1)) == AppendReply(1, 2, 3, 4, True, 5, 6)
@@ -104,7 +104,7 @@ def test_what_a_newer_member_adds_is_ignored(message: Said) -> None:
 
 @given(st.one_of(st.binary(max_size=40), st.tuples(MESSAGES, INDEXES, st.integers(0, 255))))
 def test_bytes_that_are_no_message_are_an_error_of_the_sender(data: Any) -> None:
-    """Whatever comes from the network: a message, or this error."""
+    """Any input either decodes to a message or raises this error."""
     if isinstance(data, tuple):
         message, place, byte = data
         changed = bytearray(encode(message))

@@ -1,4 +1,4 @@
-"""No member takes more than it can hold: whoever wants more is told to come again."""
+"""Backpressure: members bound their buffers and tell clients to retry."""
 
 from collections.abc import Sequence
 
@@ -12,7 +12,7 @@ from tests.consensus.cores import Group, Server, learner
 
 
 def propose_until_refused(server: Server, command: str = "x" * 10) -> int:
-    """How many commands are taken before one is not."""
+    """Return the number of proposals accepted before the first refusal."""
     for count in range(1_000):
         try:
             server.propose(command)
@@ -22,17 +22,17 @@ def propose_until_refused(server: Server, command: str = "x" * 10) -> int:
 
 
 def test_proposals_wait_for_others_to_be_committed() -> None:
-    """A leader without a majority would else fill its memory and its disk for nothing."""
+    """Otherwise a leader without a majority would fill its memory and disk."""
     group = Group(3, uncommitted_bytes=50)
     group.elect(1)
     assert propose_until_refused(group[1]) == 5
     group.settle()
-    assert group[2].applied == ["x" * 10] * 5  # what was refused never happens
+    assert group[2].applied == ["x" * 10] * 5  # refused proposals are never applied
     assert propose_until_refused(group[1]) == 5
 
 
 def test_a_change_of_the_members_that_was_refused_is_not_waited_for() -> None:
-    """It never gets into the log: the next one must not wait until it is applied."""
+    """The dropped change is not in the log, so it must not block the next one."""
     group = Group(3, uncommitted_bytes=50)
     group.elect(1)
     group.join(4)
@@ -46,7 +46,7 @@ def test_a_change_of_the_members_that_was_refused_is_not_waited_for() -> None:
 
 
 def test_clients_learn_that_they_may_come_again() -> None:
-    """By the code, too: drivers try again by themselves where it is that of a transient error."""
+    """The error has a transient code, which makes drivers retry automatically."""
     group = Group(3, uncommitted_bytes=50)
     group.elect(1)
     propose_until_refused(group[1])
@@ -57,7 +57,7 @@ def test_clients_learn_that_they_may_come_again() -> None:
 
 
 def test_a_proposal_that_is_larger_than_the_limit_is_taken_alone() -> None:
-    """Else its client would come again for ever."""
+    """Otherwise its client would retry forever."""
     group = Group(3, uncommitted_bytes=50)
     group.elect(1)
     assert propose_until_refused(group[1], "x" * 100) == 1
@@ -66,7 +66,7 @@ def test_a_proposal_that_is_larger_than_the_limit_is_taken_alone() -> None:
 
 
 def test_a_new_leader_begins_without_the_debts_of_the_old_one() -> None:
-    """Nobody knows how much of the log is committed; its own empty entry must fit in any case."""
+    """A new leader does not know how much is uncommitted, and its no-op entry must always fit."""
     group = Group(3, uncommitted_bytes=50)
     group.elect(1)
     group.cut_off(1)
@@ -79,7 +79,7 @@ def test_a_new_leader_begins_without_the_debts_of_the_old_one() -> None:
     ("settings", "count"), [({"window_messages": 3}, 3), ({"window_bytes": 3 * (10 + ENTRY_BYTES)}, 3)], ids=str
 )
 def test_a_slow_follower_is_sent_no_more_than_its_window(settings: dict[str, int], count: int) -> None:
-    """By messages, or by their bytes; the others are not kept back."""
+    """The window limits messages and bytes per follower, without slowing the other followers."""
     group = Group(3, **settings)
     group.elect(1)
     for _ in range(8):
@@ -94,7 +94,7 @@ def test_a_slow_follower_is_sent_no_more_than_its_window(settings: dict[str, int
 
 
 def test_committed_entries_are_applied_in_pieces() -> None:
-    """A long log is not read into memory at once, nor does it keep the state machine busy with all of it."""
+    """A long backlog is neither loaded into memory nor applied all at once."""
     sizes: list[int] = []
 
     class Watched(Server):

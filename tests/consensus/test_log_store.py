@@ -1,4 +1,4 @@
-"""A log in memory and one on a disk: after a crash both have what some moment since the last sync left."""
+"""After a crash, the in-memory and on-disk logs both recover a state from the last sync or later."""
 
 from collections.abc import Sequence
 from typing import Any, NamedTuple, TypeAlias
@@ -31,19 +31,19 @@ STEPS = st.lists(
     ),
     max_size=25,
 )
-"""Cuts and commits by how far they are below the end."""
+"""Truncations and commits are given as distances from the end of the log."""
 
 
 class State(NamedTuple):
-    """What a member finds after a restart."""
+    """The state recovered after a restart."""
 
     entries: tuple[tuple[int, int], ...] = ()
-    """Index and term."""
+    """The (index, term) of each entry."""
     vote: tuple[int, int] = (0, 0)
 
 
 class Script:
-    """Does steps to a store, and remembers each state that a crash may leave."""
+    """Applies steps to a store and records every state that a crash could leave."""
 
     def __init__(self, store: LogStore, sync: Any) -> None:
         self.store, self.sync = store, sync
@@ -53,7 +53,6 @@ class Script:
         self.term = 1
 
     def run(self, steps: Sequence[Step]) -> None:
-        """All of them."""
         for what, number in steps:
             getattr(self, f"_{what}")(number)
 
@@ -103,7 +102,7 @@ def test_a_crash_keeps_the_first_of_the_records_since_the_last_sync(steps: list[
 
 @given(STEPS, st.integers(0, 1_000))
 def test_a_log_on_a_disk_keeps_as_much(steps: list[Step], seed: int) -> None:
-    """``LogWriter`` knows nothing of consensus, and is such a store."""
+    """``LogWriter`` satisfies the ``LogStore`` contract without depending on consensus."""
     vfs = MemoryVfs(seed)
     writer = recover(vfs, "/db", GRAPH).writer
     script = Script(writer, writer.sync)
@@ -132,7 +131,7 @@ def test_the_newest_hard_state_counts_and_none_means_nothing() -> None:
 
 
 def test_a_snapshot_takes_the_place_of_entries() -> None:
-    """One from here stands for the oldest, one from elsewhere for all."""
+    """A local snapshot replaces a prefix of the log; an installed one replaces all of it."""
     store = MemoryLogStore()
     for term in (1, 1, 2, 2):
         store.append(b"", EMPTY, term=term)

@@ -1,4 +1,4 @@
-"""What a member does in which order: what the disk hears first, and what may be said before it has answered."""
+"""The order of a member's writes, and which messages may be sent before a sync."""
 
 import pytest
 
@@ -19,7 +19,7 @@ from tests.consensus.cores import Group, append, learner, leased_group, removed,
 
 
 class Noted(MemoryLogStore):
-    """A store that remembers what it was told."""
+    """A log store that records the calls it receives."""
 
     __slots__ = ("told",)
 
@@ -33,8 +33,7 @@ class Noted(MemoryLogStore):
 
 
 def test_the_disk_hears_of_a_term_before_its_entries_and_of_a_cut_before_what_replaces_it() -> None:
-    """Any first part of these records may survive a crash. Entries of a term that is not remembered could let the
-    member vote twice in it."""
+    """Any prefix of the records may survive a crash; entries without their term could allow a second vote."""
     server = Group(["1122", "", ""])[1]
     noted = Noted()
     noted.entries_held, noted.hard_state, noted.told = server.disk.entries_held, server.disk.hard_state, []
@@ -45,7 +44,7 @@ def test_the_disk_hears_of_a_term_before_its_entries_and_of_a_cut_before_what_re
 
 
 def test_promises_wait_for_the_disk_and_nothing_else_does() -> None:
-    """That the leader was heard needs no disk; that its entries are here does."""
+    """A heartbeat reply needs no sync, but acknowledging entries does."""
     group = Group(3)
     group.elect(1)
     server = group[2]
@@ -60,7 +59,7 @@ def test_promises_wait_for_the_disk_and_nothing_else_does() -> None:
 
 
 def test_a_sync_lets_out_only_the_promises_that_were_written_before_it() -> None:
-    """Several groups share the stream: one of them may have asked for the sync a moment too early."""
+    """Groups share the stream, so another group's sync may cover only part of this group's writes."""
     server = Group(3)[2]
     server.syncs = False
     server.hear(append(1, 2, 1, "1", 0))
@@ -73,7 +72,7 @@ def test_a_sync_lets_out_only_the_promises_that_were_written_before_it() -> None
 
 
 def test_a_commit_index_alone_needs_no_sync() -> None:
-    """It is known again after a restart as soon as a leader is heard."""
+    """After a restart, the member learns the commit index from the leader."""
     group = Group(3)
     group.elect(1)
     group[1].propose("a")
@@ -87,7 +86,7 @@ def test_a_commit_index_alone_needs_no_sync() -> None:
 
 
 def test_who_decides_by_the_state_must_lead_and_know_all_that_was_committed() -> None:
-    """Whether a name is free, say: a new leader may have it in its log, and not in its state."""
+    """A uniqueness check, for example, would miss a name that the new leader has logged but not applied."""
     group = Group(3)
     group.elect(1)
     group[1].member.check_leads()
@@ -106,7 +105,7 @@ def test_who_decides_by_the_state_must_lead_and_know_all_that_was_committed() ->
 
 
 def test_a_change_after_which_too_few_could_vote_is_refused() -> None:
-    """Two of four are gone. Without one of the others, the group would stand still; without one of the two, not."""
+    """Two of four voters are down. Removing a live one would lose the quorum; removing a dead one is safe."""
     group = Group(4, election_ticks=10)
     group.elect(1)
     group[3].crash()
@@ -122,7 +121,7 @@ def test_a_change_after_which_too_few_could_vote_is_refused() -> None:
 
 
 def test_who_has_a_change_of_the_members_in_its_log_knows_that_the_one_before_it_is_committed() -> None:
-    """After a restart, too: it could else win an election among members who were replaced twice since."""
+    """Otherwise a restarted member could win an election in a configuration two changes out of date."""
     server = Group(3)[2]
     changes = [Change((learner(4),)), Change((voter(4),))]
     entries = [Entry(index, 1, EntryKind.MEMBERSHIP, change.encode()) for index, change in enumerate(changes, 1)]
@@ -133,7 +132,7 @@ def test_who_has_a_change_of_the_members_in_its_log_knows_that_the_one_before_it
 
 
 def test_a_restart_breaks_no_lease() -> None:
-    """By its answer a follower has promised to vote for nobody for a while, and remembers nothing of it."""
+    """A heartbeat reply promises not to vote for a while, and that promise is not persisted."""
     group = leased_group()
     group.wait(10)
     follower = group[2]

@@ -1,4 +1,4 @@
-"""A request that comes several times happens once, whoever leads by then (dissertation 6.3)."""
+"""A retried request executes once, even across leader changes (dissertation 6.3)."""
 
 from typing import TypeAlias
 
@@ -10,14 +10,14 @@ from memoradb.consensus.sessions import Sessions, is_new
 from memoradb.core.errors import OutcomeUnknown
 
 Request: TypeAlias = tuple[int, int]
-"""Client and number."""
+"""A client id and a serial number."""
 
 LOGS = st.lists(st.tuples(st.integers(1, 3), st.integers(1, 5)), max_size=40)
-"""Requests as they may stand in a log: again, late and ahead of themselves."""
+"""Logs with duplicate, stale and premature requests."""
 
 
 def applied(log: list[Request], sessions: Sessions) -> list[Request]:
-    """What a state machine does."""
+    """Return the requests that a state machine would execute."""
     return [request for index, request in enumerate(log, 1) if sessions.apply(*request, index)]
 
 
@@ -31,7 +31,7 @@ def test_each_request_is_done_once_and_in_order(log: list[Request]) -> None:
 
 @given(LOGS, st.integers(0, 40))
 def test_a_snapshot_remembers_what_was_done(log: list[Request], at: int) -> None:
-    """Whoever begins with it does no more and no less than those who have read everything."""
+    """A replica restored from a snapshot executes the same requests as one that replays the whole log."""
     whole = Sessions()
     before = applied(log[:at], whole)
     restored = Sessions.decode(whole.encode())
@@ -44,7 +44,7 @@ def test_a_retry_is_answered_with_where_the_request_stands() -> None:
     sessions = Sessions()
     assert sessions.done(7, 1) is None
     assert sessions.apply(7, 1, 30)
-    assert not sessions.apply(7, 1, 31)  # it was in the log twice: two leaders took it
+    assert not sessions.apply(7, 1, 31)  # two leaders appended the same request
     assert sessions.done(7, 1) == 30
     assert sessions.done(7, 2) is None
 
@@ -57,7 +57,7 @@ def test_whoever_is_ahead_or_late_is_told_that_nothing_is_known(number: int) -> 
 
 
 def test_the_client_that_was_silent_for_longest_is_forgotten() -> None:
-    """And learns so: its next request is not taken for a new one, though nothing is known of it."""
+    """The evicted client's next request fails instead of being treated as new."""
     sessions = Sessions(limit=2)
     for index, (client, number) in enumerate([(1, 1), (2, 1), (1, 2), (3, 1)], 1):
         assert sessions.apply(client, number, index)
@@ -68,5 +68,5 @@ def test_the_client_that_was_silent_for_longest_is_forgotten() -> None:
 
 
 def test_who_does_not_know_whether_it_happened_must_not_just_try_again() -> None:
-    """Loops that repeat what failed (see ``core.retry``) would do it twice."""
+    """A retry loop (see ``core.retry``) could execute the request twice."""
     assert not OutcomeUnknown.retryable

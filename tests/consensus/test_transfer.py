@@ -1,4 +1,4 @@
-"""Large states are sent piece by piece, through a network that loses, repeats and reorders."""
+"""Chunked snapshot transfer over a network that drops, duplicates and reorders messages."""
 
 import random
 
@@ -44,7 +44,7 @@ def _small_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @given(st.integers(0, 1_000_000))
 def test_a_state_arrives_whole_however_its_pieces_do(seed: int) -> None:
-    """A piece is lost, comes twice, or after later ones; silence makes the receiver ask again."""
+    """Chunks are dropped, duplicated or reordered; the receiver repeats its request after a timeout."""
     choice = random.Random(seed)
     leader, follower = Parted(1, *PARTS), Parted(2)
     mail = follower.hear(InstallSnapshot(1, 2, 1, STATE))
@@ -53,7 +53,7 @@ def test_a_state_arrives_whole_however_its_pieces_do(seed: int) -> None:
             break
         if not mail:
             follower.member.tick()
-            mail += [message for message in follower.say() if isinstance(message, Ask)]  # and no requests for votes
+            mail += [message for message in follower.say() if isinstance(message, Ask)]  # ignore vote requests
             continue
         message = mail.pop(choice.randrange(len(mail)))
         if choice.random() < 0.2:
@@ -74,7 +74,7 @@ def test_parts_that_are_here_are_not_sent() -> None:
 
 
 def test_a_transfer_ends_where_the_sender_no_longer_has_the_part() -> None:
-    """A later snapshot has taken its place, which the leader sends by itself. What came is kept for it."""
+    """The leader sends the newer snapshot instead, and the downloaded parts are kept for reuse."""
     leader, follower = Parted(1), Parted(2, "a", "b")
     (ask,) = follower.hear(InstallSnapshot(1, 2, 1, STATE))
     (gone,) = leader.hear(ask)
@@ -92,7 +92,7 @@ def test_a_piece_that_was_not_asked_for_is_ignored() -> None:
 
 
 def test_a_long_transfer_is_not_taken_for_lost() -> None:
-    """While the follower asks for pieces the leader neither sends the snapshot again nor takes it for dead."""
+    """While the follower requests chunks, the leader neither resends the snapshot nor marks it inactive."""
     leader = Parted(1, *PARTS)
     leader.core.become_candidate()
     leader.core.become_leader()

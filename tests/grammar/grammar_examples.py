@@ -1,4 +1,4 @@
-"""The example files of the grammar: blocks between blank lines, a comment and a text each."""
+"""Read the grammar's example files: blank-line-separated blocks of a comment and a statement."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ EXAMPLES = Path(__file__).parents[2] / "grammar" / "examples"
 
 @dataclass(frozen=True)
 class Example:
-    """``comment`` without its slashes; ``text`` as it would be sent."""
+    """An example statement and its comment, without the comment markers."""
 
     file: str
     comment: str
@@ -18,7 +18,7 @@ class Example:
 
 
 def examples(pattern: str) -> list[Example]:
-    """Every block of the files that match; a block without a text is a heading."""
+    """Return the examples in the matching files; comment-only blocks are headings."""
     found = []
     for path in sorted(EXAMPLES.glob(pattern)):
         for block in path.read_text("utf-8").split("\n\n"):

@@ -1,4 +1,4 @@
-"""Each example of the grammar is accepted, or refused with the error that stands above it."""
+"""Each grammar example parses, or fails with the error given in its comment."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""AS OF: the graph as it was, in every kind of statement that reads, and clear errors for everything else."""
+"""AS OF works with every kind of read statement and gives clear errors otherwise."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ START = 1_749_983_400 * 10**9  # 2025-06-15T10:30:00Z
 
 @pytest.fixture(params=["memory", "disk"])
 def db(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Database]:
-    """Three transactions, an hour apart, and an hour since."""
+    """A database with three transactions an hour apart, the last one an hour ago."""
     clock = ManualClock(START)
     path = None if request.param == "memory" else tmp_path / "graph"
     with memoradb.open(path, clock=clock, durability="relaxed") as found:
@@ -285,13 +285,13 @@ def test_a_procedure_registered_anew_is_what_the_past_calls_too(db: Database) ->
         assert db.execute("AS OF TRANSACTION 1 CALL test.one() YIELD x RETURN x").value() == value
 
 
-# --- the law
+# --- invariants
 
 
 @settings(max_examples=25, deadline=None)
 @given(st.lists(st.tuples(st.integers(0, 4), st.integers(0, 5), st.integers(0, 99)), min_size=1, max_size=12))
 def test_every_transaction_can_be_read_again_as_it_was(steps: list[tuple[int, int, int]]) -> None:
-    """Write, look, remember; later each look as of its transaction gives the same."""
+    """Reading AS OF a transaction gives the result that was recorded just after it committed."""
     look = (
         "MATCH (n) OPTIONAL MATCH (n)-[r]->(m) "
         "RETURN n.id AS id, n.x AS x, labels(n) AS labels, r.w AS w, m.id AS m ORDER BY id, w, m"
@@ -314,7 +314,7 @@ def test_every_transaction_can_be_read_again_as_it_was(steps: list[tuple[int, in
 
 
 def test_what_was_true_at_a_moment_stays_so_while_others_write(tmp_path: Path) -> None:
-    """Commits get their time before they are on the disk: who asks meanwhile waits for them."""
+    """Commits are timestamped before they are durable, so a concurrent AS OF read must wait for them."""
     query = "AS OF $moment MATCH (x:X) RETURN count(*)"
     with memoradb.open(tmp_path / "db") as db:
         db.execute("CREATE (:First)")

@@ -36,12 +36,12 @@ def database() -> Iterator[memoradb.Database]:
 def refused(database: memoradb.Database, text: Any, parameters: dict[str, Any] | None = None) -> MemoraDBError:
     with pytest.raises(MemoraDBError) as caught:
         database.execute(text, parameters)
-    str(caught.value).encode()  # what it says can be shown and sent
+    str(caught.value).encode()  # the message is valid Unicode
     return caught.value
 
 
 def outcome(database: memoradb.Database, text: str) -> MemoraDBError | None:
-    """The error of a statement, None where it runs; nothing of it stays."""
+    """Run a statement without keeping its effects; return its error, or None."""
     transaction = database.begin()
     try:
         transaction.execute(text)

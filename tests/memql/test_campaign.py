@@ -1,7 +1,7 @@
-"""A campaign of broken texts: random token streams and mutated queries of the kit and the grammar's examples.
+"""Fuzz the engine with random token streams and with mutated TCK queries and grammar examples.
 
-Whatever the text, a statement answers or raises an error of the house, within its time. Seeded, so that a finding can
-be had again; ``MEMORADB_CAMPAIGN_SECONDS`` is its budget and ``MEMORADB_CAMPAIGN_SEED`` its seed.
+Every statement must return a result or raise a MemoraDB error within its time limit. ``MEMORADB_CAMPAIGN_SECONDS`` sets
+the time budget, and ``MEMORADB_CAMPAIGN_SEED`` makes a run reproducible.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ BUDGET_S = float(os.environ.get("MEMORADB_CAMPAIGN_SECONDS", "10"))
 SEED = int(os.environ.get("MEMORADB_CAMPAIGN_SEED", "1"))
 STATEMENT_MS = 500
 PATIENCE_S = 20.0
-"""Above the statement's own limit, for what happens between two looks at the clock on a busy machine."""
+"""Seconds before a statement counts as hung; exceeds its timeout to allow for a busy machine."""
 
 WORDS = (
     "MATCH OPTIONAL WHERE RETURN WITH UNWIND AS CREATE MERGE SET REMOVE DELETE DETACH FOREACH CALL YIELD UNION ALL "
@@ -45,7 +45,7 @@ class Campaign:
         self.seeds = [q.text for q in kit_queries()] + [x.text for x in examples("*.mql")]
 
     def text(self) -> str:
-        """One broken text."""
+        """Generate one malformed statement."""
         chance = self.random
         if chance.random() < 0.25:
             return " ".join(chance.choices(WORDS, k=chance.randint(1, 30)))

@@ -1,4 +1,4 @@
-"""Changesets told element by element, and the feed of them."""
+"""Per-element changes and the change feed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the language says when something is wrong, and when something is doubtful: every text is a golden file."""
+"""Check the text of errors and notifications against golden files."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def database() -> Iterator[memoradb.Database]:
 
 
 def error_of(database: memoradb.Database, case: Case) -> str:
-    """The error as a person reads it, and what a program reads of it."""
+    """Return the error's message and its machine-readable fields."""
     given = {name: GIVEN[name] for name in case.options.get("given", "").split(",") if name}
     transaction = database.begin()
     try:

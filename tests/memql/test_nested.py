@@ -1,4 +1,4 @@
-"""What procedures ask the database is a part of the statement that called them."""
+"""Statements issued by a procedure run as part of the calling statement."""
 
 import threading
 from contextlib import nullcontext
@@ -145,7 +145,7 @@ def test_a_procedure_of_one_database_may_use_another(db):
         assert (count(db), count(other)) == (0, 1)
 
 
-# --- who may write
+# --- access modes
 
 
 def test_a_procedure_that_writes_is_refused_before_it_runs_where_the_statement_may_only_read(db):
@@ -292,7 +292,7 @@ def test_what_the_calling_statement_holds_counts_for_its_procedures(db):
 
 
 def work(level):
-    """What a procedure does: ("add" or "fail", n), ("commit" or "roll back" or "call" or "call in vain", more work)."""
+    """Generate procedure steps: ("add" or "fail", n), or a commit, rollback or call with nested steps."""
     simple = st.tuples(st.sampled_from(["add", "fail"]), st.integers(0, 9))
     if not level:
         return st.lists(simple, max_size=3)
@@ -301,7 +301,7 @@ def work(level):
 
 
 def expected(steps):
-    """What is left of it, in order."""
+    """Return the values that should survive these steps, in order."""
     found = []
     for kind, of in steps:
         if kind == "add":

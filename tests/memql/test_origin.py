@@ -1,4 +1,4 @@
-"""Who asked for a transaction, and why, through every way to ask."""
+"""A transaction's origin (principal, tool and reason) is recorded through every entry point."""
 
 import pytest
 

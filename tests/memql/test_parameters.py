@@ -1,4 +1,4 @@
-"""Parameters: what a client may send, and what the engine sees of it."""
+"""Validation and conversion of client parameters."""
 
 from __future__ import annotations
 

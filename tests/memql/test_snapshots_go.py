@@ -1,4 +1,4 @@
-"""A statement lets go of its snapshot when it ends: not when the garbage collector comes by."""
+"""A statement releases its snapshot when it ends, without waiting for garbage collection."""
 
 import gc
 
@@ -7,7 +7,7 @@ import pytest
 import memoradb
 
 STATEMENTS = [
-    "MATCH (n:T) SET n.i = n.i + 1",  # so much changes that it is planned anew each time
+    "MATCH (n:T) SET n.i = n.i + 1",  # changes enough to be replanned on every run
     "MATCH (n:T {i: 5}) SET n.i = 5",
     "CREATE (:X {a: 1})",
     "MERGE (:X {a: $unique})",

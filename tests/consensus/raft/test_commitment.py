@@ -1,4 +1,4 @@
-"""When an entry stays for ever (paper 5.3 and 5.4; section 8)."""
+"""The commitment rules (paper 5.3 and 5.4; section 8)."""
 
 import pytest
 from hypothesis import given
@@ -55,7 +55,7 @@ def test_a_follower_commits_no_entry_that_the_leader_may_not_have() -> None:
 
 
 def figure_8() -> Group:
-    """(c): S1 leads in term 4. Its entry of term 2 is on a majority, and S5 has another one in its place."""
+    """Build Figure 8 (c): S1 leads term 4, its term-2 entry is on a majority, and S5 has a conflicting one."""
     group = Group(["12", "12", "1", "1", "13"], term=3, message_bytes=1, **PAPER)
     group.cut_off(5)
     group[1].core.campaign()
@@ -79,7 +79,7 @@ def test_an_entry_of_an_earlier_term_is_not_committed_by_counting() -> None:
     group[1].crash()
     group[2].crash()
     group.heal()
-    group[5].core.campaign()  # in vain: in term 4 the others have voted
+    group[5].core.campaign()  # fails: the others have already voted in term 4
     group.settle()
     group.elect(5)
     group[1].start()

@@ -1,4 +1,4 @@
-"""Elections, as the paper (5.1, 5.2, 5.4.1) and the dissertation (4.2.3, 6.2, 9.6) tell of them."""
+"""Leader election (paper 5.1, 5.2, 5.4.1; dissertation 4.2.3, 6.2, 9.6)."""
 
 import pytest
 from hypothesis import given
@@ -116,7 +116,7 @@ def test_a_split_vote_is_followed_by_another_election() -> None:
 
 
 def test_election_timeouts_are_chosen_from_an_interval() -> None:
-    """5.2: to prevent split votes election timeouts are chosen randomly, anew for each election."""
+    """5.2: to prevent split votes, election timeouts are chosen randomly for each election."""
     server = Group(3, election_ticks=10, **PAPER)[1]
     for chance, patience in ((0.0, 10), (0.5, 14), (1.0, 19)):
         server.chance = chance
@@ -125,7 +125,7 @@ def test_election_timeouts_are_chosen_from_an_interval() -> None:
 
 
 def test_a_server_can_be_asked_when_its_next_timeout_is() -> None:
-    """Whoever keeps the clock need not wake it before: the ticks may come all at once."""
+    """The caller can sleep until then and deliver all the ticks at once."""
     server = Group(3, election_ticks=10, **PAPER)[1]
     server.member.tick(server.core.ticks_left - 1)
     assert server.core.role is Role.FOLLOWER
@@ -262,7 +262,7 @@ def test_a_poll_changes_nothing() -> None:
 
 
 def test_who_comes_back_from_a_partition_disturbs_nobody() -> None:
-    """Dissertation 9.6: a partitioned server would else increase its term, and force the leader to step down."""
+    """Dissertation 9.6: a partitioned server would otherwise increase its term, and force the leader to step down."""
     group = Group(3, election_ticks=10)
     group.elect(1)
     group.cut_off(3)
@@ -292,4 +292,4 @@ def test_a_leader_without_a_majority_steps_down() -> None:
     group.cut_off(1, 2)
     group.wait(20)
     assert not group[1].leads
-    assert group[1].core.leader == 0  # so that clients ask somebody else
+    assert group[1].core.leader == 0  # so that clients try another server

@@ -1,7 +1,7 @@
-"""Members come and go while the group works (paper, section 6; dissertation 4).
+"""Online membership changes (paper, section 6; dissertation 4).
 
-A configuration counts from when its entry is applied, not from when it is in the log as in the paper: then nothing has
-to be taken back where the entry is lost, and one who has a change to apply does not campaign.
+Unlike in the paper, a configuration takes effect when its entry is applied, not when it is appended. A truncated entry
+therefore needs no undo, but a member with an unapplied change must not campaign.
 """
 
 from itertools import combinations
@@ -20,7 +20,7 @@ EXPLICIT = Transition.EXPLICIT
 
 
 def refusal(group: Group, *steps: MemberStep, **more: Transition) -> str:
-    """Why the leader does not make a change."""
+    """Return the reason why the leader refuses a change."""
     with pytest.raises(MembershipRefused) as refused:
         group[1].change(*steps, **more)
     return refused.value.reason
@@ -73,7 +73,7 @@ def test_a_learner_counts_for_nothing() -> None:
     group.join(4)
     group[1].change(learner(4))
     group.settle()
-    group.cut_off(2, 3)  # together with each other, and without the leader
+    group.cut_off(2, 3)  # connected to each other, but not to the leader
     group[1].propose("a")
     group.settle()
     assert (group[4].terms[-1], group[1].applied) == ("1", [])
@@ -98,7 +98,7 @@ def test_a_new_leader_changes_nothing_before_it_knows_what_is_committed() -> Non
     group = Group(4)
     group.elect(1)
     group[1].change(removed(4))
-    group.deliver(AppendEntries)  # all have it, and nobody knows of the others
+    group.deliver(AppendEntries)  # stored everywhere, but not yet known to be committed
     group[1].crash()
     group.elect(2, settle=False)
     with pytest.raises(MembershipRefused) as refused:
@@ -125,7 +125,7 @@ def test_a_leader_that_is_removed_steps_down() -> None:
 
 
 def test_a_removed_server_deposes_nobody() -> None:
-    """Dissertation 4.2.3: it hears no heartbeats any more, and would else start new elections for ever."""
+    """Dissertation 4.2.3: it hears no heartbeats any more, and would otherwise start new elections for ever."""
     group = Group(4, election_ticks=10, pre_vote=False)
     group.elect(1)
     group.cut_off(4)
@@ -150,7 +150,7 @@ def test_a_group_keeps_a_voter() -> None:
 
 
 def joint_group() -> Group:
-    """Servers 1, 2, 3 are being replaced by 1, 4, 5, and both configurations count."""
+    """Return a group in the joint configuration from 1, 2, 3 to 1, 4, 5."""
     group = Group(3)
     group.elect(1)
     for id in (4, 5):
@@ -237,7 +237,7 @@ def test_a_voter_that_becomes_a_learner_votes_until_the_end() -> None:
 
 
 def test_who_has_a_change_to_apply_does_not_campaign() -> None:
-    """A committed configuration counts already; by the one before it the server might win among the wrong ones."""
+    """Otherwise the server could win an election in an outdated configuration."""
     group = Group(3, apply_bytes=1)
     group.elect(1)
     group[1].propose("a")

@@ -1,4 +1,4 @@
-"""Groups that have nothing to say, and say nothing: no heartbeats, and no elections because there are none."""
+"""Quiescent groups send no heartbeats and hold no elections."""
 
 from memoradb.consensus.codec import decode, encode
 from memoradb.consensus.raft.core import NEVER
@@ -7,7 +7,7 @@ from tests.consensus.cores import Group
 
 
 def quiet_group(size: int = 3) -> Group:
-    """Server 1 leads, everybody has everything, and nobody counts time."""
+    """Return a quiescent group led by server 1."""
     group = Group(size, quiet_ticks=30)
     group.elect(1)
     group[1].propose("a")
@@ -36,7 +36,7 @@ def test_whoever_wants_something_wakes_everybody() -> None:
 
 
 def test_who_did_not_hear_that_it_may_sleep_wakes_the_others() -> None:
-    """The last heartbeat was lost: it asks for votes when it hears no more, and the leader is there at once."""
+    """A follower that missed the final heartbeat times out, and its vote request wakes the leader."""
     group = Group(3, quiet_ticks=30)
     group.elect(1)
     while not group[1].core.is_quiet:
@@ -52,7 +52,7 @@ def test_who_did_not_hear_that_it_may_sleep_wakes_the_others() -> None:
 
 
 def test_the_end_of_a_quiet_leader_must_be_told() -> None:
-    """Nobody notices by itself: whoever watches the machines wakes their groups, which then elect another."""
+    """The group cannot detect the failure itself; an external detector must wake it."""
     group = quiet_group()
     group[1].crash()
     group.wait(100)
@@ -77,7 +77,7 @@ def test_nobody_sleeps_while_somebody_is_behind() -> None:
 
 
 def test_a_group_with_an_older_member_never_falls_silent() -> None:
-    """It would take the silence for the leader's end: its answers do not say that they know better."""
+    """The older member would mistake quiescence for a leader failure."""
     group = Group(3, quiet_ticks=30)
     group.elect(1)
     for _ in range(100):
@@ -92,7 +92,7 @@ def test_a_group_with_an_older_member_never_falls_silent() -> None:
 
 
 def test_a_request_for_votes_wakes_a_quiet_follower() -> None:
-    """Its leader may be gone, but it still does not vote at once: first the leader has time to say that it is there."""
+    """The follower does not vote at once, so a live leader has time to send a heartbeat."""
     group = quiet_group()
     last, term = group[2].core.log.last_index, group[2].core.term
     assert group[2].hear(RequestVote(3, 2, term + 1, last, term, is_poll=True)) == []

@@ -5,7 +5,7 @@ from tests.consensus.cores import Group, leased_group
 
 
 def test_a_read_sees_what_was_acknowledged_before_it() -> None:
-    """Dissertation 6.4: it is answered once the state machine has come to the commit index of when it was asked."""
+    """Dissertation 6.4: a read is served once the commit index at its arrival has been applied."""
     group = Group(3)
     group.elect(1)
     group[1].propose("a")
@@ -33,7 +33,7 @@ def test_a_leader_asks_a_majority_whether_it_still_leads() -> None:
 
 
 def test_a_leader_that_was_replaced_answers_nothing() -> None:
-    """Section 8: a leader might else respond to a request with stale data, if it has been superseded."""
+    """Section 8: a leader might otherwise respond to a request with stale data, if it has been superseded."""
     group = Group(3)
     group.elect(1)
     group.cut_off(1)
@@ -54,7 +54,7 @@ def test_a_new_leader_answers_once_it_has_committed_in_its_term() -> None:
     group[1].propose("a")
     group.deliver(AppendEntries)
     group.deliver(AppendReply)
-    group.lose(AppendEntries)  # 1 has answered its client, and nobody else knows
+    group.lose(AppendEntries)  # only server 1 knows that the entry is committed
     group[1].crash()
     group.elect(2, settle=False)
     group[2].read("r")
@@ -98,7 +98,7 @@ def test_a_follower_asks_the_leader_and_answers_itself() -> None:
 
 
 def test_who_is_alone_need_not_ask() -> None:
-    """Its own vote is a majority."""
+    """A single voter is its own majority."""
     group = Group(1)
     group.elect(1)
     group[1].read("r")
@@ -135,7 +135,7 @@ def test_a_lease_ends() -> None:
 
 
 def test_nobody_is_made_to_campaign_against_a_lease() -> None:
-    """Two of three that hear their leader would else elect one of themselves, and the leader answer from its lease."""
+    """Otherwise the two followers could elect a new leader while the old one serves reads from its lease."""
     group = group_with_lease()
     for id in (2, 3):
         group[id].core.campaign()

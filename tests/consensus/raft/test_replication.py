@@ -1,4 +1,4 @@
-"""How the leader's log becomes everybody's (paper 5.3 and 5.5; dissertation 10.2)."""
+"""Log replication (paper 5.3 and 5.5; dissertation 10.2)."""
 
 import pytest
 from hypothesis import given
@@ -101,7 +101,7 @@ def test_the_same_entries_may_come_twice() -> None:
     server = Group(3)[1]
     message = append(2, 1, 1, "111", after=0, committed=2)
     assert server.hear(message) == [AppendReply(1, 2, 1, 3)]
-    assert server.hear(message) == [AppendReply(1, 2, 1, 2)]  # up to where it is committed, nothing else is asked
+    assert server.hear(message) == [AppendReply(1, 2, 1, 2)]  # acknowledges its commit index
     assert (server.terms, len(server.applied)) == ("111", 2)
 
 
@@ -176,7 +176,7 @@ def test_a_leader_writes_to_its_disk_while_others_write_to_theirs() -> None:
     group[1].propose("a")
     group.settle()
     assert (group[1].committed, group[1].disk.pending > 0) == (2, True)
-    assert group[1].applied == []  # what is applied is on the own disk, too
+    assert group[1].applied == []  # entries are applied only once they are durable locally
     group[1].sync()
     assert group[1].applied == ["a"]
 
@@ -204,8 +204,10 @@ def test_a_heartbeat_tells_nobody_of_entries_that_it_lacks() -> None:
 
 
 def test_late_answers_set_off_no_stream() -> None:
-    """A network that reorders and repeats lets a leader probe; what it was told before answers no probe. Were it
-    otherwise, each late answer would let all entries be sent again, and the answers to these even more."""
+    """Reordered and duplicated messages make the leader probe, and stale replies must not end the probe.
+
+    Otherwise each one would resend all entries, and the replies to those would multiply the traffic.
+    """
     group = Group(3, message_bytes=1)
     group.elect(1)
     group[1].propose(*"abcdefgh")
@@ -215,7 +217,7 @@ def test_late_answers_set_off_no_stream() -> None:
     assert len(sent) == 8
     group[1].hear(
         AppendReply(2, 1, 1, 5, rejected=True, hint_index=1, hint_term=1)
-    )  # it came before those that it needs
+    )  # arrived before the preceding entries
     assert group[1].core.progress[2].flow is Flow.PROBE
     for _ in range(3):
         assert not [message for message in group[1].hear(old) if message.to == 2]

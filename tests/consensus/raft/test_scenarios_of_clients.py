@@ -1,4 +1,4 @@
-"""What clients were promised, while leaders come and go: published failures of other databases."""
+"""Client guarantees across leader changes, based on published failures of other databases."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from tests.consensus.simulation import RUNS, ambush, fault, simulate
 
 
 def test_of_two_sides_of_a_partition_one_takes_writes_and_none_is_merged() -> None:
-    """Redis-Raft and Hazelcast let both go on, and then lost what one of them had acknowledged."""
+    """Redis-Raft and Hazelcast accepted writes on both sides, then lost one side's acknowledged writes."""
     group = Group(5)
     group.elect(1)
     group.cut_off(1, 2)
@@ -25,14 +25,14 @@ def test_of_two_sides_of_a_partition_one_takes_writes_and_none_is_merged() -> No
 
 
 def test_the_commit_index_of_a_running_server_never_sinks() -> None:
-    """PySyncObj's did when a later leader knew less: what was applied would be applied again."""
+    """PySyncObj lowered its commit index to that of a new leader, which would apply entries twice."""
     group = Group(3)
     group.elect(1)
     group[1].propose("a", "b")
     group.settle()
     committed = group[2].committed
     group.cut_off(1)
-    group[3].restart()  # it has the entries, and knows no longer that they are committed
+    group[3].restart()  # keeps the entries but loses its commit index
     assert group[3].committed < committed
     group.elect(3, settle=False)
     assert group[2].committed == committed
@@ -42,8 +42,7 @@ def test_the_commit_index_of_a_running_server_never_sinks() -> None:
 
 @pytest.mark.parametrize(("seed", "storage"), RUNS)
 def test_nothing_is_lost_or_done_twice_when_each_new_leader_falls(seed: int, storage: bool) -> None:
-    """Redis-Raft lost everything at a failover. Here clients whose answer is lost ask the next leader again, who may
-    have it from the one before."""
+    """Redis-Raft lost all data on failover. Here clients retry with a new leader that may have their request."""
     faults = [fault("ambush", 100 + 400 * i, 800, 1, 2, 3, level=ambush(Event.LEADS)) for i in range(6)]
     falls = [fault("crash", 350 + 400 * i, 60, i % 3 + 1, level=0.5) for i in range(6)]
     cluster = simulate(seed, *faults, *falls, length=3_000, storage=storage)
@@ -53,7 +52,7 @@ def test_nothing_is_lost_or_done_twice_when_each_new_leader_falls(seed: int, sto
 
 @pytest.mark.parametrize(("seed", "storage"), RUNS)
 def test_clients_get_answers_from_half_a_network(seed: int, storage: bool) -> None:
-    """Messages are lost, come twice, and late: no request may go round for ever, nor its answer be another's."""
+    """Despite lost, duplicated and delayed messages, every request ends and gets its own response."""
     faults = [
         fault("loss", 100, 1_500, level=0.9),
         fault("repetition", 100, 1_500, level=0.9),
@@ -64,7 +63,7 @@ def test_clients_get_answers_from_half_a_network(seed: int, storage: bool) -> No
 
 
 def test_a_member_that_is_alone_tells_its_clients_so() -> None:
-    """It neither answers from what it has nor keeps them waiting for ever: its leadership ends."""
+    """An isolated leader steps down instead of serving stale reads or blocking clients forever."""
     group = Group(3, election_ticks=10)
     group.elect(1)
     group.cut_off(1)

@@ -1,4 +1,4 @@
-"""Elections that have gone wrong in other systems, or nearly."""
+"""Election scenarios that have caused bugs or near misses in other systems."""
 
 import random
 
@@ -14,7 +14,7 @@ TIMEOUT = Config().election_ticks * 2
 
 
 def leads_soon(group: Group, timeouts: int = 10) -> bool:
-    """Whether there is one leader within so many timeouts, which everybody chooses anew."""
+    """Return whether a single leader emerges within ``timeouts`` randomised election timeouts."""
     choice = random.Random(1)
     for _ in range(timeouts):
         for server in group.servers.values():
@@ -27,7 +27,7 @@ def leads_soon(group: Group, timeouts: int = 10) -> bool:
 
 @pytest.mark.parametrize("size", [3, 5])
 def test_a_later_term_and_a_longer_log_on_different_servers_elect_somebody(size: int) -> None:
-    """Each refuses the other: one for the term, one for the log. The rest is away, so that both are needed."""
+    """The two reject each other, one for the term and one for the log, and both are needed for a majority."""
     longer = ["1111"] * (size // 2)
     group = Group([*longer, "11", *["1111"] * (size // 2)])
     late = group[size // 2 + 1]
@@ -39,7 +39,7 @@ def test_a_later_term_and_a_longer_log_on_different_servers_elect_somebody(size:
 
 
 def test_a_later_term_does_not_lock_a_server_out() -> None:
-    """Its leader's term is the earlier one, and with pre-votes it could never make the others notice."""
+    """The leader has a lower term, and pre-votes alone would never spread the higher one."""
     group = Group(3)
     group.elect(1)
     group.cut_off(3)
@@ -54,7 +54,7 @@ def test_a_later_term_does_not_lock_a_server_out() -> None:
 
 
 def test_a_later_term_during_a_change_of_members_elects_somebody() -> None:
-    """The same in a joint configuration: whoever has the longer log must win both majorities."""
+    """In a joint configuration, the server with the longer log must win both majorities."""
     group = Group(3)
     group.elect(1)
     group.join(4)
@@ -74,7 +74,7 @@ def test_a_later_term_during_a_change_of_members_elects_somebody() -> None:
 
 @pytest.mark.parametrize("older", [(3,), (2, 3), (1, 2)])
 def test_a_minority_returns_to_a_half_upgraded_group(older: tuple[int, ...]) -> None:
-    """Some do not ask before they stand for election: 3 comes back with a term that has grown for long."""
+    """Some servers lack Pre-Vote, so server 3 can return with an inflated term."""
     group = Group(3)
     for id in older:
         group[id].config = Config(pre_vote=False)
@@ -88,12 +88,12 @@ def test_a_minority_returns_to_a_half_upgraded_group(older: tuple[int, ...]) -> 
     term = group[group.leaders[0]].core.term
     group.wait(10 * TIMEOUT)
     assert len(group.leaders) == 1
-    assert group[group.leaders[0]].core.term == term  # and there it stays
+    assert group[group.leaders[0]].core.term == term  # the term stays stable
     assert [server.applied for server in group.servers.values()] == [["a"]] * 3
 
 
 def test_a_leader_that_hears_nobody_lets_another_lead() -> None:
-    """It is heard, and keeps all others from campaigning: it must notice by itself that nobody answers."""
+    """Its heartbeats still suppress elections, so the leader must step down when it gets no replies."""
     group = Group(3)
     group.elect(1)
     group.cut = {(2, 1), (3, 1)}
@@ -104,12 +104,12 @@ def test_a_leader_that_hears_nobody_lets_another_lead() -> None:
     group.settle()
     assert group[leader].applied == ["a"]
     term = group[leader].core.term
-    group.wait(10 * TIMEOUT)  # server 1 campaigns all the time, and nobody listens
+    group.wait(10 * TIMEOUT)  # server 1 keeps campaigning and is ignored
     assert (group.leaders, group[leader].core.term) == ([leader], term)
 
 
 def test_a_bridge_between_two_halves_does_not_change_the_leader_for_ever() -> None:
-    """1 and 2 hear only 3; 4 and 5, too: who has a majority keeps it."""
+    """Server 3 is the only link between 1, 2 and 4, 5; a leader with a majority stays in office."""
     group = Group(5)
     group.cut = {(a, b) for a in (1, 2, 4, 5) for b in (1, 2, 4, 5) if (a < 3) != (b < 3)}
     assert leads_soon(group, timeouts=3)
@@ -119,7 +119,7 @@ def test_a_bridge_between_two_halves_does_not_change_the_leader_for_ever() -> No
 
 
 def test_a_leader_that_slept_serves_nobody_from_its_buffers() -> None:
-    """It finds old answers, and requests of clients, before it hears of the leader that came after it."""
+    """A paused leader processes buffered replies and client requests before it learns of its successor."""
     group = Group(3)
     group.elect(1)
     group[1].propose("a")
@@ -134,7 +134,7 @@ def test_a_leader_that_slept_serves_nobody_from_its_buffers() -> None:
     group[2].propose("b")
     group.settle()
     group.heal()
-    group[1].read("r")  # the first that it does
+    group[1].read("r")  # its first action after the pause
     for message in buffered:
         group[1].hear(message)
     assert (group[1].applied, group[1].answers) == (["a"], [])
@@ -145,14 +145,14 @@ def test_a_leader_that_slept_serves_nobody_from_its_buffers() -> None:
 
 @pytest.mark.parametrize(("seed", "storage"), RUNS)
 def test_clients_notice_no_pause(seed: int, storage: bool) -> None:
-    """Each server in turn gets no processor for longer than an election takes, and then all that was sent to it."""
+    """Each server in turn is paused for longer than an election, then receives its backlog."""
     pauses = [fault("pause", 200 + 500 * i, 450, i % 3 + 1) for i in range(6)]
     cluster = simulate(seed, *pauses, length=3_500, storage=storage)
     assert cluster.marks["LEADS"] > 1
 
 
 def test_votes_of_an_earlier_election_do_not_count() -> None:
-    """They were on their way for long, and come twice."""
+    """The old votes are delayed and duplicated."""
     group = Group(5, **PAPER)
     group[1].core.campaign()
     group.deliver(RequestVote)
@@ -167,7 +167,7 @@ def test_votes_of_an_earlier_election_do_not_count() -> None:
 
 @pytest.mark.parametrize("survives", [True, False])
 def test_a_crash_between_vote_and_answer_gives_no_second_vote(survives: bool) -> None:
-    """Either the vote is on the disk, or nobody was told of it."""
+    """Either the vote is durable, or it was never sent."""
     server = Group(3, **PAPER)[3]
     server.syncs = False
     assert server.hear(RequestVote(1, 3, 1, 0, 0)) == []

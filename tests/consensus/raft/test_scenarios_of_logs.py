@@ -1,4 +1,4 @@
-"""What disks, late messages and snapshots can do to a log. Figure 8 is in ``test_commitment``."""
+"""Log safety under disk faults, stale messages and snapshots. Figure 8 is in ``test_commitment``."""
 
 import pytest
 
@@ -20,7 +20,7 @@ from tests.consensus.simulation import RUNS, fault, simulate
 
 @pytest.mark.parametrize("kept", range(5))
 def test_a_crash_between_cutting_and_appending_breaks_no_promise(kept: int) -> None:
-    """The new term, the cut and each new entry are records of their own: any number of them may survive."""
+    """The new term, the truncation and each new entry are separate records, and any prefix may survive."""
     group = Group(["1122", "1133", "1133"])
     follower = group[1]
     follower.syncs = False
@@ -36,7 +36,7 @@ def test_a_crash_between_cutting_and_appending_breaks_no_promise(kept: int) -> N
 
 @pytest.mark.parametrize(("seed", "storage"), RUNS)
 def test_machines_fall_while_they_replace_entries(seed: int, storage: bool) -> None:
-    """Leaders are cut off with what they have just appended; they fall when they find the conflict."""
+    """Leaders are partitioned with unreplicated entries, and crash when they detect the conflict."""
     faults = [
         item
         for i in range(6)
@@ -49,7 +49,7 @@ def test_machines_fall_while_they_replace_entries(seed: int, storage: bool) -> N
 
 
 def test_a_write_that_was_replaced_is_not_taken_for_its_successor() -> None:
-    """An entry of term 1 is on its way to the disk, is replaced by one of term 2, and that again by the first."""
+    """While a term-1 entry is being written, it is replaced by a term-2 entry and then restored."""
     server = Group(3)[1]
     server.syncs = False
     server.hear(append(2, 1, 1, "1", after=0))
@@ -58,7 +58,7 @@ def test_a_write_that_was_replaced_is_not_taken_for_its_successor() -> None:
     second = server.disk.appended
     server.hear(append(2, 1, 3, "1", after=0))
     for position in (first, second):
-        server.disk.durable = position  # so far, and not further
+        server.disk.durable = position  # durable only up to here
         server.member.synced()
         assert server.core.log.durable == 0
         assert not [m for m in server.member.outbox if isinstance(m, AppendReply) and m.term == 3]
@@ -68,7 +68,7 @@ def test_a_write_that_was_replaced_is_not_taken_for_its_successor() -> None:
 
 
 def test_an_acknowledgement_of_an_earlier_term_is_not_believed() -> None:
-    """It says nothing of what stands there now."""
+    """The entry at that index may have been replaced since."""
     group = Group(3, **PAPER)
     group.elect(1)
     group.cut_off(1)
@@ -81,13 +81,13 @@ def test_an_acknowledgement_of_an_earlier_term_is_not_believed() -> None:
 
 @pytest.mark.parametrize(("seed", "storage"), RUNS)
 def test_who_cannot_sync_stops_and_acknowledges_nothing(seed: int, storage: bool) -> None:
-    """Leader or follower: after a failed sync nobody knows what is durable, so that only a restart helps."""
+    """After a failed sync the durable state is unknown, so the server must restart, whatever its role."""
     failures = [fault("failing sync", 100 + 300 * i, 200, i % 3 + 1) for i in range(8)]
     assert simulate(seed, *failures, length=3_000, storage=storage).faults["failing sync"] == 8
 
 
 def test_a_disk_that_forgot_votes_for_nobody_until_it_has_everything_again() -> None:
-    """Else a committed entry is lost: 2 had promised it, and would now elect 3, who never had it."""
+    """Otherwise a committed entry is lost: server 2 acknowledged it, but would elect 3, which lacks it."""
     group = Group(3)
     group.elect(1)
     group.cut_off(3)
@@ -108,7 +108,7 @@ def test_a_disk_that_forgot_votes_for_nobody_until_it_has_everything_again() -> 
 
 
 def test_a_disk_that_forgot_in_a_later_term_finds_its_leader() -> None:
-    """It stands for no election, which would tell the others of its term: its answer to the leader must."""
+    """The server cannot campaign, so its reply to the leader must spread its term."""
     group = Group(3, **PAPER)
     group.elect(1)
     group[1].propose("a")
@@ -121,11 +121,11 @@ def test_a_disk_that_forgot_in_a_later_term_finds_its_leader() -> None:
     assert not group[3].core.doubts
 
 
-# --- late and doubled messages
+# --- delayed and duplicated messages
 
 
 def test_a_late_refusal_takes_nothing_back() -> None:
-    """The next entry to send stays above what is known to be there."""
+    """The next index stays above the match index."""
     group = Group(["1111", "1", "1111"])
     group[1].core.campaign()
     refusals: list[AppendReply] = []
@@ -139,7 +139,7 @@ def test_a_late_refusal_takes_nothing_back() -> None:
 
 
 def test_a_heartbeat_lets_a_probe_go_on() -> None:
-    """One message at a time, and that one is lost: whoever answers a heartbeat is sent another."""
+    """If the only outstanding probe is lost, a heartbeat reply triggers another."""
     group = Group(3)
     group.elect(1)
     group[1].core.unreachable(2)
@@ -157,7 +157,7 @@ def test_a_heartbeat_lets_a_probe_go_on() -> None:
 
 
 def test_a_network_that_repeats_and_reorders_changes_nothing() -> None:
-    """Every message comes again, behind all those that followed it."""
+    """Every message is delivered a second time, after all later ones."""
     group = Group(3)
     group.elect(1)
     said = list(group.mail)
@@ -175,7 +175,7 @@ def test_a_network_that_repeats_and_reorders_changes_nothing() -> None:
 
 
 def test_a_probe_below_the_beginning_of_the_log_ends_in_a_snapshot() -> None:
-    """The logs part before what the leader still has: no entry of it could be compared."""
+    """The logs diverge before the leader's first retained entry."""
     group = Group(["1133", "122", "1133"], term=3)
     group.cut_off(2)
     group.elect(1)
@@ -234,7 +234,7 @@ def test_a_crash_while_a_snapshot_is_taken_leaves_one_state_or_the_other(kept: i
 
 @pytest.mark.parametrize(("seed", "storage"), RUNS)
 def test_machines_fall_while_they_take_snapshots(seed: int, storage: bool) -> None:
-    """Logs are so short that whoever was away needs a snapshot, and falls when it has one."""
+    """Logs are kept short, so a returning server needs a snapshot; it crashes on installing it."""
     faults = [
         item
         for i in range(4)

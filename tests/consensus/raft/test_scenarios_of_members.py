@@ -1,4 +1,4 @@
-"""Changes of the members that meet crashes, partitions and each other."""
+"""Membership changes combined with crashes, partitions and other changes."""
 
 import pytest
 
@@ -17,8 +17,11 @@ GRAPH = "6d656d6f-7261-4000-8000-000000000001"
 
 
 def test_changes_of_two_leaders_do_not_overlap() -> None:
-    """The bug in the dissertation's first algorithm: one leader adds a server, the next one, which knows nothing of
-    it, removes another, and then both configurations have a majority that does not meet the other's."""
+    """Reproduce the bug in the dissertation's original algorithm.
+
+    One leader adds a server and the next, unaware of that, removes another. The two resulting configurations have
+    disjoint majorities.
+    """
     group = Group(4)
     group.elect(1)
     group.join(5)
@@ -26,7 +29,7 @@ def test_changes_of_two_leaders_do_not_overlap() -> None:
     group.settle()
     group.cut_off(1, 5)
     group[1].change(voter(5))
-    group.settle()  # 5 has it, and nobody else
+    group.settle()  # only server 5 receives the change
     group.elect(2)
     group[2].change(removed(1))
     group.settle()
@@ -34,7 +37,7 @@ def test_changes_of_two_leaders_do_not_overlap() -> None:
     group.settle()
     assert group[2].core.configuration.voters == (2, 3, 4)
     group.heal()
-    group.cut_off(3, 4)  # 1 and 5, with 2: three of five, were the change of 1 ever to count
+    group.cut_off(3, 4)  # 1, 2 and 5 would be a majority if server 1's change took effect
     for _ in range(3):
         group[1].core.campaign()
         group[5].core.campaign()
@@ -46,7 +49,7 @@ def test_changes_of_two_leaders_do_not_overlap() -> None:
 
 
 def joint_group(transition: Transition) -> Group:
-    """1, 2, 3 are to become 1, 4, 5, and the joint configuration is committed."""
+    """Return a group with a committed joint configuration from 1, 2, 3 to 1, 4, 5."""
     group = Group(3)
     group.elect(1)
     for id in (4, 5):
@@ -59,7 +62,7 @@ def joint_group(transition: Transition) -> Group:
 
 @pytest.mark.parametrize("tried", [False, True])
 def test_the_next_leader_ends_what_a_joint_configuration_began(tried: bool) -> None:
-    """The first one falls before it could leave it, or has tried and was not heard."""
+    """The first leader crashes before it proposes, or before it replicates, the final configuration."""
     group = joint_group(Transition.IMPLICIT)
     group.deliver(AppendEntries)
     if tried:
@@ -75,19 +78,19 @@ def test_the_next_leader_ends_what_a_joint_configuration_began(tried: bool) -> N
 
 
 def test_a_joint_configuration_is_left_although_a_transfer_came_between() -> None:
-    """While a leader hands over it takes nothing, not even from itself: it must try again."""
+    """During a transfer the leader drops even its own proposals, so it must retry."""
     group = joint_group(Transition.IMPLICIT)
     group.deliver(AppendEntries)
     group[1].core.transfer(2)
     group.cut_off(2)
     group.settle()
     assert group[1].core.configuration.is_joint
-    group.wait(40)  # nobody writes anything
+    group.wait(40)  # no client writes
     assert (group.leaders, group[1].core.configuration) == ([1], Configuration((1, 4, 5)))
 
 
 def test_a_majority_can_be_removed_at_once() -> None:
-    """They may stop as soon as the new configuration is there: nobody asks them any more."""
+    """The removed servers may shut down as soon as the new configuration is in effect."""
     group = Group(5)
     group.elect(1)
     group[1].change(removed(3), removed(4), removed(5))
@@ -100,7 +103,7 @@ def test_a_majority_can_be_removed_at_once() -> None:
 
 
 def test_a_majority_that_is_gone_cannot_be_removed() -> None:
-    """The old configuration must agree, too: else both sides of a partition could remove each other."""
+    """The old majority must agree too, or the two sides of a partition could remove each other."""
     group = Group(5)
     group.elect(1)
     for id in (3, 4, 5):
@@ -128,7 +131,7 @@ def test_a_learner_votes_when_it_was_promoted_without_its_knowledge() -> None:
 
 
 def test_a_wiped_disk_does_not_come_back_under_its_old_number() -> None:
-    """Nobody knows what it had promised: a new member takes its place, as a learner first."""
+    """Its votes and acknowledgements are lost, so it must rejoin as a learner with a new id."""
     begins = Configuration((1, 2, 3))
     with pytest.raises(ForeignDirectory):
         Replica(MemoryVfs(), "/db", 2, Config(), ManualClock(), lambda _: 0, GRAPH)
@@ -143,7 +146,7 @@ def test_lost_disks_are_replaced_while_clients_write(seed: int, storage: bool) -
 
 @pytest.mark.parametrize(("seed", "storage"), RUNS)
 def test_a_partition_in_the_middle_of_a_change_loses_nothing(seed: int, storage: bool) -> None:
-    """RethinkDB 2.2 lost writes so: members change while those that do and those that do not are apart."""
+    """RethinkDB 2.2 lost writes when a partition coincided with a membership change."""
     faults = [
         item
         for i in range(4)
@@ -158,7 +161,7 @@ def test_a_partition_in_the_middle_of_a_change_loses_nothing(seed: int, storage:
 
 @pytest.mark.parametrize(("seed", "storage"), RUNS)
 def test_machines_fall_while_members_change(seed: int, storage: bool) -> None:
-    """Dqlite lost writes so, and took wrong snapshots: whoever has a new configuration or a snapshot falls at once."""
+    """Dqlite lost writes and took wrong snapshots when servers crashed after a reconfiguration or snapshot."""
     faults = [
         item
         for i in range(4)
@@ -173,14 +176,14 @@ def test_machines_fall_while_members_change(seed: int, storage: bool) -> None:
 
 
 def test_a_candidate_that_learns_of_its_removal_does_not_lead() -> None:
-    """Who refuses it a vote tells it what is committed: that it is no member. Another vote is still on its way."""
+    """A denied vote reveals that the candidate's removal is committed, while another vote is in flight."""
     group = Group(4, pre_vote=False, check_quorum=False)
     group.elect(1)
     group[1].change(removed(4))
     group.deliver(AppendEntries, to=4)  # it has the change, and does not know that it is committed
     group.cut_off(4)
     group.settle()
-    group[1].propose("a")  # only it has this one, and so refuses its vote
+    group[1].propose("a")  # server 1 now has the longer log, so it denies its vote
     group[4].core.campaign()
     (request,) = [message for message in group[4].say() if message.to == 1]
     (refusal,) = [message for message in group[1].hear(request) if message.to == 4]
@@ -192,7 +195,7 @@ def test_a_candidate_that_learns_of_its_removal_does_not_lead() -> None:
 
 
 def test_a_leader_whom_a_member_does_not_know_hears_of_its_later_term() -> None:
-    """It campaigned long among members who are gone, and would else follow nobody of an earlier term for ever."""
+    """The member inflated its term campaigning among removed servers, and would reject the leader forever."""
     server = Group(3, term=5, pre_vote=False, check_quorum=False)[3]
     (reply,) = server.hear(Heartbeat(4, 3, 2, 0, 1))
     assert isinstance(reply, AppendReply)

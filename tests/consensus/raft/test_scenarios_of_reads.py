@@ -1,4 +1,4 @@
-"""Reads that could miss something: late answers, wrong clocks, restarts."""
+"""Possible causes of stale reads: delayed replies, clock drift and restarts."""
 
 import pytest
 from hypothesis import example, given
@@ -11,7 +11,7 @@ from tests.consensus.simulation import RUNS, fault, simulate
 
 
 def test_two_reads_of_one_name_wait_for_a_round_each() -> None:
-    """A client asks again, by the same name: what confirmed the first round says nothing of the second."""
+    """A client reuses its read context; replies to the first round must not confirm the second read."""
     group = Group(3)
     group.elect(1)
     group[1].read("r")
@@ -24,7 +24,7 @@ def test_two_reads_of_one_name_wait_for_a_round_each() -> None:
 
 
 def test_an_answer_for_a_follower_that_was_lost_is_never_given() -> None:
-    """Its client asks again: no later answer may pass for it."""
+    """The client retries; a later reply must not be taken for the lost one."""
     group = Group(3)
     group.elect(1)
     group[3].read("r")
@@ -38,11 +38,10 @@ def test_an_answer_for_a_follower_that_was_lost_is_never_given() -> None:
 
 
 def stale_answers(pace: float, ticks_before: int) -> int:
-    """A leader with leases is cut off, and reads all the time, while the others' clocks are faster by ``pace``:
-    how often it answers after they have committed something else."""
+    """Count the stale lease reads of a partitioned leader when the other clocks run ``pace`` times as fast."""
     group = leased_group()
     for server in group.servers.values():
-        server.core.patience = server.core.config.election_ticks  # nobody waits for longer than it must
+        server.core.patience = server.core.config.election_ticks  # worst case: the minimum timeout
         server.chance = 0.0
     group.wait(ticks_before)
     group.cut_off(1)
@@ -59,7 +58,7 @@ def stale_answers(pace: float, ticks_before: int) -> int:
         group[1].read(str(tick))
         if group[1].committed < max(group[2].committed, group[3].committed):
             stale += len(group[1].answers) - before
-    assert group[1].answers  # the lease was good for something
+    assert group[1].answers  # some reads did use the lease
     assert len(group.leaders) == 1
     return stale
 
@@ -67,12 +66,12 @@ def stale_answers(pace: float, ticks_before: int) -> int:
 @given(st.floats(0.5, 1.45), st.integers(5, 20))
 @example(1.45, 9)
 def test_leases_end_in_time_where_clocks_differ_by_less_than_is_allowed(pace: float, ticks_before: int) -> None:
-    """Ten ticks of the leader must be less than fifteen of whoever could elect another."""
+    """Ten ticks of the leader's clock must be shorter than fifteen ticks of any voter's clock."""
     assert stale_answers(pace, ticks_before) == 0
 
 
 def test_leases_are_wrong_where_clocks_differ_by_more() -> None:
-    """This is why they are off unless somebody vouches for the clocks, and that the test above can see it."""
+    """This is why leases are off by default. It also shows that the test above can detect stale reads."""
     assert any(stale_answers(3.0, ticks_before) for ticks_before in range(5, 10))
 
 
@@ -85,7 +84,7 @@ def test_wrong_clocks_disturb_no_read_without_leases(seed: int, storage: bool) -
 
 @pytest.mark.parametrize(("seed", "storage"), RUNS)
 def test_leases_hold_while_leaders_sleep_and_hand_over(seed: int, storage: bool) -> None:
-    """Who wakes up must first look at its clock; and who was asked to lead may do so while the lease still runs."""
+    """A paused leader must check its clock on waking, and a transfer target may be elected during the lease."""
     config = Config(lease_reads=True, lease_ticks=7)
     drifts = [fault("drift", 100, 2_800, id, level=level) for id, level in ((1, 0.0), (2, 1.0))]
     pauses = [fault("pause", 200 + 400 * i, 250, i % 3 + 1) for i in range(6)]
@@ -95,7 +94,7 @@ def test_leases_hold_while_leaders_sleep_and_hand_over(seed: int, storage: bool)
 
 
 def test_a_read_sees_nothing_that_may_be_undone() -> None:
-    """VoltDB 6.3 read what no majority had: an entry in the leader's log is no part of the state yet."""
+    """VoltDB 6.3 allowed dirty reads. An uncommitted entry in the leader's log must not be visible."""
     group = Group(3)
     group.elect(1)
     group[1].propose("a")
@@ -106,7 +105,7 @@ def test_a_read_sees_nothing_that_may_be_undone() -> None:
 
 
 def test_a_restarted_server_answers_when_it_has_applied_everything_again() -> None:
-    """It knows no longer how far it had come: the state is made anew from snapshot and log."""
+    """The applied index is volatile, so the state is rebuilt from the snapshot and the log."""
     group = Group(3)
     group.elect(1)
     group[1].propose("a")

@@ -1,4 +1,4 @@
-"""What operators and hosts can choose or tell, and what follows from it."""
+"""The effects of configuration options and of reports from the host."""
 
 from typing import Any
 
@@ -38,7 +38,7 @@ def test_what_is_safe_is_the_default() -> None:
 
 
 def test_a_follower_names_the_leader_and_passes_nothing_on() -> None:
-    """Who passes a request on cannot tell whether it happened; the client itself can ask the leader again."""
+    """A forwarding follower cannot know the outcome, so the client should contact the leader itself."""
     group = Group(3)
     with pytest.raises(NotLeader) as refused:
         group[2].propose("a")
@@ -53,14 +53,14 @@ def test_a_follower_names_the_leader_and_passes_nothing_on() -> None:
 def test_a_follower_passes_proposals_on_if_told_to() -> None:
     group = Group(3, forward_proposals=True)
     group.elect(1)
-    assert group[2].propose("a") == 0  # nobody knows yet where it will stand
+    assert group[2].propose("a") == 0  # a forwarded proposal has no index yet
     assert [type(message) for message in group.deliver()] == [Proposal]
     group.settle()
     assert group[2].applied == ["a"]
 
 
 def test_who_knows_that_the_leader_is_gone_need_not_wait_for_the_timeout() -> None:
-    """A follower that still hears a leader would vote for nobody."""
+    """A follower that believes its leader is alive would refuse to vote."""
     group = Group(3)
     group.elect(1)
     group[1].crash()
@@ -74,7 +74,7 @@ def test_who_knows_that_the_leader_is_gone_need_not_wait_for_the_timeout() -> No
 
 
 def test_a_leader_learns_that_what_it_sent_was_lost() -> None:
-    """The network can tell sooner than a missing answer: one message at a time until the follower is back."""
+    """The transport can report a failure early; the leader then probes until the follower responds."""
     group = Group(3)
     group.elect(1)
     progress = group[1].core.progress[3]
@@ -98,8 +98,7 @@ def test_a_removed_leader_steps_down_unless_told_otherwise(steps_down: bool) -> 
 
 
 def test_entries_that_are_not_durable_are_applied_only_if_the_host_orders_both() -> None:
-    """Others have them: they are committed. A host that applied them first would lose them at a crash, and keep their
-    effects."""
+    """A host that applied a committed entry before writing it could keep its effects but lose it in a crash."""
     for applies, count in ((False, 0), (True, 1)):
         log = RaftLog(Group(1)[1], applies_unwritten=applies)
         log.append(entries("1"))
@@ -117,7 +116,7 @@ def test_of_a_change_that_is_made_twice_the_second_is_none() -> None:
 
 
 def test_a_vote_from_a_stranger_does_not_count() -> None:
-    """It may have been a member once."""
+    """The sender may be a former member."""
     group = Group(3, pre_vote=False)
     group[1].core.campaign()
     group.lose()

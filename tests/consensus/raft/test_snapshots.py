@@ -1,4 +1,4 @@
-"""Snapshots in the place of the log (paper, section 7; dissertation 5)."""
+"""Log compaction and snapshots (paper, section 7; dissertation 5)."""
 
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.consensus.raft.messages import AppendEntries, AppendReply, InstallSnapshot, Snapshot
@@ -62,7 +62,7 @@ def test_a_snapshot_of_a_prefix_leaves_what_follows() -> None:
 
 
 def test_an_old_snapshot_takes_nothing_back() -> None:
-    """Section 7: it may come by retransmission, or by mistake."""
+    """Section 7: an old snapshot may arrive by retransmission or by mistake."""
     follower = Group(3)[1]
     follower.hear(append(2, 1, 1, "1111", after=0, committed=4))
     applied = list(follower.applied)
@@ -96,7 +96,7 @@ def test_a_server_restarts_from_its_snapshot() -> None:
 
 
 def test_a_snapshot_that_is_lost_is_sent_again() -> None:
-    """5.3 for snapshots: the leader does not know what became of it, and takes it for lost after some time."""
+    """5.3 applied to snapshots: without a response, the leader times out and retries."""
     group = group_with_snapshot()
     while not any(isinstance(message, InstallSnapshot) for message in group.collect()):
         group[1].member.tick()
@@ -107,7 +107,7 @@ def test_a_snapshot_that_is_lost_is_sent_again() -> None:
 
 
 def test_nothing_else_is_sent_while_a_snapshot_is_on_its_way() -> None:
-    """Dissertation 5: what comes after it is of no use before it, and it may take long."""
+    """Dissertation 5: later entries are useless until the snapshot is installed, which may take a long time."""
     group = group_with_snapshot()
     while not any(isinstance(message, InstallSnapshot) for message in group.collect()):
         group[1].member.tick()

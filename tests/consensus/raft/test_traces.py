@@ -1,7 +1,7 @@
-"""What etcd expects of its Raft library, replayed against our core: every message, vote and commit, in order.
+"""Replay etcd's Raft test traces against our core, comparing every message, vote and commit in order.
 
-The files are read from the folder in ``RAFT_TRACES``, or from beside this checkout. Each is compared twice: without the
-lines that are logged on the way (the protocol), and with them (every byte).
+The files are read from the folder in ``RAFT_TRACES``, or from beside this checkout. Each is compared twice: without log
+lines, to check the protocol, and with them, byte for byte.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""A leader hands over (dissertation 3.10)."""
+"""Leadership transfer (dissertation 3.10)."""
 
 import pytest
 

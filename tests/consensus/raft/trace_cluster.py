@@ -1,4 +1,4 @@
-"""A cluster that does what the commands of a trace file say, one step at a time, and tells everything that it does."""
+"""A cluster that executes the commands of a trace file step by step and prints what happens."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from tests.consensus.raft import trace_wording as wording
 from tests.consensus.raft.trace_files import Directive
 
 DROPPED = "raft proposal dropped"
-"""What is said of every proposal that is not taken."""
+"""The message printed for any dropped proposal."""
 
 
 @dataclass(frozen=True)
 class Done:
-    """What a thread of a member answers: it has written, or applied."""
+    """A completion notice from a member's append or apply thread."""
 
     to: int
     work: Write | Sequence[Entry]
@@ -38,7 +38,7 @@ class Done:
 
 
 class Store:
-    """A disk that keeps what it is given."""
+    """An in-memory log store."""
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.base = snapshot.index
@@ -69,7 +69,7 @@ class Store:
 
 @dataclass
 class Node:
-    """One member with its disk, and the work that its threads have not begun."""
+    """A member with its store and the work queued for its threads."""
 
     core: RaftCore
     store: Store
@@ -89,7 +89,7 @@ class TraceCluster:
         self._indent = ""
 
     def run(self, directive: Directive) -> str:
-        """What the command prints."""
+        """Execute a command and return its output."""
         self._output = []
         error = ""
         try:
@@ -100,7 +100,7 @@ class TraceCluster:
             return error or "ok"
         return "\n".join([*self._output, *([error] if error else [])]) or "ok"
 
-    # --- telling
+    # --- output
 
     @property
     def _is_quiet(self) -> bool:
@@ -226,7 +226,7 @@ class TraceCluster:
         self.messages.append(message)
         self.say(*wording.message(message))
 
-    # --- looking
+    # --- inspection
 
     def do_log_level(self, directive: Directive) -> None:
         self.level = wording.LEVELS.index(directive.arguments[0][0].upper())
@@ -249,7 +249,7 @@ class TraceCluster:
         for member, progress in sorted(core.progress.items()):
             self.say(f"{member}: {wording.progress(progress, is_learner=member in core.configuration.learners)}")
 
-    # --- what is ready
+    # --- Ready processing
 
     def _each(self, directive: Directive, title: str, work: str) -> None:
         members = directive.numbers
@@ -412,7 +412,7 @@ class TraceCluster:
         self.level = level
 
     def _settle(self, members: list[int]) -> bool:
-        """One round; whether anything happened."""
+        """Run one round of processing; return whether anything happened."""
         busy = False
         for id in members:
             if self.nodes[id].core.is_ready:
@@ -435,7 +435,7 @@ class TraceCluster:
 
 
 def answers(id: int, write: Write) -> list[Message | Done]:
-    """What a member that writes in a thread hears of it: the replies, then that it is done, if that says anything."""
+    """Return the responses to an asynchronous write: its replies, then a completion notice if needed."""
     done = [Done(id, write)] if write.last is not None or write.snapshot is not None else []
     return [*write.replies, *done]
 
@@ -453,13 +453,13 @@ def is_local(message: Message | Done) -> bool:
 
 
 def with_responses(lines: list[str], responses: list[str]) -> list[str]:
-    """A message to a thread, and what it will answer."""
+    """Format a message to a storage thread together with its responses."""
     if not responses:
         return lines
     return [*lines[:-1], lines[-1] + " Responses:[", *("  " + line for line in responses), "]"]
 
 
 def member_steps(text: str) -> tuple[MemberStep, ...]:
-    """``v1 l2 r3``: a voter, a learner, one who goes."""
+    """Parse steps such as ``v1 l2 r3``: add a voter, add a learner, remove a member."""
     kinds = {"v": Operation.ADD_VOTER, "l": Operation.ADD_LEARNER, "r": Operation.REMOVE, "u": Operation.UPDATE}
     return tuple(MemberStep(kinds[word[0]], int(word[1:])) for word in text.split())

@@ -1,4 +1,4 @@
-"""Reads trace files: a command, its input, and what it must print (the format of CockroachDB's datadriven)."""
+"""Parse trace files in CockroachDB's datadriven format: commands with input and expected output."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _ARGUMENT = re.compile(r"([^\s=]+)(?:=(\([^)]*\)|\S+))?")
 
 @dataclass(frozen=True)
 class Directive:
-    """One command: its arguments in order, each a name and values; input lines; what it must print."""
+    """A command with its ordered (name, values) arguments, input lines and expected output."""
 
     line: int
     command: str
@@ -50,7 +50,7 @@ def directives(path: Path) -> Iterator[Directive]:
             at += 1
         at += 1
         expected: list[str] = []
-        if at < len(lines) and lines[at] == "----":  # what it prints has empty lines
+        if at < len(lines) and lines[at] == "----":  # the expected output contains blank lines
             at += 1
             while lines[at : at + 2] != ["----", "----"]:
                 expected.append(lines[at])

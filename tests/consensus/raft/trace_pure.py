@@ -1,4 +1,4 @@
-"""The traces of pure functions: quorums, and how the members of a group change."""
+"""Run the traces that test pure functions: quorums and membership changes."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.consensus.raft.trace_files import Directive
 
 
 class MembershipTrace:
-    """Changes one after another, in a group whose log grows by an entry with each."""
+    """Applies a series of membership changes, growing the log by one entry for each."""
 
     def __init__(self) -> None:
         log = RaftLog(None)  # pyright: ignore[reportArgumentType]
@@ -46,7 +46,7 @@ class MembershipTrace:
 
 
 def quorum_output(directive: Directive) -> str:
-    """What a command of the quorum files prints."""
+    """Return the output of a command in a quorum trace."""
     voters = tuple(map(int, directive.values("cfg")))
     joint = directive.values("cfgj")
     outgoing = () if joint == ("zero",) else tuple(map(int, joint))
@@ -64,7 +64,7 @@ def quorum_output(directive: Directive) -> str:
 
 
 def _bars(voters: list[int], indexes: dict[int, int]) -> list[str]:
-    """A line for each voter: how many are behind it."""
+    """Draw a bar for each voter, showing how many voters have a lower index."""
     width = len(voters)
     lines = [" " * width + "    idx"]
     for voter in voters:

@@ -1,4 +1,4 @@
-"""Our core's state, messages and events in the words of the trace files: those of etcd's Raft library."""
+"""Format our core's state, messages and events the way etcd's Raft traces do."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from memoradb.consensus.raft.ready import HardState, Role, Write
 LEVELS: Final = ("DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE")
 
 OLD_CHANGE: Final = b"v1"
-"""Context of a change that is proposed in the older of two forms: only its name differs."""
+"""Context that marks a change in etcd's older format, which differs only in its printed name."""
 
 _STATES: Final = {
     Role.FOLLOWER: "StateFollower",
@@ -132,7 +132,7 @@ def snapshot(found: Snapshot) -> str:
 
 
 def kind(found: Message) -> str:
-    """A message's name there."""
+    """Return etcd's name for the message's type."""
     match found:
         case RequestVote(is_poll=poll):
             return "MsgPreVote" if poll else "MsgVote"
@@ -157,7 +157,7 @@ _NAMES: Final[dict[type, str]] = {
 
 
 def message(found: Message) -> list[str]:
-    """A message as lines."""
+    """Format a Raft message as trace lines."""
     term, index, log_term, commit, rejected, hint = found.term, 0, 0, 0, False, 0
     held: Sequence[Entry] = ()
     more: list[str] = []
@@ -197,7 +197,7 @@ def envelope(
     vote: int = 0,
     held: Sequence[Entry] = (),
 ) -> list[str]:
-    """A message of any kind as lines."""
+    """Format the fields of any message as trace lines."""
     text = f"{way} {name} Term:{term} Log:{log_term}/{index}"
     text += f" Rejected (Hint: {hint})" * rejected + f" Commit:{commit}" * bool(commit) + f" Vote:{vote}" * bool(vote)
     if len(held) == 1:
@@ -208,7 +208,7 @@ def envelope(
 
 
 def write(member: int, found: Write) -> list[str]:
-    """What is given to the disk, as a message to the thread that writes."""
+    """Format a write as a message to the append thread."""
     state = found.hard_state or HardState()
     lines = envelope(
         f"{member}->AppendThread",
@@ -227,7 +227,7 @@ def write(member: int, found: Write) -> list[str]:
 
 
 def log_line(core: RaftCore, event: Event, *facts: object) -> str:
-    """What is logged of an event, with its level in front."""
+    """Format an event as a log line, prefixed with its level."""
     level, template = _LINES[event]
     log = core.log
     known: dict[str, object] = {

@@ -1,4 +1,4 @@
-"""Notifications over time and through the ways in; what they say is in tests/golden/notifications."""
+"""Notifications across graph changes and entry points; tests/golden/notifications covers their wording."""
 
 from __future__ import annotations
 

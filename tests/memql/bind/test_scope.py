@@ -1,4 +1,4 @@
-"""Names in sight, the columns they get, and what is said of a name that is none."""
+"""Variable scopes, column naming and errors for undefined variables."""
 
 from __future__ import annotations
 

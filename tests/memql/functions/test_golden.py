@@ -1,7 +1,7 @@
-"""Every declared function by example: null, wrong types, edges.
+"""Golden examples for every function, covering nulls, wrong types and edge cases.
 
-The cases are tests/golden/functions/*.txt: ``## name`` opens a function's section; a line is an expression (or a whole
-query), and after ``=>`` stands what it answers. ``pytest --rewrite-golden`` writes the answers anew; read the diff.
+In tests/golden/functions/*.txt, ``## name`` starts a function's section. Each line has an expression or query, then
+``=>`` and the expected result. ``pytest --rewrite-golden`` regenerates the results; review the diff.
 """
 
 import os
@@ -34,7 +34,7 @@ PARAMETERS = {
 
 
 def shown(value) -> str:
-    """A value as MemQL writes it."""
+    """Format a value in MemQL notation."""
     match value:
         case None:
             return "null"

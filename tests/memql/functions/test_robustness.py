@@ -1,4 +1,4 @@
-"""No argument, of whatever type, brings a function down: it answers a value or raises one of our errors."""
+"""For arguments of any type, every function returns a value or raises a MemoraDB error."""
 
 import pytest
 from hypothesis import given, settings

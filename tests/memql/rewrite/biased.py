@@ -29,7 +29,7 @@ SCHEMA: Final = (
 
 
 class Pieces:
-    """Draws the parts that generators put together."""
+    """Draws random query fragments for the generators."""
 
     def __init__(self, draw: Draw) -> None:
         self.draw = draw
@@ -40,11 +40,11 @@ class Pieces:
         self.chance = draw.chance
 
     def label(self) -> str:
-        """``:A`` and its like, or nothing."""
+        """Draw a label such as ``:A``, or an empty string."""
         return self.draw.weighted(((4, ""), (3, ":A"), (2, ":B"), (1, ":C"), (1, ":A:B")))
 
     def arrow(self, name: str = "") -> str:
-        """A relationship of any direction, ``name`` in it."""
+        """Draw a relationship called ``name``, in any direction."""
         inside = f"[{name}{self.draw.weighted(((3, ''), (3, ':R'), (2, ':S'), (1, ':R|S'), (1, ':T')))}]"
         left, right = self.draw.weighted(((5, ("-", "->")), (3, ("<-", "-")), (2, ("-", "-"))))
         return f"{left}{inside}{right}"
@@ -83,16 +83,16 @@ class Pieces:
         return self.expressions.where(kinds, self.draw.integer(0, 2))
 
     def either(self, variable: str) -> str:
-        """A simple condition, or now and then any."""
+        """Draw a condition that is usually, but not always, unable to fail."""
         return self.condition(**{variable: "node"}) if self.chance(20) else self.simple(variable)
 
     def value(self, variable: str) -> str:
-        """A value of a node."""
+        """Draw an expression over a node variable."""
         key = self.one(("x", "y", "s", "f", "b", "l", "d", "m", "id"))
         return f"{variable}.{key}"
 
     def page(self, keys: str) -> str:
-        """ORDER BY and what may follow."""
+        """Draw an ORDER BY with optional paging."""
         text = f" ORDER BY {keys}{self.one(('', ' DESC'))}"
         if self.chance(30):
             text += f" SKIP {self.draw.integer(0, 2)}"
@@ -315,7 +315,7 @@ def push_top_down(p: Pieces) -> str:
     where = f" WHERE {p.either('m')}" if p.chance(40) else ""
     other = f" OPTIONAL MATCH {p.hop('m', 'o')}" if p.chance(40) else ""
     keys = p.one(("n.id", "n.x, n.id", "n.id, m.id"))
-    # Ties are cut by what is unique, so that it is sure which rows are shown.
+    # Break ties by unique ids, so that the result is deterministic.
     total = f"{keys}, m.id{', o.id' if other else ''}"
     shown = "n.id AS i, m.id AS j" + (", o.id AS k" if other else "")
     head = f"MATCH (n{p.label()}) OPTIONAL MATCH {p.hop('n', 'm', 'r')}{where}{other}\n"
@@ -449,7 +449,7 @@ def semijoin_exists(p: Pieces) -> str:
 
 
 def outer_join(p: Pieces) -> str:
-    """What is looked for shares a node with the row, or a value, or both."""
+    """Generate an OPTIONAL MATCH correlated with the outer row by a node, a value or both."""
     if p.chance(50):
         found, where = f"(n){p.arrow('r')}(a{p.label()})", p.simple("a")
         if p.chance(40):

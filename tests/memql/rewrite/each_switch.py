@@ -1,9 +1,8 @@
-"""One rewrite rule, physical alternative or kernel alone off and alone on, against the reference interpreter.
+"""Compare each rule, physical alternative and kernel against the reference interpreter.
 
-Queries are generated so that the switch in question fires (``biased``); each is answered with this one off, and with
-this one alone, at a batch bound and with kernels that change from query to query. There are 2,000 for each switch
-(``MEMORADB_EACH_RULE_QUERIES``), fewer on a machine that is too slow for them in twelve seconds
-(``MEMORADB_EACH_RULE_SECONDS``). A switch that never fires proves nothing and fails.
+``biased`` generates queries that trigger the switch. Each runs with only that switch disabled and with only that switch
+enabled, under varying batch sizes and kernel modes. A switch gets 2,000 queries (``MEMORADB_EACH_RULE_QUERIES``) or
+twelve seconds (``MEMORADB_EACH_RULE_SECONDS``), whichever ends first. The test fails if the switch never fires.
 """
 
 from __future__ import annotations
@@ -70,7 +69,7 @@ def generated(name: str) -> Iterator[tuple[Bench, Prepared]]:
 
 
 def rules_of(bench: Bench, prepared: Prepared, disabled: tuple[str, ...] = ()) -> tuple[str, ...]:
-    """The rules and alternatives that a query's plan went through; none where it does not compile."""
+    """Return the rules and alternatives used in a query's plan, or () if it does not compile."""
     try:
         return bench.database.query_engine.prepare(prepared.query.text, bench.database.snapshot(), disabled).plan.rules
     except MemoraDBError:
@@ -78,7 +77,7 @@ def rules_of(bench: Bench, prepared: Prepared, disabled: tuple[str, ...] = ()) -
 
 
 class Watched:
-    """Which kernels gave an answer."""
+    """Records which kernels produced a result."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.seen: set[str] = set()
@@ -108,10 +107,10 @@ class Watched:
 
 
 def check_switch(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It changes no answer: neither where it alone is off, nor where it alone is on."""
+    """Check that results are unchanged when the switch is the only one disabled, or the only one enabled."""
     monkeypatch.setattr(parser, "parse", lru_cache(4)(parser.parse))  # each text is compiled several times
     of_kernels = name.startswith(KERNEL)
-    if name == "outer_join":  # graphs here are small: nothing is worth it
+    if name == "outer_join":  # these graphs are too small for it to win on cost
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)
     watched = Watched(monkeypatch) if of_kernels else None
     fired = looked = compared = answered = 0
@@ -123,9 +122,7 @@ def check_switch(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
             continue
         bound = BOUNDS[number % len(BOUNDS)]
         use: KernelUse = "always" if of_kernels else KERNELS[number % len(KERNELS)]
-        if (
-            watched is None and number % LOOKS_EVERY == 0
-        ):  # plans that are made to be looked at take a third of the time
+        if watched is None and number % LOOKS_EVERY == 0:  # planning just for inspection takes a third of the time
             looked += 1
             fired += name in rules_of(bench, prepared) or name in rules_of(bench, prepared, all_but((name,)))
         for how, disabled in (("off", (name,)), ("alone on", all_but((name,)))):

@@ -1,4 +1,4 @@
-"""ORDER BY similarity LIMIT k becomes a vector search where a query returns properties, as queries do."""
+"""ORDER BY similarity LIMIT k also becomes a vector search when the query returns properties."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Every rewrite rule by its golden file: where it fires, and where it must not; its rows are the same without it."""
+"""Check each rule against its golden file: where it fires, where it must not, and that results are unchanged."""
 
 import sys
 

@@ -1,4 +1,4 @@
-"""Which terms of an AND may go first, and in what order terms are tested."""
+"""Which conjuncts may be pushed down, and the order in which conjuncts are evaluated."""
 
 from memoradb.memql.cost.evaluation import cheap_first, evaluation_ns
 from memoradb.memql.plan.expr import Call, Literal, PathOf, Property, Variable

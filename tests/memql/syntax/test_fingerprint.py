@@ -1,4 +1,4 @@
-"""The fingerprint means what its text means, ignores what does not matter, and leads spans back."""
+"""Fingerprints preserve meaning, ignore formatting, and map spans back to the source."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def lifted(token: Token) -> bool:
 
 
 def check_places(text: str) -> None:
-    """Every token of the key stands in the text where ``in_text`` says."""
+    """Check that ``in_text`` maps every token of the key to its source location."""
     key = fingerprint(text).key
     for token in tokenize(key):
         span = in_text(text, Span(token.start_pos, token.end_pos))

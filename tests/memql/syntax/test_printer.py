@@ -1,4 +1,4 @@
-"""parse(print(tree)) is the tree: over generated trees, over the kit, over the grammar's examples."""
+"""parse(print(tree)) == tree, for generated trees, the openCypher TCK and the grammar's examples."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from tests.memql.syntax.trees import expressions, statements, texts  # noqa: E40
 
 
 def same(left: Any, right: Any) -> None:
-    """Equal up to spans, and of equal types: 1, 1.0 and true are three things, as repr tells them apart."""
+    """Assert equality apart from spans, using repr to distinguish 1, 1.0 and true."""
     assert repr(left) == repr(right)
 
 

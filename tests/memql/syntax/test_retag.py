@@ -1,4 +1,4 @@
-"""Words, brackets and bars by context: the hard cases, each way."""
+"""Ambiguous words, brackets and bars are tagged correctly in each context."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The parser's tables: computed from the grammar, kept, shipped, and loaded without Lark."""
+"""Generating, caching and packaging the parser tables, and loading them without Lark."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ print(min(seconds) < 0.02, len(loaded.actions) == 0 and loaded.states > 1000)
 
 
 def test_loading_takes_a_small_part_of_computing() -> None:
-    # In a process of its own: here the garbage collector may look through all that other tests have left.
+    # Use a fresh process, so that collecting other tests' garbage does not affect the timing.
     assert in_a_fresh_process(LOADING).split() == ["True", "True"]
 
 

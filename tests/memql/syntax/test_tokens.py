@@ -1,4 +1,4 @@
-"""Text to tokens: what each looks like, and where it stands."""
+"""The lexer: token types and source offsets."""
 
 from __future__ import annotations
 

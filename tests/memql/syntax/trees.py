@@ -1,4 +1,4 @@
-"""Hypothesis strategies of syntax trees: any tree that some text gives."""
+"""Hypothesis strategies for the syntax trees that the parser can produce."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def maybe(strategy: st.SearchStrategy[Any]) -> st.SearchStrategy[Any]:
 
 
 def builds(kind: Callable[..., Any], *parts: st.SearchStrategy[Any]) -> st.SearchStrategy[Any]:
-    """``st.builds`` without a look at the types of the fields, some of which are imported by type checkers only."""
+    """Like ``st.builds``, but without resolving field types, some of which exist only for type checkers."""
     return st.tuples(*parts).map(lambda made: kind(*made))
 
 
@@ -99,7 +99,7 @@ def relationship_patterns(draw: Draw, inner: st.SearchStrategy[Any]) -> p.Relati
 
 @st.composite
 def elements(draw: Draw, inner: st.SearchStrategy[Any], least: int = 0, quantified: bool = True) -> tuple[Any, ...]:
-    """Nodes and relationships in turn; a quantified path may stand where a node stands, and beside one."""
+    """Draw alternating nodes and relationships; a quantified path may replace or adjoin a node."""
     found: list[Any] = [draw(node_patterns(inner))]
     for _ in range(draw(st.integers(least, 2))):
         if quantified and draw(st.integers(0, 5)) == 0:
@@ -127,7 +127,7 @@ def paths(draw: Draw, inner: st.SearchStrategy[Any]) -> p.PathPattern:
     if draw(st.integers(0, 5)) == 0:
         kind = draw(st.sampled_from([p.SelectorKind.SHORTEST_PATH, p.SelectorKind.ALL_SHORTEST_PATHS]))
         return p.PathPattern(draw(elements(inner)), variable, p.Selector(kind))
-    # A selector or mode before a lone node would be a function's name: a relationship follows there.
+    # Before a lone node, a selector or mode would parse as a function name, so add a relationship.
     if draw(st.integers(0, 3)) == 0:
         path = draw(elements(inner, least=1, quantified=False))
         return p.PathPattern(path, variable, draw(maybe(selectors)), draw(maybe(st.sampled_from(p.PathMode))))
@@ -138,7 +138,7 @@ def paths(draw: Draw, inner: st.SearchStrategy[Any]) -> p.PathPattern:
 
 
 def _unary(operator: str, operand: Any) -> Any:
-    """A sign before a number is part of the number."""
+    """Build a unary expression, folding a sign into a number literal as the parser does."""
     number = isinstance(operand, e.Literal) and type(operand.value) in (int, float)
     return e.Unary(operator, operand) if operator != "-" or not number else e.Unary("NOT", operand)
 
@@ -319,7 +319,7 @@ def _union(parts: tuple[a.SingleQuery, ...], every: bool) -> a.Query:
 
 @st.composite
 def queries(draw: Draw, inner: st.SearchStrategy[Any]) -> a.Query:
-    """Clauses of which no two read as one: what pages without a projection does not follow one."""
+    """Draw a query, avoiding a standalone ORDER BY, SKIP or LIMIT that would merge into the previous clause."""
     parts: list[a.SingleQuery] = []
     for _ in range(1 if draw(st.integers(0, 4)) else 2):
         found: list[Any] = []
