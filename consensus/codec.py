@@ -20,17 +20,17 @@ from memoradb.core.errors import RemoteProtocolError
 from .raft.messages import FORMAT, AppendReply, Heartbeat, HeartbeatReply, Message
 from .transfer import Transferred
 
-Said: TypeAlias = Message | Transferred
+PeerMessage: TypeAlias = Message | Transferred
 """Any message between members: a Raft message or part of a snapshot transfer."""
 
 _FIRST_FORMAT: Final[dict[type, int]] = {AppendReply: 7, Heartbeat: 5, HeartbeatReply: 4}
 """Number of fields in format 1, for the message types that have gained fields since."""
 
 _encode = msgspec.msgpack.Encoder().encode
-_decode = msgspec.msgpack.Decoder(Said).decode
+_decode = msgspec.msgpack.Decoder(PeerMessage).decode
 
 
-def encode(message: Said, format: int = FORMAT) -> bytes:
+def encode(message: PeerMessage, format: int = FORMAT) -> bytes:
     """Encode a message in the given format version."""
     if format < FORMAT and type(message) in _FIRST_FORMAT:
         fields = msgspec.to_builtins(message)
@@ -38,7 +38,7 @@ def encode(message: Said, format: int = FORMAT) -> bytes:
     return _encode(message)
 
 
-def decode(data: bytes) -> Said:
+def decode(data: bytes) -> PeerMessage:
     """Decode a message of any format version.
 
     Raises:

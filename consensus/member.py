@@ -16,7 +16,7 @@ from typing import Protocol
 
 from memoradb.core.errors import ConsensusError, NotLeader
 
-from .codec import Said
+from .codec import PeerMessage
 from .log_store import HARD_STATE, LogStore, encode_hard_state
 from .raft.core import RaftCore
 from .raft.membership import Change, Configuration, Refusal
@@ -58,7 +58,7 @@ class Member:
         self.core = core
         self.machine = machine
         self.group = group
-        self.outbox: list[Said] = []
+        self.outbox: list[PeerMessage] = []
         """Messages for the caller to send."""
         self.answers: list[Read] = []
         """Reads that can be served, because their read index has been applied."""
@@ -74,7 +74,7 @@ class Member:
 
     # --- inputs
 
-    def receive(self, message: Said) -> None:
+    def receive(self, message: PeerMessage) -> None:
         """Process a message from another member."""
         if isinstance(message, (InstallSnapshot, Ask, Piece)):
             self._transfer(message)

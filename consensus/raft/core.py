@@ -113,7 +113,7 @@ class RaftCore:
         """Ticks since this member started."""
         self.votes_from = 0
         """Tick before which this member refuses votes, because it may have granted a lease before a restart."""
-        self.patience = 0
+        self.election_timeout = 0
         """The randomised election timeout, in ticks."""
         self.election_elapsed = 0
         """Ticks since the last message from the leader or, on the leader, since the last quorum check."""
@@ -132,11 +132,11 @@ class RaftCore:
         log.commit(hard_state.committed)
         proposal.configure(self, configuration)
         self.become_follower(self.term, NOBODY)
-        self._told = self.hard_state
-        self._told_role = (self.role, self.leader)
-        self.tell(Event.STARTED)
+        self._reported_state = self.hard_state
+        self._reported_role = (self.role, self.leader)
+        self.emit(Event.STARTED)
 
-    def tell(self, event: Event, *facts: object) -> None:
+    def emit(self, event: Event, *facts: object) -> None:
         """Report an event to the observer, if there is one."""
         if self._observer is not None:
             self._observer(event, *facts)
@@ -159,7 +159,7 @@ class RaftCore:
 
     # --- roles (Figure 4)
 
-    def _begin(self, term: int) -> None:
+    def _reset(self, term: int) -> None:
         """Enter ``term`` and reset the volatile state of the previous role."""
         if term != self.term:
             self.term = term
@@ -167,7 +167,7 @@ class RaftCore:
         self.leader = self.transferee = NOBODY
         self.is_quiet = self.gave_up_lease = False
         self.election_elapsed = self.heartbeat_elapsed = 0
-        self.patience = self.config.election_ticks + self._chance(self.config.election_ticks)
+        self.election_timeout = self.config.election_ticks + self._chance(self.config.election_ticks)
         self.votes = {}
         following = self.log.last_index + 1
         self.progress = {member: self.new_progress(following) for member in self.progress}
@@ -185,28 +185,28 @@ class RaftCore:
 
     def become_follower(self, term: int, leader: int) -> None:
         """Convert to follower in ``term``; ``leader`` is NOBODY if unknown."""
-        self._begin(term)
+        self._reset(term)
         self.leader = leader
         self.role = Role.FOLLOWER
-        self.tell(Event.FOLLOWS)
+        self.emit(Event.FOLLOWS)
 
     def become_pre_candidate(self) -> None:
         """Enter the Pre-Vote phase without changing the term."""
         self.votes = {}
         self.leader = NOBODY
         self.role = Role.PRE_CANDIDATE
-        self.tell(Event.IS_PRE_CANDIDATE)
+        self.emit(Event.IS_PRE_CANDIDATE)
 
     def become_candidate(self) -> None:
         """Convert to candidate: increment the term and vote for self."""
-        self._begin(self.term + 1)
+        self._reset(self.term + 1)
         self.voted_for = self.id
         self.role = Role.CANDIDATE
-        self.tell(Event.IS_CANDIDATE)
+        self.emit(Event.IS_CANDIDATE)
 
     def become_leader(self) -> None:
         """Convert to leader and append a no-op entry, which lets entries of earlier terms commit (5.4.2, 8)."""
-        self._begin(self.term)
+        self._reset(self.term)
         self.leader = self.id
         self.role = Role.LEADER
         own = self.progress[self.id]
@@ -217,7 +217,7 @@ class RaftCore:
         # Any unapplied entry from an earlier term could be a membership change.
         self.pending_change = self.log.last_index
         proposal.append(self, (Entry(0, 0),))
-        self.tell(Event.LEADS)
+        self.emit(Event.LEADS)
         replication.broadcast(self)
 
     # --- time
@@ -229,7 +229,7 @@ class RaftCore:
             return
         self.election_elapsed += count
         if self.role is not Role.LEADER:
-            if self.election_elapsed >= self.patience and self.can_lead:
+            if self.election_elapsed >= self.election_timeout and self.can_lead:
                 self.election_elapsed = 0
                 election.campaign(self)
             return
@@ -239,7 +239,7 @@ class RaftCore:
             self.transferee = NOBODY  # abort a transfer that timed out
             self._await_snapshots()
             if self.config.check_quorum:
-                self._count_active()
+                self._check_quorum()
             self._leave_joint()  # retry, in case a transfer blocked the earlier attempt
         if self.heartbeat_elapsed >= self.config.heartbeat_ticks and self.role is Role.LEADER:
             self.send_heartbeats()
@@ -252,20 +252,20 @@ class RaftCore:
         if self.role is Role.LEADER:
             until_heartbeat = self.config.heartbeat_ticks - self.heartbeat_elapsed
             return max(1, min(until_heartbeat, self.config.election_ticks - self.election_elapsed))
-        return max(1, self.patience - self.election_elapsed) if self.can_lead else NEVER
+        return max(1, self.election_timeout - self.election_elapsed) if self.can_lead else NEVER
 
     def send_heartbeats(self) -> None:
         """Send a round of heartbeats and reset the heartbeat timer."""
         self.heartbeat_elapsed = 0
         heartbeat.send(self)
 
-    def _count_active(self) -> None:
+    def _check_quorum(self) -> None:
         """Step down unless a majority responded during the last election timeout (dissertation 6.2)."""
         heard = {member: int(progress.is_active) for member, progress in self.progress.items()}
         for _, progress in self.followers:
             progress.is_active = False
         if not jointly_agreed(self.configuration.voters, self.configuration.outgoing, heard):
-            self.tell(Event.STEPS_DOWN)
+            self.emit(Event.STEPS_DOWN)
             self.become_follower(self.term, NOBODY)
 
     def _await_snapshots(self) -> None:
@@ -301,23 +301,23 @@ class RaftCore:
             if term < self.term:
                 self._refuse(message)
                 return
-            if not self._goes_on(message):
+            if not self._on_higher_term(message):
                 return
         _HANDLERS[type(message)](self, message)
 
-    def _goes_on(self, message: Message) -> bool:
+    def _on_higher_term(self, message: Message) -> bool:
         """Handle a message with a higher term; return whether it should still be dispatched."""
         if isinstance(message, RequestVote):
             if self.is_led and not message.is_transfer:
                 # A removed or partitioned member must not depose a live leader (dissertation 4.2.3).
-                self.tell(Event.KEEPS_LEADER, message)
+                self.emit(Event.KEEPS_LEADER, message)
                 self.wake()
                 return False
-            if message.is_poll:
+            if message.is_pre_vote:
                 return True
-        elif isinstance(message, VoteReply) and message.is_poll and message.granted:
+        elif isinstance(message, VoteReply) and message.is_pre_vote and message.granted:
             return True  # a granted pre-vote carries the term of the prospective election
-        self.tell(Event.LATER_TERM, message)
+        self.emit(Event.LATER_TERM, message)
         is_leader = isinstance(message, (AppendEntries, Heartbeat, InstallSnapshot))
         self.become_follower(message.term, message.sender if is_leader else NOBODY)
         return True
@@ -330,12 +330,12 @@ class RaftCore:
             # This member cannot spread its higher term by an election: it may not campaign, its requests are ignored,
             # or it does not know the sender. Without a reply it would reject the leader forever.
             self.replies.append(AppendReply(self.id, message.sender, self.term, 0, losses=self.losses))
-        elif isinstance(message, RequestVote) and message.is_poll:
+        elif isinstance(message, RequestVote) and message.is_pre_vote:
             # Otherwise a member with a stale term but a longer log would never learn the current term.
-            self.tell(Event.VOTES_AGAINST, message)
+            self.emit(Event.VOTES_AGAINST, message)
             self.replies.append(VoteReply(self.id, message.sender, self.term, False, True))
         else:
-            self.tell(Event.EARLIER_TERM, message)
+            self.emit(Event.EARLIER_TERM, message)
 
     def hear_leader(self, leader: int) -> None:
         """Recognise ``leader`` as the leader of the current term and reset the election timer."""
@@ -351,7 +351,7 @@ class RaftCore:
         self.doubts = False
         if self.voted_for == NOBODY:
             self.voted_for = leader
-        self.tell(Event.TRUSTED)
+        self.emit(Event.TRUSTED)
 
     # --- requests from clients and operators
 
@@ -381,7 +381,7 @@ class RaftCore:
     def campaign(self) -> None:
         """Start an election now, unless the current leader may hold a lease."""
         if self.config.lease_reads and self.role is Role.FOLLOWER and self.is_led:
-            self.tell(Event.LEADER_KEPT_FOR_LEASE)
+            self.emit(Event.LEADER_KEPT_FOR_LEASE)
         else:
             election.campaign(self)
 
@@ -390,9 +390,9 @@ class RaftCore:
         if self.role is not Role.FOLLOWER:
             return
         if self.config.lease_reads:
-            self.tell(Event.LEADER_KEPT_FOR_LEASE)
+            self.emit(Event.LEADER_KEPT_FOR_LEASE)
         elif self.leader != NOBODY:
-            self.tell(Event.LEADER_FORGOTTEN)
+            self.emit(Event.LEADER_FORGOTTEN)
             self.leader = NOBODY
             self.is_quiet = False
 
@@ -404,7 +404,7 @@ class RaftCore:
         if self.role is Role.LEADER and progress is not None:
             if progress.flow is Flow.REPLICATE:
                 progress.probe()
-            self.tell(Event.UNREACHABLE, member, progress)
+            self.emit(Event.UNREACHABLE, member, progress)
 
     def snapshot_sent(self, member: int, *, arrived: bool) -> None:
         """Report whether a snapshot reached ``member``."""
@@ -414,7 +414,7 @@ class RaftCore:
         if not arrived:
             progress.pending_snapshot = 0
         progress.probe()
-        self.tell(Event.SNAPSHOT_REPORTED if arrived else Event.SNAPSHOT_FAILED, member, progress)
+        self.emit(Event.SNAPSHOT_REPORTED if arrived else Event.SNAPSHOT_FAILED, member, progress)
         # Wait for the follower's acknowledgement or, after a failure, for the next heartbeat.
         progress.is_paused = True
 
@@ -436,15 +436,15 @@ class RaftCore:
             or self.answered
             or self.log.has_unwritten
             or self.log.has_unapplied
-            or (self.role, self.leader) != self._told_role
-            or self.hard_state != self._told
+            or (self.role, self.leader) != self._reported_role
+            or self.hard_state != self._reported_state
         )
 
     def ready(self) -> Ready:
         """Return the pending work. Each item is returned only once."""
         log = self.log
-        hard_state, told = self.hard_state, self._told
-        changed = hard_state if hard_state != told else None
+        hard_state, reported = self.hard_state, self._reported_state
+        changed = hard_state if hard_state != reported else None
         state = log.unwritten_snapshot()
         entries = log.unwritten()
         committed = log.unapplied()
@@ -455,18 +455,18 @@ class RaftCore:
             write = Write(changed, state, entries, replies, self.term, last)
         role = (self.role, self.leader)
         ready = Ready(
-            self.role if role != self._told_role else None,
+            self.role if role != self._reported_role else None,
             self.leader,
             write,
             self.messages,
             committed,
             self.answered,
-            bool(entries) or (told.term, told.voted_for) != (self.term, self.voted_for),
+            bool(entries) or (reported.term, reported.voted_for) != (self.term, self.voted_for),
         )
         self.messages = []
         self.answered = []
-        self._told = hard_state
-        self._told_role = role
+        self._reported_state = hard_state
+        self._reported_role = role
         return ready
 
     def written(self, write: Write) -> None:
@@ -475,7 +475,7 @@ class RaftCore:
             if write.term == self.term:
                 self.log.written(*write.last)
             else:
-                self.tell(Event.EARLIER_WRITE, write.term)
+                self.emit(Event.EARLIER_WRITE, write.term)
         if write.snapshot is not None:
             self.log.snapshot_written(write.snapshot.index)
             self._applied_to(write.snapshot.index, 0)

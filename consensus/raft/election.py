@@ -21,15 +21,15 @@ def campaign(core: RaftCore, *, is_transfer: bool = False) -> None:
     change has not been applied yet.
     """
     if core.role is Role.LEADER:
-        core.tell(Event.LEADS_ALREADY)
+        core.emit(Event.LEADS_ALREADY)
     elif not core.can_lead:
-        core.tell(Event.CANNOT_LEAD)
+        core.emit(Event.CANNOT_LEAD)
     elif _has_unapplied_change(core):
-        core.tell(Event.CANNOT_CAMPAIGN_YET)
+        core.emit(Event.CANNOT_CAMPAIGN_YET)
     else:
-        core.tell(Event.CAMPAIGNS)
+        core.emit(Event.CAMPAIGNS)
         # Pre-Vote guards against members returning from a partition; a transfer does not need it.
-        _ask(core, is_poll=core.config.pre_vote and not is_transfer, is_transfer=is_transfer)
+        _request_votes(core, is_pre_vote=core.config.pre_vote and not is_transfer, is_transfer=is_transfer)
 
 
 def _has_unapplied_change(core: RaftCore) -> bool:
@@ -43,8 +43,8 @@ def _has_unapplied_change(core: RaftCore) -> bool:
     return False
 
 
-def _ask(core: RaftCore, *, is_poll: bool, is_transfer: bool = False) -> None:
-    if is_poll:
+def _request_votes(core: RaftCore, *, is_pre_vote: bool, is_transfer: bool = False) -> None:
+    if is_pre_vote:
         core.become_pre_candidate()
         term = core.term + 1
     else:
@@ -55,10 +55,10 @@ def _ask(core: RaftCore, *, is_poll: bool, is_transfer: bool = False) -> None:
     for member in sorted({*configuration.voters, *configuration.outgoing}):
         if member == core.id:
             # The member's own vote, like any other, counts only once it is durable.
-            core.replies.append(VoteReply(member, member, term, True, is_poll))
+            core.replies.append(VoteReply(member, member, term, True, is_pre_vote))
             continue
-        request = RequestVote(core.id, member, term, log.last_index, log.last_term, is_poll, is_transfer)
-        core.tell(Event.ASKS_FOR_VOTE, request)
+        request = RequestVote(core.id, member, term, log.last_index, log.last_term, is_pre_vote, is_transfer)
+        core.emit(Event.ASKS_FOR_VOTE, request)
         core.messages.append(request)
 
 
@@ -71,20 +71,22 @@ def on_request(core: RaftCore, request: RequestVote) -> None:
     may_vote = (
         core.voted_for == sender
         or (core.voted_for == NOBODY and core.leader == NOBODY)
-        or (request.is_poll and request.term > core.term)
+        or (request.is_pre_vote and request.term > core.term)
     )
     if may_vote and not core.doubts and core.log.is_up_to_date(request.last_index, request.last_term):
-        core.tell(Event.VOTES_FOR, request)
+        core.emit(Event.VOTES_FOR, request)
         # Reply with the request's term: in a pre-vote it is ahead of the current one.
-        core.replies.append(VoteReply(core.id, sender, request.term, True, request.is_poll))
-        if not request.is_poll:
+        core.replies.append(VoteReply(core.id, sender, request.term, True, request.is_pre_vote))
+        if not request.is_pre_vote:
             core.election_elapsed = 0
             core.voted_for = sender
     else:
-        core.tell(Event.VOTES_AGAINST, request)
+        core.emit(Event.VOTES_AGAINST, request)
         log = core.log
         core.replies.append(
-            VoteReply(core.id, sender, core.term, False, request.is_poll, log.committed, log.term(log.committed) or 0)
+            VoteReply(
+                core.id, sender, core.term, False, request.is_pre_vote, log.committed, log.term(log.committed) or 0
+            )
         )
 
 
@@ -96,21 +98,21 @@ def on_reply(core: RaftCore, reply: VoteReply) -> None:
     """
     log = core.log
     if reply.committed > log.committed and log.has(reply.committed, reply.committed_term):
-        core.tell(Event.LEARNS_OF_COMMIT, reply)
+        core.emit(Event.LEARNS_OF_COMMIT, reply)
         log.commit(reply.committed)
-    if core.role is not (Role.PRE_CANDIDATE if reply.is_poll else Role.CANDIDATE):
+    if core.role is not (Role.PRE_CANDIDATE if reply.is_pre_vote else Role.CANDIDATE):
         return
-    core.tell(Event.VOTE_CAME, reply)
+    core.emit(Event.VOTE_CAME, reply)
     core.votes.setdefault(reply.sender, reply.granted)
     configuration = core.configuration
     counted = [vote for member, vote in core.votes.items() if configuration.is_voter(member)]
-    core.tell(Event.VOTES_COUNTED, sum(counted), len(counted) - sum(counted), reply)
+    core.emit(Event.VOTES_COUNTED, sum(counted), len(counted) - sum(counted), reply)
     outcome = joint_outcome(configuration.voters, configuration.outgoing, core.votes)
     if outcome is Vote.LOST:
         core.become_follower(core.term, NOBODY)
     elif outcome is Vote.WON:
-        if reply.is_poll:
-            _ask(core, is_poll=False)
+        if reply.is_pre_vote:
+            _request_votes(core, is_pre_vote=False)
         else:
             core.become_leader()
 
@@ -125,23 +127,23 @@ def on_transfer(core: RaftCore, request: TransferRequest) -> None:
         if core.leader != NOBODY:
             core.messages.append(TransferRequest(core.id, core.leader, candidate))
         elif core.role is Role.FOLLOWER:
-            core.tell(Event.TRANSFER_DROPPED)
+            core.emit(Event.TRANSFER_DROPPED)
         return
     progress = core.progress.get(candidate)
     if progress is None:
-        core.tell(Event.UNKNOWN_MEMBER, candidate)
+        core.emit(Event.UNKNOWN_MEMBER, candidate)
     elif candidate in core.configuration.learners:
-        core.tell(Event.TRANSFER_TO_LEARNER)
+        core.emit(Event.TRANSFER_TO_LEARNER)
     elif core.transferee == candidate:
-        core.tell(Event.TRANSFER_GOES_ON, candidate)
+        core.emit(Event.TRANSFER_GOES_ON, candidate)
     else:
         if core.transferee != NOBODY:
-            core.tell(Event.TRANSFER_ENDS, core.transferee)
+            core.emit(Event.TRANSFER_ENDS, core.transferee)
             core.transferee = NOBODY
         if candidate == core.id:
-            core.tell(Event.TRANSFER_TO_SELF)
+            core.emit(Event.TRANSFER_TO_SELF)
             return
-        core.tell(Event.TRANSFER_BEGINS, candidate)
+        core.emit(Event.TRANSFER_BEGINS, candidate)
         core.wake()
         # The transfer has one election timeout to finish; after that, proposals are accepted again.
         core.election_elapsed = 0
@@ -149,7 +151,7 @@ def on_transfer(core: RaftCore, request: TransferRequest) -> None:
         core.gave_up_lease = True
         if progress.match_index == core.log.last_index:
             core.messages.append(TimeoutNow(core.id, candidate, core.term))
-            core.tell(Event.TIMEOUT_SENT_AT_ONCE, candidate)
+            core.emit(Event.TIMEOUT_SENT_AT_ONCE, candidate)
         else:
             send_append(core, candidate, progress)
 
@@ -157,7 +159,7 @@ def on_transfer(core: RaftCore, request: TransferRequest) -> None:
 def on_timeout_now(core: RaftCore, message: TimeoutNow) -> None:
     """Handle TimeoutNow: a follower starts an election immediately."""
     if core.role is Role.FOLLOWER:
-        core.tell(Event.TIMEOUT_NOW, message.sender)
+        core.emit(Event.TIMEOUT_NOW, message.sender)
         campaign(core, is_transfer=True)
     else:
-        core.tell(Event.TIMEOUT_IGNORED, message.sender)
+        core.emit(Event.TIMEOUT_IGNORED, message.sender)

@@ -26,7 +26,7 @@ QUIET_FORMAT: Final = 2
 
 def send(core: RaftCore) -> None:
     """Send a heartbeat to every follower, with the commit index capped at that follower's match index."""
-    is_last = core.config.quiet_ticks > 0 and _is_settled(core)
+    is_last = core.config.quiet_ticks > 0 and _can_quiesce(core)
     committed, round = core.log.committed, core.rounds.begin(core.id, core.clock)
     for member, progress in core.followers:
         known = min(progress.match_index, committed)
@@ -35,7 +35,7 @@ def send(core: RaftCore) -> None:
     core.is_quiet = is_last
 
 
-def _is_settled(core: RaftCore) -> bool:
+def _can_quiesce(core: RaftCore) -> bool:
     """Return whether the group may quiesce: it has been idle long enough and all followers are up to date."""
     log = core.log
     last = log.last_index
@@ -71,7 +71,7 @@ def on_reply(core: RaftCore, reply: HeartbeatReply) -> None:
         return
     progress = core.progress.get(reply.sender)
     if progress is None:
-        core.tell(Event.UNKNOWN_MEMBER, reply.sender)
+        core.emit(Event.UNKNOWN_MEMBER, reply.sender)
         return
     progress.is_active = True
     progress.is_paused = False

@@ -117,7 +117,7 @@ class RaftLog:
         self._applying_paused = False
         self._applies_unwritten = applies_unwritten
 
-    def _tell(self, event: Event, *facts: object) -> None:
+    def _emit(self, event: Event, *facts: object) -> None:
         if self._observer is not None:
             self._observer(event, *facts)
 
@@ -186,10 +186,10 @@ class RaftLog:
 
     def _cut(self, first: int) -> None:
         if first <= self.durable + 1:
-            self._tell(Event.ENTRIES_REPLACED, first)
+            self._emit(Event.ENTRIES_REPLACED, first)
             self.durable = self.writing = first - 1
         else:
-            self._tell(Event.ENTRIES_CUT, first)
+            self._emit(Event.ENTRIES_CUT, first)
             self.writing = min(self.writing, first - 1)
         if first < self._start:
             self._entries.clear()
@@ -203,7 +203,7 @@ class RaftLog:
             own = self.term(entry.index)
             if own != entry.term:
                 if own is not None:
-                    self._tell(Event.CONFLICT, entry.index, own, entry.term)
+                    self._emit(Event.CONFLICT, entry.index, own, entry.term)
                 self.append(entries[i:])
                 return
 
@@ -237,9 +237,9 @@ class RaftLog:
         overwritten by an intervening write, so the completion is ignored.
         """
         if not self.durable < index <= self.last_index:
-            self._tell(Event.WRITE_UNKNOWN, index)
+            self._emit(Event.WRITE_UNKNOWN, index)
         elif (own := self._entries[index - self._start].term) != term:
-            self._tell(Event.WRITE_OUTDATED, index, term, own)
+            self._emit(Event.WRITE_OUTDATED, index, term, own)
         else:
             self.durable = index
             self.writing = max(self.writing, index)
@@ -307,7 +307,7 @@ class RaftLog:
 
     def restore(self, snapshot: Snapshot) -> None:
         """Replace the whole log with a snapshot."""
-        self._tell(Event.SNAPSHOT_BEGUN, snapshot)
+        self._emit(Event.SNAPSHOT_BEGUN, snapshot)
         self.snapshot = snapshot
         self._snapshot_handed_out = False
         self._entries.clear()

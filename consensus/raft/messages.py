@@ -59,7 +59,7 @@ class RequestVote(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=1)
     term: int
     last_index: int
     last_term: int
-    is_poll: bool = False
+    is_pre_vote: bool = False
     """Marks a pre-vote, which changes no state; ``term`` is that of the prospective election."""
     is_transfer: bool = False
     """Marks a leadership transfer: the vote may be granted even though the leader is alive (3.10)."""
@@ -72,7 +72,7 @@ class VoteReply(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=2):
     to: int
     term: int
     granted: bool
-    is_poll: bool = False
+    is_pre_vote: bool = False
     committed: int = 0
     """The sender's commit index, if the vote is denied."""
     committed_term: int = 0

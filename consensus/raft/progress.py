@@ -88,7 +88,7 @@ class Progress:
 
     # --- state transitions
 
-    def _begin(self, flow: Flow, next_index: int) -> None:
+    def _reset(self, flow: Flow, next_index: int) -> None:
         self.flow = flow
         self.next_index = next_index
         self.probed = next_index - 1
@@ -99,16 +99,16 @@ class Progress:
 
     def probe(self) -> None:
         """Switch to probing, starting after the match index or a delivered snapshot."""
-        self._begin(Flow.PROBE, max(self.match_index, self.pending_snapshot) + 1)
+        self._reset(Flow.PROBE, max(self.match_index, self.pending_snapshot) + 1)
         self.sent_commit = min(self.sent_commit, self.next_index - 1)
 
     def replicate(self) -> None:
         """Switch to pipelined replication, starting after ``match_index``."""
-        self._begin(Flow.REPLICATE, self.match_index + 1)
+        self._reset(Flow.REPLICATE, self.match_index + 1)
 
     def await_snapshot(self, index: int) -> None:
         """Suspend replication while a snapshot ending at ``index`` is in flight."""
-        self._begin(Flow.SNAPSHOT, index + 1)
+        self._reset(Flow.SNAPSHOT, index + 1)
         self.pending_snapshot = self.sent_commit = index
 
     def lost(self, losses: int, index: int, last_index: int) -> None:

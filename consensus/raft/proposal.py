@@ -21,17 +21,17 @@ def propose(core: RaftCore, drafts: Sequence[Entry]) -> int:
     """Append and replicate ``drafts``, or forward them to the leader; see ``RaftCore.propose``."""
     core.wake()
     if core.role is not Role.LEADER:
-        return _pass_on(core, drafts)
+        return _forward(core, drafts)
     if core.id not in core.progress:
         raise ProposalDropped("This member leads no more: it was removed.")
     if core.transferee != NOBODY:
-        core.tell(Event.PROPOSAL_DURING_TRANSFER)
+        core.emit(Event.PROPOSAL_DURING_TRANSFER)
         raise ProposalDropped("Another member is about to lead.")
     pending = core.pending_change
     checked = [_checked(core, draft, i) for i, draft in enumerate(drafts, 1)]
     if not append(core, checked):
         core.pending_change = pending
-        core.tell(Event.PROPOSAL_TOO_MUCH)
+        core.emit(Event.PROPOSAL_TOO_MUCH)
         raise ProposalDropped("Too much waits to be committed.")
     broadcast(core)
     return core.log.last_index
@@ -42,12 +42,12 @@ def on_proposal(core: RaftCore, message: Proposal) -> None:
     propose(core, message.entries)
 
 
-def _pass_on(core: RaftCore, drafts: Sequence[Entry]) -> int:
+def _forward(core: RaftCore, drafts: Sequence[Entry]) -> int:
     if core.leader == NOBODY or core.role is not Role.FOLLOWER:
-        core.tell(Event.PROPOSAL_WITHOUT_LEADER)
+        core.emit(Event.PROPOSAL_WITHOUT_LEADER)
         raise NotLeader("No leader is known.")
     if not core.config.forward_proposals:
-        core.tell(Event.PROPOSAL_NOT_FORWARDED)
+        core.emit(Event.PROPOSAL_NOT_FORWARDED)
         raise NotLeader(f"Member {core.leader} leads.", leader=core.leader)
     core.messages.append(Proposal(core.id, core.leader, tuple(drafts)))
     return 0
@@ -82,7 +82,7 @@ def _checked(core: RaftCore, draft: Entry, number: int) -> Entry:
         change = Change.decode(draft.payload)
         refused = refusal(core, change)
         if refused is not None and core.config.check_changes:
-            core.tell(Event.CHANGE_REFUSED, change, refused)
+            core.emit(Event.CHANGE_REFUSED, change, refused)
             return Entry(0, 0)
         core.pending_change = core.log.last_index + number
     return draft
@@ -112,7 +112,7 @@ def configure(core: RaftCore, configuration: Configuration, steps: Sequence[Memb
             progress.is_active = True  # or the leader could fail its quorum check before the first reply
         core.progress[member] = progress
     core.list_followers()
-    core.tell(Event.CONFIGURED)
+    core.emit(Event.CONFIGURED)
     if core.role is not Role.LEADER:
         if core.role is not Role.FOLLOWER and not configuration.is_voter(core.id):
             core.become_follower(core.term, NOBODY)  # votes still in flight must not elect a non-voter
@@ -135,6 +135,6 @@ def leave_joint(core: RaftCore) -> None:
     try:
         propose(core, (Entry(0, 0, EntryKind.MEMBERSHIP, Change().encode()),))
     except ConsensusError as error:
-        core.tell(Event.CANNOT_LEAVE_JOINT, error)
+        core.emit(Event.CANNOT_LEAVE_JOINT, error)
     else:
-        core.tell(Event.LEAVES_JOINT)
+        core.emit(Event.LEAVES_JOINT)

@@ -82,7 +82,7 @@ def ask(core: RaftCore, context: bytes, sender: int) -> None:
     core.wake()
     if core.role is not Role.LEADER:
         if core.leader == NOBODY:
-            core.tell(Event.READ_WITHOUT_LEADER)
+            core.emit(Event.READ_WITHOUT_LEADER)
         elif core.role is Role.FOLLOWER:
             core.messages.append(ReadRequest(core.id, core.leader, context))
         return

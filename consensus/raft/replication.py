@@ -45,15 +45,15 @@ def send_append(core: RaftCore, member: int, progress: Progress, *, even_empty: 
 
 def _send_snapshot(core: RaftCore, member: int, progress: Progress) -> bool:
     if not progress.is_active:
-        core.tell(Event.SNAPSHOT_FOR_ABSENT, member)
+        core.emit(Event.SNAPSHOT_FOR_ABSENT, member)
         return False
     snapshot = core.log.newest_snapshot()
     if snapshot is None:
-        core.tell(Event.SNAPSHOT_NOT_READY, member)
+        core.emit(Event.SNAPSHOT_NOT_READY, member)
         return False
-    core.tell(Event.SNAPSHOT_SENT, snapshot, member, progress)
+    core.emit(Event.SNAPSHOT_SENT, snapshot, member, progress)
     progress.await_snapshot(snapshot.index)
-    core.tell(Event.SNAPSHOT_AWAITED, member, progress)
+    core.emit(Event.SNAPSHOT_AWAITED, member, progress)
     core.messages.append(InstallSnapshot(core.id, member, core.term, snapshot))
     return True
 
@@ -85,7 +85,7 @@ def on_append(core: RaftCore, message: AppendEntries) -> None:
             log.commit(min(message.commit_index, last))
         core.replies.append(AppendReply(core.id, message.sender, core.term, last, losses=core.losses))
         return
-    core.tell(Event.APPEND_REJECTED, message)
+    core.emit(Event.APPEND_REJECTED, message)
     hint, term = log.newest_up_to(min(previous, log.last_index), message.previous_term)
     core.replies.append(AppendReply(core.id, message.sender, core.term, previous, True, hint, term, core.losses))
 
@@ -100,17 +100,17 @@ def on_reply(core: RaftCore, reply: AppendReply) -> None:
     member = reply.sender
     progress = core.progress.get(member)
     if progress is None:
-        core.tell(Event.UNKNOWN_MEMBER, member)
+        core.emit(Event.UNKNOWN_MEMBER, member)
         return
     if reply.losses != progress.losses:
         if reply.losses < progress.losses:
             return  # sent before the latest data loss
-        core.tell(Event.ENTRIES_LOST, member, progress)
+        core.emit(Event.ENTRIES_LOST, member, progress)
         core.wake()
         progress.lost(reply.losses, reply.index, core.log.last_index)
     progress.is_active = True
     if reply.rejected:
-        _step_back(core, progress, reply)
+        _lower_next_index(core, progress, reply)
         return
     index = reply.index
     flow = progress.flow
@@ -123,7 +123,7 @@ def on_reply(core: RaftCore, reply: AppendReply) -> None:
             progress.replicate()
     elif progress.match_index >= core.log.base_index:
         # The follower can continue from the log, whether or not the snapshot arrived.
-        core.tell(Event.SNAPSHOT_ARRIVED, member, progress)
+        core.emit(Event.SNAPSHOT_ARRIVED, member, progress)
         progress.probe()
         progress.replicate()
     if advance_commit(core):
@@ -137,18 +137,18 @@ def on_reply(core: RaftCore, reply: AppendReply) -> None:
     while send_append(core, member, progress, even_empty=False):
         pass
     if member == core.transferee and progress.match_index == core.log.last_index:
-        core.tell(Event.TIMEOUT_SENT, member)
+        core.emit(Event.TIMEOUT_SENT, member)
         core.messages.append(TimeoutNow(core.id, member, core.term))
 
 
-def _step_back(core: RaftCore, progress: Progress, reply: AppendReply) -> None:
+def _lower_next_index(core: RaftCore, progress: Progress, reply: AppendReply) -> None:
     """Lower the next index after a rejection and retry. Each conflicting term costs at most one round trip."""
-    core.tell(Event.REJECTION_CAME, reply)
+    core.emit(Event.REJECTION_CAME, reply)
     hint = reply.hint_index
     if reply.hint_term:
         hint, _ = core.log.newest_up_to(hint, reply.hint_term)
     if progress.rejected(reply.index, hint):
-        core.tell(Event.PROGRESS_LOWERED, reply.sender, progress)
+        core.emit(Event.PROGRESS_LOWERED, reply.sender, progress)
         if progress.flow is Flow.REPLICATE:
             progress.probe()
         send_append(core, reply.sender, progress)

@@ -17,10 +17,10 @@ def on_snapshot(core: RaftCore, message: InstallSnapshot) -> None:
     core.hear_leader(message.sender)
     snapshot = message.snapshot
     if _restore(core, snapshot):
-        core.tell(Event.SNAPSHOT_TAKEN, snapshot)
+        core.emit(Event.SNAPSHOT_TAKEN, snapshot)
         index = core.log.last_index
     else:
-        core.tell(Event.SNAPSHOT_IGNORED, snapshot)
+        core.emit(Event.SNAPSHOT_IGNORED, snapshot)
         index = core.log.committed
     core.replies.append(AppendReply(core.id, message.sender, core.term, index, losses=core.losses))
 
@@ -34,11 +34,11 @@ def _restore(core: RaftCore, snapshot: Snapshot) -> bool:
     if snapshot.index <= log.committed:
         return False
     if log.has(snapshot.index, snapshot.term):
-        core.tell(Event.SNAPSHOT_KNOWN, snapshot)
+        core.emit(Event.SNAPSHOT_KNOWN, snapshot)
         log.commit(snapshot.index)
         return False
     log.restore(snapshot)
     core.progress.clear()
     configure(core, snapshot.configuration)
-    core.tell(Event.SNAPSHOT_RESTORED, snapshot)
+    core.emit(Event.SNAPSHOT_RESTORED, snapshot)
     return True

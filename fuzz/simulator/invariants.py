@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING
 
-from memoradb.consensus.codec import Said
+from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.consensus.raft.messages import NOBODY, AppendReply, Entry, VoteReply
 from memoradb.consensus.raft.ready import Role
@@ -91,7 +91,7 @@ class Invariants:
                     "restart."
                 )
 
-    def sent(self, message: Said) -> None:
+    def sent(self, message: PeerMessage) -> None:
         """A message leaves a node."""
         if isinstance(message, AppendReply):
             seen = self._seen[message.sender]
@@ -99,7 +99,7 @@ class Invariants:
                 seen.promised, seen.acknowledged = message.term, 0
             if not message.rejected and message.index > seen.acknowledged:
                 seen.acknowledged = message.index
-        elif isinstance(message, VoteReply) and message.granted and not message.is_poll:
+        elif isinstance(message, VoteReply) and message.granted and not message.is_pre_vote:
             seen = self._seen[message.sender]
             if message.term != seen.promised:
                 seen.promised, seen.acknowledged = message.term, 0

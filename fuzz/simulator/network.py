@@ -10,7 +10,7 @@ from functools import partial
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from memoradb.consensus.codec import Said, decode, encode
+from memoradb.consensus.codec import PeerMessage, decode, encode
 from memoradb.consensus.raft.core import RaftCore
 from memoradb.consensus.raft.messages import InstallSnapshot
 
@@ -32,7 +32,7 @@ STORM: Final = 100_000
 REPORTED: Final = 0.1
 """Part of the messages whose fate their sender is told, if they are snapshots or the link is cut."""
 
-Witness: TypeAlias = Callable[[Said, int, int | None], None]
+Witness: TypeAlias = Callable[[PeerMessage, int, int | None], None]
 """Is shown each message, when it was sent, and when it arrives, which may be never."""
 
 
@@ -99,7 +99,7 @@ class Network:
         """Some time has passed."""
         self._limit = self.sent + STORM
 
-    def send(self, message: Said) -> None:
+    def send(self, message: PeerMessage) -> None:
         """Bring a message to its node, some time, maybe.
 
         Raises:

@@ -8,7 +8,7 @@ from contextlib import suppress
 from operator import itemgetter
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from memoradb.consensus.codec import Said
+from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.core import NEVER, RaftCore
 from memoradb.consensus.raft.events import Event, Observer
@@ -73,7 +73,7 @@ class Node:
         """Messages, timers and disk completions that did something."""
         self._seed = seed
         self._network = network
-        self._backlog: list[Said] = []
+        self._backlog: list[PeerMessage] = []
         """What waits in its sockets while it is paused."""
         self._ticked_at = 0
         self._timer_at = NEVER
@@ -184,7 +184,7 @@ class Node:
 
     # --- what happens to it
 
-    def receive(self, message: Said) -> None:
+    def receive(self, message: PeerMessage) -> None:
         """The network has brought something."""
         if not self.is_up:
             return

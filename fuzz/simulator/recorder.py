@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 from xml.sax.saxutils import escape
 
-from memoradb.consensus.codec import Said
+from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.raft.events import Event, Observer
 from memoradb.consensus.raft.messages import (
     AppendEntries,
@@ -26,7 +26,7 @@ from .schedule import MILLISECOND, SECOND
 class Letter:
     """A message on its way."""
 
-    message: Said
+    message: PeerMessage
     sent: int
     arrived: int | None
     """None: never."""
@@ -56,7 +56,7 @@ class Recorder:
         """Something happened now."""
         self.notes.append((self.now(), node, what))
 
-    def witness(self, message: Said, sent: int, arrived: int | None) -> None:
+    def witness(self, message: PeerMessage, sent: int, arrived: int | None) -> None:
         """See ``network.Witness``."""
         self.letters.append(Letter(message, sent, arrived))
 
@@ -130,7 +130,7 @@ def _arrow(letter: Letter, across: dict[int, int], down: dict[int, int]) -> str:
     return f'<line x1="{x1}" y1="{y1}" x2="{x2}" y2="{y2}" {style}>{title}</line>'
 
 
-def describe(message: Said) -> str:
+def describe(message: PeerMessage) -> str:
     """A message in a line."""
     name = type(message).__name__
     match message:
@@ -144,9 +144,9 @@ def describe(message: Said) -> str:
             return f"{name} t{message.term}: {answer}"
         case RequestVote():
             log = f"has all to {message.last_index} (term {message.last_term})"
-            return f"{name} t{message.term}: {log}{' (poll)' * message.is_poll}"
+            return f"{name} t{message.term}: {log}{' (poll)' * message.is_pre_vote}"
         case VoteReply():
-            return f"{name} t{message.term}: {'yes' if message.granted else 'no'}{' (poll)' * message.is_poll}"
+            return f"{name} t{message.term}: {'yes' if message.granted else 'no'}{' (poll)' * message.is_pre_vote}"
         case _:
             return f"{name} t{getattr(message, 'term', 0)}"
 
@@ -154,7 +154,7 @@ def describe(message: Said) -> str:
 def _fact(fact: object) -> str:
     if isinstance(fact, Progress):
         return f"{fact.flow.value} from {fact.next_index}, has all to {fact.match_index}"
-    return describe(fact) if isinstance(fact, Said) else str(fact)[:80]
+    return describe(fact) if isinstance(fact, PeerMessage) else str(fact)[:80]
 
 
 def _time(time: int) -> str:

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 import msgspec
 
-from memoradb.consensus.codec import Said, decode, encode
+from memoradb.consensus.codec import PeerMessage, decode, encode
 from memoradb.consensus.log_store import HARD_STATE, MemoryLogStore, encode_hard_state
 from memoradb.consensus.member import Member
 from memoradb.consensus.raft.config import Config
@@ -102,12 +102,12 @@ class Server:
 
     # --- inputs and outputs
 
-    def hear(self, message: Said) -> list[Said]:
+    def hear(self, message: PeerMessage) -> list[PeerMessage]:
         """Deliver a message and return the messages that the server sends in response."""
         self.member.receive(message)
         return self.say()
 
-    def say(self) -> list[Said]:
+    def say(self) -> list[PeerMessage]:
         """Drain and return the outbox."""
         self.member.work()
         if self.syncs:
@@ -205,7 +205,7 @@ class Group:
         self.config = Config(**settings)
         self.begins = Configuration(tuple(range(1, len(logs) + 1)))
         self.servers = {id: Server(id, self.begins, self.config, log, term) for id, log in enumerate(logs, 1)}
-        self.mail: list[Said] = []
+        self.mail: list[PeerMessage] = []
         """The messages in flight, oldest first."""
         self.cut: set[tuple[int, int]] = set()
         """The (sender, receiver) links that drop all messages."""
@@ -235,14 +235,14 @@ class Group:
         """Remove all partitions."""
         self.cut.clear()
 
-    def collect(self) -> list[Said]:
+    def collect(self) -> list[PeerMessage]:
         """Drain the outboxes and return all messages in flight."""
         for server in self.servers.values():
             if server.is_up:
                 self.mail += server.say()
         return self.mail
 
-    def deliver(self, kind: Any = object, to: int = 0) -> list[Said]:
+    def deliver(self, kind: Any = object, to: int = 0) -> list[PeerMessage]:
         """Deliver and return the messages that match ``kind`` and ``to``, leaving their replies undelivered."""
         mail = self.collect()
         chosen = [message for message in mail if isinstance(message, kind) and to in (0, message.to)]

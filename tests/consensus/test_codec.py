@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.consensus.codec import Said, decode, encode
+from memoradb.consensus.codec import PeerMessage, decode, encode
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.consensus.raft.messages import (
     FORMAT,
@@ -62,23 +62,23 @@ FIELDS: dict[str, st.SearchStrategy[Any]] = {
     "Snapshot": SNAPSHOTS,
     "tuple[Entry, ...]": st.lists(ENTRIES, max_size=3).map(tuple),
 }
-MESSAGES: st.SearchStrategy[Said] = st.sampled_from(list(NUMBERS)).flatmap(
+MESSAGES: st.SearchStrategy[PeerMessage] = st.sampled_from(list(NUMBERS)).flatmap(
     lambda kind: st.builds(kind, *[FIELDS[kind.__annotations__[name]] for name in kind.__struct_fields__])
 )
 
 
 @given(MESSAGES)
-def test_a_message_arrives_as_it_was_said(message: Said) -> None:
+def test_a_message_arrives_as_it_was_said(message: PeerMessage) -> None:
     assert decode(encode(message)) == message
 
 
 @given(MESSAGES)
-def test_each_kind_keeps_its_number(message: Said) -> None:
+def test_each_kind_keeps_its_number(message: PeerMessage) -> None:
     assert msgspec.msgpack.decode(encode(message))[0] == NUMBERS[type(message)]
 
 
 @given(MESSAGES)
-def test_an_older_member_is_told_what_it_understands(message: Said) -> None:
+def test_an_older_member_is_told_what_it_understands(message: PeerMessage) -> None:
     """The newer trailing fields are omitted, and the others keep their meaning."""
     newest = msgspec.msgpack.decode(encode(message, FORMAT))
     older = msgspec.msgpack.decode(encode(message, 1))
@@ -97,7 +97,7 @@ def test_what_an_older_member_does_not_say_has_a_harmless_default() -> None:
 
 
 @given(MESSAGES)
-def test_what_a_newer_member_adds_is_ignored(message: Said) -> None:
+def test_what_a_newer_member_adds_is_ignored(message: PeerMessage) -> None:
     fields = msgspec.msgpack.decode(encode(message))
     assert decode(msgspec.msgpack.encode([*fields, "something new"])) == message
 

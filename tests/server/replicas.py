@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from memoradb.consensus.codec import Said, decode, encode
+from memoradb.consensus.codec import PeerMessage, decode, encode
 from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.consensus.raft.ready import Role
@@ -67,7 +67,7 @@ class Replicas:
 
     # --- the network, the disks, and time
 
-    def say(self, id: int) -> list[Said]:
+    def say(self, id: int) -> list[PeerMessage]:
         """What a member wants to send once its disk has everything."""
         replica = self.up[id]
         member = replica.member

@@ -118,10 +118,10 @@ def test_a_split_vote_is_followed_by_another_election() -> None:
 def test_election_timeouts_are_chosen_from_an_interval() -> None:
     """5.2: to prevent split votes, election timeouts are chosen randomly for each election."""
     server = Group(3, election_ticks=10, **PAPER)[1]
-    for chance, patience in ((0.0, 10), (0.5, 14), (1.0, 19)):
+    for chance, timeout in ((0.0, 10), (0.5, 14), (1.0, 19)):
         server.chance = chance
         server.core.campaign()
-        assert server.core.patience == patience
+        assert server.core.election_timeout == timeout
 
 
 def test_a_server_can_be_asked_when_its_next_timeout_is() -> None:

@@ -95,5 +95,5 @@ def test_a_request_for_votes_wakes_a_quiet_follower() -> None:
     """The follower does not vote at once, so a live leader has time to send a heartbeat."""
     group = quiet_group()
     last, term = group[2].core.log.last_index, group[2].core.term
-    assert group[2].hear(RequestVote(3, 2, term + 1, last, term, is_poll=True)) == []
+    assert group[2].hear(RequestVote(3, 2, term + 1, last, term, is_pre_vote=True)) == []
     assert not group[2].core.is_quiet

@@ -41,7 +41,7 @@ def stale_answers(pace: float, ticks_before: int) -> int:
     """Count the stale lease reads of a partitioned leader when the other clocks run ``pace`` times as fast."""
     group = leased_group()
     for server in group.servers.values():
-        server.core.patience = server.core.config.election_ticks  # worst case: the minimum timeout
+        server.core.election_timeout = server.core.config.election_ticks  # worst case: the minimum timeout
         server.chance = 0.0
     group.wait(ticks_before)
     group.cut_off(1)

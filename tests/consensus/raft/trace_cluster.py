@@ -211,7 +211,7 @@ class TraceCluster:
 
     def do_set_randomized_election_timeout(self, directive: Directive) -> None:
         (ticks,) = directive.values("timeout")
-        self.nodes[directive.numbers[0]].core.patience = int(ticks)
+        self.nodes[directive.numbers[0]].core.election_timeout = int(ticks)
 
     def do_compact(self, directive: Directive) -> None:
         member, index = directive.numbers

@@ -134,9 +134,9 @@ def snapshot(found: Snapshot) -> str:
 def kind(found: Message) -> str:
     """Return etcd's name for the message's type."""
     match found:
-        case RequestVote(is_poll=poll):
+        case RequestVote(is_pre_vote=poll):
             return "MsgPreVote" if poll else "MsgVote"
-        case VoteReply(is_poll=poll):
+        case VoteReply(is_pre_vote=poll):
             return "MsgPreVoteResp" if poll else "MsgVoteResp"
         case _:
             return _NAMES[type(found)]
