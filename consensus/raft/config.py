@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
 
 from memoradb.core.errors import ConfigurationError
-
-UNLIMITED: Final = 1 << 62
 
 
 class Config(msgspec.Struct, frozen=True):

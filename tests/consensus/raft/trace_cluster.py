@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from memoradb.consensus.raft.config import UNLIMITED, Config
+from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.core import RaftCore
 from memoradb.consensus.raft.events import Event
 from memoradb.consensus.raft.log import RaftLog, limited
@@ -16,6 +16,8 @@ from memoradb.consensus.raft.ready import HardState, Ready, Write
 from memoradb.core.errors import ConsensusError
 from tests.consensus.raft import trace_wording as wording
 from tests.consensus.raft.trace_files import Directive
+
+UNLIMITED = 1 << 62
 
 DROPPED = "raft proposal dropped"
 """The message printed for any dropped proposal."""

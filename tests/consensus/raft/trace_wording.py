@@ -60,7 +60,7 @@ REFUSALS: Final = {
     Refusal.NO_VOTER_LEFT: "removed all voters",
     Refusal.SEVERAL_VOTERS: "more than one voter changed without entering joint config",
 }
-"""Of changes that are made."""
+"""etcd's error text for each refusal raised while a change is applied."""
 
 
 def role(value: Role) -> str:
