@@ -1,4 +1,15 @@
-"""An LLM's memory: so far the embedders that turn text into vectors."""
+"""The memory layer: stores and recalls a language model's memories as an ordinary graph.
+
+Start with ``operations/``, which declares the public operations, and ``schema``, which defines the data model.
+
+- Declarations: ``operation`` and ``fields`` derive validation and schemas from a function's signature.
+- Entry points: ``layer`` exposes the operations as procedures, ``memory`` and ``attribute`` as ``db.memory``. ``call``
+  is the context they run in, and ``functions`` registers ``ai.embed``.
+- Writes: ``storing``, ``changing`` and ``undoing``, supported by ``telling`` (inputs), ``texts`` (duplicate detection),
+  ``facts`` (validity intervals) and ``writes`` (batching).
+- Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
+- ``recall/`` holds the passage index and the ranking; ``embed/`` computes vectors.
+"""
 
 if __name__ != "memoradb.memory":
     raise ImportError("memory/ is the package memoradb.memory: write `import memoradb.memory`")

@@ -1,4 +1,4 @@
-"""``memory``, an attribute of all that runs statements."""
+"""The ``memory`` attribute of databases, transactions and clients."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 class HasMemory:
-    """For databases, transactions and clients."""
+    """Mixin that provides ``memory`` on top of ``execute``."""
 
     def execute(self, *args: Any, **kwargs: Any) -> Any:
         """Run one statement."""
@@ -18,8 +18,8 @@ class HasMemory:
 
     @cached_property
     def memory(self) -> Memory:
-        """What is remembered, and the operations that store and find it; each is one statement here."""
-        # Imported when first asked for: most who open a database do without.
+        """The memory operations. Each call runs as one statement on this object."""
+        # Imported lazily: most programs that open a database do not use the memory layer.
         from .memory import Memory
 
         return Memory(self.execute)

@@ -1,4 +1,4 @@
-"""What an operation gets from the statement that called it: its graph, its time, chance, and what the process keeps."""
+"""The context of a running operation: the calling statement's transaction, clock and random source."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ if TYPE_CHECKING:
     from .layer import MemoryLayer
 
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
-"""Of ids: in the order of their bytes, without letters that are taken for digits."""
+"""Base-32 alphabet of ids, in byte order and without letters that resemble digits."""
 
 
 class Call:
-    """One call of an operation. Statements that it runs belong to the transaction of the statement that called it."""
+    """One invocation of an operation. Its statements run in the calling statement's transaction."""
 
     def __init__(self, context: Context, layer: MemoryLayer) -> None:
         self.context = context
         self.layer = layer
 
     def rows(self, text: str, **parameters: Any) -> list[tuple[Value, ...]]:
-        """Run a statement on the caller's view of the graph; its rows."""
+        """Run a statement in the caller's transaction and return its rows."""
         return list(self.context.execute(text, parameters).rows())
 
     @property
@@ -34,12 +34,12 @@ class Call:
         return at_instant(self.context.now_ns, 0)
 
     def new_id(self) -> str:
-        """A name for a new element; later ones sort behind earlier ones."""
+        """Return a new id that sorts after the earlier ones."""
         return self.layer.ids.next(self.context.now_ns, self.context.random)
 
 
 class Ids:
-    """Makes ids of 16 characters: a time in milliseconds, then a number that grows within one.
+    """Generates sortable 16-character ids: a millisecond timestamp, then a number that increases within it.
 
     >>> from memoradb.core.rng import SeededRandom
     >>> ids, chance = Ids(), SeededRandom(1)
@@ -52,7 +52,7 @@ class Ids:
         self._newest = 0
 
     def next(self, now_ns: int, random: Random) -> str:
-        """An id that sorts behind all that this object made."""
+        """Return an id greater than all that this generator returned before."""
         fresh = now_ns // 1_000_000 << 32 | int.from_bytes(random.bytes(4), "big") >> 1
         self._newest = number = max(fresh, self._newest + 1)
         return "".join(_DIGITS[number >> shift & 31] for shift in range(75, -1, -5))

@@ -1,4 +1,4 @@
-"""What happens when a memory is corrected, replaced or forgotten."""
+"""Correct, replace and forget memories."""
 
 from __future__ import annotations
 
@@ -32,11 +32,11 @@ SET old.status = 'active', old.ended_by = null,
 RETURN old.id, old.subject, old.predicate, old.space"""
 _TIMES: Final = ("at", "valid_from", "valid_to")
 _CARRIED: Final = ("speaker", "role", "space", "importance", "confidence", "subject", "predicate", "object")
-"""What the memory that takes another one's place has of it, where nothing else is said."""
+"""Properties that a replacement inherits from the old memory unless the caller overrides them."""
 
 
 class Known:
-    """A memory that is about to change."""
+    """The current state of a memory that is about to be updated."""
 
     def __init__(self, call: Call, id: str) -> None:
         rows = call.rows(_MEMORY, id=id)
@@ -51,12 +51,12 @@ class Known:
 
     @property
     def topic(self) -> Topic | None:
-        """Where it is a fact: what it is about."""
+        """The subject, predicate and space, or None if the memory is not a fact."""
         subject, predicate, space = (self.values.get(name) for name in ("subject", "predicate", "space"))
         return None if subject is None or predicate is None else (subject, predicate, space)
 
     def check(self, expected: int | None, unlocks: bool) -> None:
-        """Refuse a change by somebody who knows another version, or of what is locked."""
+        """Raise ``ArgumentError`` if the version differs from ``expected`` or the memory stays locked."""
         if expected is not None and expected != self.version:
             raise ArgumentError(
                 f"Memory `{self.id}` is no longer at version {expected} but at {self.version}.",
@@ -65,7 +65,7 @@ class Known:
         _check_lock(self.id, self.values.get("locked") and not unlocks)
 
     def named_times(self) -> tuple[str, ...] | None:
-        """The times that its key stands for; None where its key is the caller's own."""
+        """Return the names of the time properties hashed into the key, or None for a caller-supplied key."""
         values = self.values
         for names in product(*((name, None) for name in _TIMES)):
             item = {name: values.get(name) for name in ("speaker", "space", *filter(None, names))}
@@ -80,7 +80,7 @@ def _check_lock(id: str, locked: Value) -> None:
 
 
 def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
-    """Put a memory right: it keeps its id."""
+    """Update a memory in place, keeping its id."""
     named = {name: given.pop(name) for name in known.names if name in given}
     type = given.pop("type", None)
     values = known.values | to_value(given)
@@ -107,7 +107,7 @@ def _type_statement(old: Iterable[str], new: str) -> str:
 
 
 def _name(call: Call, known: Known, named: dict[str, list[str]]) -> None:
-    """Say anew what a memory is about."""
+    """Replace the memory's ``ABOUT`` relationships to entities or concepts."""
     writes = Writes(call)
     for kind, names in named.items():
         label = "Entity" if kind == "about" else "Concept"
@@ -122,7 +122,7 @@ def _name(call: Call, known: Known, named: dict[str, list[str]]) -> None:
 
 
 def replace(call: Call, known: Known, given: dict[str, Any]) -> Stored:
-    """Store what holds instead of a memory from now on."""
+    """Store a new memory that supersedes ``known``."""
     if "content" not in given:
         raise ArgumentError("What has changed? Give the new `content`.")
     if known.topic is not None and "object" not in given:
@@ -135,7 +135,7 @@ def replace(call: Call, known: Known, given: dict[str, Any]) -> Stored:
 
 
 def forget_one(call: Call, id: str, mode: str) -> tuple[str, list[str]]:
-    """Forget a memory: its status, and the ids of those that hold again."""
+    """Retract or archive a memory. Return its status and the ids of memories that become current again."""
     found = call.rows(_HELD, id=id)
     if not found:
         raise no_memory(id)

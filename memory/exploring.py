@@ -1,4 +1,4 @@
-"""Following relationships from a memory, a person or a topic, a step at a time."""
+"""Breadth-first traversal from a memory, entity or concept."""
 
 from __future__ import annotations
 
@@ -32,25 +32,25 @@ RETURN id(n), labels(n), n.id, coalesce(n.content, n.text, n.name, n.id), n.stat
 class Thing(msgspec.Struct):
     """One end of a connection."""
 
-    kind: Annotated[str, "memory, entity, concept, session, or episode: a source of a memory."]
-    text: Annotated[str, "Its text or name."]
-    id: Annotated[str | None, "Of a memory: its id."] = None
-    status: Annotated[str | None, "Of a memory: whether it still holds."] = None
-    source: Annotated[str | None, "Of a memory or episode: where it comes from."] = None
-    trust: Annotated[int | None, "Of a memory or episode: how far it can be relied on, from 1 to 5."] = None
+    kind: Annotated[str, "memory, entity, concept, session or episode (a repetition of a memory)."]
+    text: Annotated[str, "The node's text or name."]
+    id: Annotated[str | None, "The id, for a memory or episode."] = None
+    status: Annotated[str | None, "The status, for a memory."] = None
+    source: Annotated[str | None, "The source, for a memory or episode."] = None
+    trust: Annotated[int | None, "Reliability from 1 to 5, for a memory or episode."] = None
 
 
 class Connection(msgspec.Struct):
-    """A relationship between two things."""
+    """A relationship found by ``explore``."""
 
-    source: Annotated[Thing, "Where it starts."]
-    relation: Annotated[str, "How the first has to do with the second."]
-    target: Annotated[Thing, "Where it ends."]
-    distance: Annotated[int, "How many steps away it is."]
+    source: Annotated[Thing, "The start node."]
+    relation: Annotated[str, "The relationship type."]
+    target: Annotated[Thing, "The end node."]
+    distance: Annotated[int, "Number of hops from `start`."]
 
 
 def named_nodes(call: Call, name: str) -> list[int]:
-    """The entities and concepts with a name, in whatever case it is written."""
+    """Return the node ids of entities and concepts with this name or, failing that, alias. Case is ignored."""
     key = fold(name) or name
     found = [id for text in _NAMED for (id,) in call.rows(text, key=key)]
     return found or [id for (id,) in call.rows(_ALIAS, key=name.lower())]
@@ -59,7 +59,7 @@ def named_nodes(call: Call, name: str) -> list[int]:
 def connections(
     call: Call, start: str, depth: int, relations: Iterable[str] | None, space: str | None, limit: int
 ) -> list[Connection]:
-    """What can be reached from a memory or a name, the nearest first, of equals the newest."""
+    """Return the relationships within ``depth`` hops of a memory id or name, nearest first, then newest first."""
     if not 1 <= depth <= DEPTH_MAX:
         raise ArgumentError(f"`depth` is from 1 to {DEPTH_MAX}, not {depth}.")
     nodes = [id for (id,) in call.rows(_MEMORY, id=start, space=space)] or named_nodes(call, start)

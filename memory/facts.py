@@ -1,9 +1,9 @@
-"""Facts of one subject and predicate: which of them holds when.
+"""Validity intervals of facts that share a subject and predicate.
 
-A fact holds from ``valid_from`` until ``valid_to``, or still. Where a subject has one value of a predicate at a time,
-which somebody has to declare, a value without an end of its own ends where the next one begins, whichever was told
-first. Different values of one time cannot both hold: that is a conflict, which ends neither. All of it follows from the
-facts that are believed, so it is settled anew whenever one is told or taken back.
+A fact is valid from ``valid_from`` until ``valid_to``, or indefinitely. A caller may declare a predicate *functional*:
+a subject then has one value at a time. A value without an explicit end ends where the next one begins, regardless of
+the order in which they were stored. Different values that overlap in time are marked as a conflict, and neither is
+ended. Ends and statuses are derived from the unretracted facts, and are recomputed whenever one is stored or retracted.
 """
 
 from __future__ import annotations
@@ -38,31 +38,31 @@ Topic: TypeAlias = tuple[str, str, str | None]
 
 
 class Fact(msgspec.Struct):
-    """A value, and how long it holds."""
+    """One value of a predicate, with its validity interval."""
 
     id: str
     object: str
     start: DateTime
     end: DateTime | None = None
     ended_by: str | None = None
-    """The fact that ``end`` follows from; None: it has an end of its own, or none."""
+    """Id of the fact from which ``end`` is derived; None if the end is explicit or absent."""
     status: str = "active"
     is_superseded: bool = False
-    """Somebody said which memory took its place: that stays."""
+    """Whether a caller explicitly superseded the fact. If so, ``settle`` leaves it unchanged."""
 
     @property
     def holds(self) -> dict[str, Value]:
-        """How long, as properties of the memory."""
+        """The memory properties that record the fact's validity."""
         return {"status": self.status, "valid_to": self.end, "ended_by": self.ended_by}
 
     @property
     def span(self) -> tuple[int, float]:
-        """From when until when, in nanoseconds."""
+        """The validity interval in nanoseconds since the epoch."""
         return self.start.utc_ns(), float("inf") if self.end is None else self.end.utc_ns()
 
 
 def settle(facts: Sequence[Fact]) -> list[Fact]:
-    """Say of all facts of a subject and predicate how long they hold; those that changed."""
+    """Recompute the ends and statuses of one topic's facts in place, and return the facts that changed."""
     before = [msgspec.structs.astuple(fact) for fact in facts]
     ordered = sorted(facts, key=lambda fact: (fact.span[0], fact.id))
     open_ones = [fact for fact in ordered if not fact.is_superseded]
@@ -84,13 +84,13 @@ def settle(facts: Sequence[Fact]) -> list[Fact]:
 
 
 def contradict(one: Fact, other: Fact) -> bool:
-    """Whether two facts of a subject and predicate cannot both hold."""
+    """Return whether two facts of one topic have different values and overlap in time."""
     (start, end), (other_start, other_end) = one.span, other.span
     return one.object != other.object and start < other_end and other_start < end
 
 
 def predicate_name(text: str) -> str:
-    """A predicate in one spelling.
+    """Normalise a predicate to snake case.
 
     >>> predicate_name("lives in"), predicate_name("livesIn"), predicate_name("LIVES_IN")
     ('lives_in', 'lives_in', 'lives_in')
@@ -99,7 +99,7 @@ def predicate_name(text: str) -> str:
 
 
 def is_functional(call: Call, predicate: str, declared: bool | None = None) -> bool:
-    """Whether a subject has one value at a time: as the caller declares, or somebody did before."""
+    """Return whether a predicate has one value per subject at a time, first storing ``declared`` if given."""
     found = call.rows(_DECLARED, name=predicate)
     known = bool(found and found[0][0])
     if declared is None or (found and known == declared):
@@ -109,20 +109,20 @@ def is_functional(call: Call, predicate: str, declared: bool | None = None) -> b
 
 
 def believed(call: Call, topic: Topic) -> list[Fact]:
-    """The facts that nobody has taken back, in the order in which they were told."""
+    """Return the unretracted facts of a topic in the order they were stored."""
     subject, predicate, space = topic
     rows = call.rows(_FACTS, subject=subject, predicate=predicate)
     return [Fact(*values) for *values, other in rows if other == space and values[2] is not None]
 
 
 def hold(call: Call, changed: Mapping[str, Mapping[str, Value]]) -> None:
-    """Write down how long memories hold, by their ids: ``status``, ``valid_to`` and ``ended_by``."""
+    """Write ``status``, ``valid_to`` and ``ended_by`` for each memory id in ``changed``."""
     if changed:
         call.rows(_HOLD, rows=[{"id": id, **now} for id, now in changed.items()])
 
 
 def settle_again(call: Call, topics: Iterable[Topic]) -> list[str]:
-    """Bring facts into line with what is believed now; the ids of those that hold again."""
+    """Recompute and write the validity of these topics' facts. Return the ids of those no longer ended."""
     restored: list[str] = []
     for topic in topics:
         if is_functional(call, topic[1]):
@@ -135,24 +135,24 @@ def settle_again(call: Call, topics: Iterable[Topic]) -> list[str]:
 
 
 class Told:
-    """Facts that one call tells, among those that are believed."""
+    """Reconciles the facts added by one call with the stored ones."""
 
     def __init__(self, call: Call) -> None:
         self._call = call
         self._facts: dict[Topic, list[Fact]] = {}
-        """The new ones; and all others, where the predicate is functional."""
+        """New facts by topic, plus the stored ones if the predicate is functional."""
         self._functional: set[Topic] = set()
 
     def tell(
         self, fact: Fact, topic: Topic, declared: bool | None, superseded: Collection[str]
     ) -> tuple[list[Fact], list[Fact]]:
-        """Add a fact; the facts that changed because of it, and those that it contradicts.
+        """Add a fact. Return the facts that changed as a result, and those it contradicts.
 
         Args:
-            fact: the new one.
-            topic: what it is about.
-            declared: whether its predicate is functional, where the caller says so.
-            superseded: ids of memories whose place it takes.
+            fact: the new fact.
+            topic: its subject, predicate and space.
+            declared: whether the predicate is functional, or None if the caller did not say.
+            superseded: ids of the memories it replaces.
         """
         facts = self._facts.setdefault(topic, [])
         facts.append(fact)

@@ -1,4 +1,4 @@
-"""The types of an operation's inputs and outputs: what they read, and how MemQL and JSON name them."""
+"""Validate the inputs of operations by their Python types, and map those types to MemQL and JSON Schema."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ from memoradb.memql.syntax.suggest import did_you_mean
 
 
 class Choice(str):
-    """One of a few words; capitals do not matter."""
+    """A case-insensitive string enumeration."""
 
     NAMES: ClassVar[tuple[str, ...]] = ()
 
     @classmethod
     def read(cls, value: Value) -> Self:
-        """The word that ``value`` is; ArgumentError where it is none of them."""
+        """Convert ``value`` to one of ``NAMES``, or raise ``ArgumentError``."""
         name = value.strip().lower() if isinstance(value, str) else None
         if name not in cls.NAMES:
             hint = did_you_mean(name, cls.NAMES) if name else None
@@ -40,7 +40,7 @@ class Level(int):
 
     @classmethod
     def read(cls, value: Value) -> Self:
-        """The level with that number or name; ArgumentError where there is none."""
+        """Convert a number or name to a level, or raise ``ArgumentError``."""
         name = str(value).strip().lower()
         if name in cls.NAMES:
             return cls(cls.NAMES.index(name) + 1)
@@ -58,13 +58,13 @@ _TYPES: Final[dict[Any, tuple[str, str]]] = {
     bool: ("BOOLEAN", "boolean"),
     DateTime: ("DATETIME", "string"),
 }
-"""What MemQL and JSON call them."""
+"""MemQL and JSON Schema names of the scalar types."""
 
 
 def plain(kind: Any) -> tuple[Any, bool]:
-    """A type without its description and without None, and whether None was allowed.
+    """Strip the annotation and ``None`` from a type. Return the base type and whether it is nullable.
 
-    Of a union it is the first: that is what a value is read as, and the others are what callers may write for it.
+    The base type of a union is its first member. Values are converted to it; the others are accepted input forms.
 
     >>> plain(typing.Annotated[Level | int | None, "a level"])
     (<class 'memoradb.memory.fields.Level'>, True)
@@ -81,14 +81,14 @@ class Record(msgspec.Struct, frozen=True):
     """The fields of a ``Struct`` or ``TypedDict``."""
 
     fields: dict[str, Any]
-    """Their types, with descriptions."""
+    """Annotated type of each field, by name."""
     required: frozenset[str]
     nullable: frozenset[str]
 
 
 @cache
 def record_of(kind: Any) -> Record | None:
-    """What a type's values consist of; None for one that has no fields."""
+    """Return the fields of a ``Struct`` or ``TypedDict``, or None for any other type."""
     if typing.is_typeddict(kind):
         required = kind.__required_keys__
     elif isinstance(kind, type) and issubclass(kind, msgspec.Struct):
@@ -101,19 +101,19 @@ def record_of(kind: Any) -> Record | None:
 
 
 def read(kind: Any, value: Any) -> Any:
-    """A value of type ``kind`` from what MemQL or a client gave.
+    """Convert a value from MemQL or a client to type ``kind``.
 
-    Language models write one string for a list of one, and numbers as strings: both are taken for what they mean.
+    A string is accepted for a one-item list or a number, because language models often send them that way.
 
     Raises:
-        ArgumentError, TypeMismatch: it is none, in words that go on after a name and a colon.
+        ArgumentError, TypeMismatch: the value is invalid. The caller prefixes the message with the input's name.
     """
     return _reader(kind)(value)
 
 
 @cache
 def _reader(kind: Any) -> Callable[[Any], Any]:
-    """``read`` for one type: what the type says is looked at once."""
+    """Build the converter for a type. Cached, so each type is inspected once."""
     kind, nullable = plain(kind)
     if get_origin(kind) is list:
         read_value = _list_reader(get_args(kind)[0])
@@ -167,7 +167,7 @@ def _list_reader(kind: Any) -> Callable[[Any], Any]:
 
 
 def _record_reader(kind: Any, record: Record) -> Callable[[Any], Any]:
-    """Null is as if a field were left out, unless it may be null."""
+    """Build the converter for a record. Null in a non-nullable field counts as omitted."""
 
     def read_fields(given: Any) -> Any:
         if not isinstance(given, Mapping):
@@ -192,7 +192,7 @@ def _record_reader(kind: Any, record: Record) -> Callable[[Any], Any]:
 
 
 def _moment(value: Value) -> DateTime:
-    """A time: a temporal value or a text such as ``2026-03-01`` or ``2026-03-01 10:30``, in UTC unless it says so."""
+    """Convert a temporal value or a string such as ``2026-03-01 10:30`` to a datetime, in UTC by default."""
     if type(value) is DateTime:
         return value
     if isinstance(value, str):
@@ -207,7 +207,7 @@ def _moment(value: Value) -> DateTime:
 
 
 def to_value(item: Any) -> Any:
-    """What was read, or a result, as a value of MemQL: the inverse of ``read``."""
+    """Convert a validated input or a result to a MemQL value; the inverse of ``read``."""
     if isinstance(item, str):
         return str(item)
     if isinstance(item, int) and not isinstance(item, bool):
@@ -220,7 +220,7 @@ def to_value(item: Any) -> Any:
 
 
 def memql_type(kind: Any) -> str:
-    """A type as a procedure's signature names it.
+    """Return the name of a type in a procedure signature.
 
     >>> memql_type(str | None), memql_type(list[str]), memql_type(float)
     ('STRING?', 'LIST', 'FLOAT')
@@ -239,7 +239,7 @@ def memql_type(kind: Any) -> str:
 
 
 def json_schema(kind: Any, *, of_input: bool) -> dict[str, Any]:
-    """A type's JSON schema, without unions with null, which some clients refuse: what may be null may be left out.
+    """Return a type's JSON Schema. Nullable fields become optional, since some clients reject unions with null.
 
     >>> json_schema(list[str] | None, of_input=True)
     {'type': 'array', 'items': {'type': 'string'}}
@@ -265,7 +265,7 @@ def _record_schema(record: Record, of_input: bool) -> dict[str, Any]:
     required: list[str] = []
     for name, hint in record.fields.items():
         properties[name] = json_schema(hint, of_input=of_input) | described(hint)
-        # An answer leaves out what is null or empty.
+        # Replies omit null and empty fields.
         if name in record.required if of_input else not _may_be_empty(hint):
             required.append(name)
     return {"type": "object", "properties": properties, "required": required}
@@ -277,5 +277,5 @@ def _may_be_empty(hint: Any) -> bool:
 
 
 def described(hint: Any) -> dict[str, str]:
-    """The description beside a type, for a schema; empty where there is none."""
+    """Return the ``description`` entry for an annotated type's schema, or an empty dict."""
     return {"description": get_args(hint)[1]} if get_origin(hint) is typing.Annotated else {}

@@ -1,4 +1,4 @@
-"""What a question finds, with all that is to be shown of it."""
+"""Run a recall query and fetch the properties of its hits."""
 
 from __future__ import annotations
 
@@ -21,22 +21,22 @@ if TYPE_CHECKING:
 
 
 class Found(msgspec.Struct):
-    """A memory that a question finds, by its best passage."""
+    """A recalled memory, represented by its best passage."""
 
-    id: Annotated[str, "Its id."]
-    content: Annotated[str, "Its text or, of a long one, the passage that was found."]
-    score: Annotated[float, "How much it bears on the question: compare it with the others, not with other questions."]
-    fit: Annotated[float, "How much of the question the store knows of, 0 to 1: below 0.3 it is probably nothing."]
-    why: Annotated[str, "Why it was found."]
-    parts: Annotated[dict[str, float], "What makes up the score."]
-    type: Annotated[str, "What kind of memory it is."]
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "The memory's text, or the matching passage of a long one."]
+    score: Annotated[float, "Relevance; comparable only among the results of one question."]
+    fit: Annotated[float, "How well the store covers the question, 0 to 1. Below 0.3, probably nothing is known."]
+    why: Annotated[str, "Why the memory matched."]
+    parts: Annotated[dict[str, float], "The components of the score."]
+    type: Annotated[str, "The type of memory."]
     at: Annotated[DateTime | None, "When it was said."] = None
     speaker: Annotated[str | None, "Who said it."] = None
-    session: Annotated[str | None, "The conversation that it belongs to."] = None
-    status: Annotated[str, "Whether it still holds."] = "active"
-    source: Annotated[str | None, "Where it comes from."] = None
-    trust: Annotated[int, "How far it can be relied on, from 1 to 5."] = 3
-    passage: Annotated[list[int], "Where a passage begins and ends in the memory's text, if it is not all of it."] = []
+    session: Annotated[str | None, "The conversation it belongs to."] = None
+    status: Annotated[str, "active, proposed or conflict if current; else ended, archived or retracted."] = "active"
+    source: Annotated[str | None, "The source of the information."] = None
+    trust: Annotated[int, "Reliability of the source, from 1 to 5."] = 3
+    passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
 
 
 _SHOWN: Final = """\
@@ -52,8 +52,8 @@ _SESSION: Final = "MATCH (s:Session {id: $session}) RETURN id(s)"
 def find(
     call: Call, question: str, count: int, selection: Mapping[str, Any], *, fit_min: float = 0.0, skip: int = 0
 ) -> list[Found]:
-    """The memories of a selection that bear most on a question, best first; none where the store knows too little."""
-    # Imported here: declarations are read where nothing is searched, and this brings NumPy.
+    """Return the selected memories most relevant to a question, best first; none if the fit is below ``fit_min``."""
+    # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
     from .recall.ranking import recall
 
     check_period(selection)
@@ -66,7 +66,7 @@ def find(
 
 
 def pinned(call: Call, space: str | None) -> list[Found]:
-    """What belongs into every context."""
+    """Return the current pinned memories of a space."""
     nodes = [node for (node,) in call.rows(_PINNED, space=space, statuses=list(CURRENT))]
     from .recall.ranking import Hit, Recalled
 
@@ -74,7 +74,7 @@ def pinned(call: Call, space: str | None) -> list[Found]:
 
 
 def _filters(call: Call, selection: Mapping[str, Any]) -> Filters | None:
-    """A selection's conditions; None where it names a session that there is none of."""
+    """Convert a selection to index filters. Return None if it names an unknown session."""
     from .recall.filters import Filters
 
     session = selection.get("session")
@@ -98,7 +98,7 @@ def _filters(call: Call, selection: Mapping[str, Any]) -> Filters | None:
 
 
 def _embed(call: Call) -> Callable[[str], NDArray[Any]] | None:
-    """What makes a question's vector, where somebody gave an embedder."""
+    """Return a function that embeds a question, or None if no embedder is configured."""
     embedder = call.layer.embedder
     return None if embedder is None else lambda text: embedder.embed_many([text])[0]
 

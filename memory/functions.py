@@ -1,4 +1,4 @@
-"""MemQL functions that this layer brings: ``ai.embed(text)``."""
+"""The MemQL function ``ai.embed(text)``."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from memoradb.memql.types import Type
 
 
 def _embed(text: Value) -> Value:
-    # Imported when first used: opening a database loads no embedder.
+    # Imported lazily, so that opening a database does not load the embedder.
     from .embed.hashed import embed
 
     if not isinstance(text, str):
@@ -31,6 +31,6 @@ def register_functions(registry: FunctionRegistry) -> None:
             needs_context=False,
             volatile=False,
             aggregate=False,
-            description="The text's vector by the built-in embedder: lexical, 256 dimensions, length 1.",
+            description="Embed a text with the built-in lexical embedder, as a unit vector of 256 dimensions.",
         )
     )

@@ -1,4 +1,4 @@
-"""The memory layer of one open database: its operations as procedures, and what they keep in the process."""
+"""The memory layer of one open database: its in-memory state, and its operations wrapped as procedures."""
 
 from __future__ import annotations
 
@@ -22,18 +22,18 @@ if TYPE_CHECKING:
 
 
 class MemoryLayer:
-    """What outlives a statement and is never stored."""
+    """State that is shared between statements but never persisted."""
 
     def __init__(self, embedder: Embedder | None = None) -> None:
         self.embedder = embedder
-        """Whose vectors memories have, where somebody gave one."""
+        """The embedder passed to ``memoradb.open``, if any."""
         self._indexes: RecallIndexes | None = None
         self.ids = Ids()
         self.schema_seen: int | None = None
-        """The ``schema_version`` at which all indexes of the layer were there."""
+        """The last ``schema_version`` known to include all of the layer's indexes."""
 
     def indexes(self, context: Context) -> RecallIndexes:
-        """What finds memories by their words; made when something is first looked for."""
+        """Return the recall indexes, creating them on first use."""
         if self._indexes is None:
             from .recall.following import RecallIndexes
 
@@ -42,13 +42,13 @@ class MemoryLayer:
         return self._indexes
 
     def procedures(self) -> Iterator[Procedure]:
-        """Every operation as a procedure."""
+        """Return a procedure for every operation."""
         from .memory import OPERATIONS
 
         return map(self.procedure, OPERATIONS.values())
 
     def procedure(self, operation: Operation[Any, Any]) -> Procedure:
-        """The procedure that runs an operation."""
+        """Wrap an operation as the procedure ``memory.NAME``."""
 
         def run(context: Context, *arguments: Value) -> list[dict[str, Value]]:
             given = dict(zip(operation.arguments, arguments, strict=False))
@@ -79,12 +79,12 @@ class MemoryLayer:
 
 
 def _joined(given: Mapping[str, Value], options: Mapping[str, Value] | None) -> dict[str, Value]:
-    """Arguments and options by name; what an option repeats is left to the argument."""
+    """Merge arguments and options. An argument overrides an option of the same name."""
     return {**(options or {}), **given}
 
 
 def _argument_type(parameter: Parameter) -> str:
-    """As the signature names it. Null is as if it were left out, and one text may stand for a list of one."""
+    """Return the signature type of an argument: nullable if optional, ``ANY`` for a string or list of strings."""
     name = memql_type(parameter.type).rstrip("?")
     (kind, *_) = get_args(parameter.type)
     if name == "LIST" and get_origin(kind) is not list and str in get_args(kind):

@@ -1,4 +1,4 @@
-"""``db.memory``: what a database remembers, as methods."""
+"""``db.memory``: the memory operations as Python methods."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ if TYPE_CHECKING:
 
 
 class Result(Protocol):
-    """What a statement answers."""
+    """The part of a statement result that ``Memory`` uses."""
 
     @property
     def summary(self) -> Summary: ...
     def to_dicts(self) -> list[dict[str, Any]]:
-        """All rows as dictionaries."""
+        """Return all rows as dictionaries."""
         ...
 
 
 class Memory:
-    """The operations of the memory layer; each runs in a transaction of its own, or in that of ``execute``."""
+    """The memory operations. Each runs as one statement through ``execute``, in its transaction if it has one."""
 
     store = store
     storeAll = storeAll
@@ -45,7 +45,7 @@ class Memory:
         self._execute = execute
 
     def run(self, operation: Operation[..., Any], given: Mapping[str, Any]) -> Any:
-        """The answer of ``operation`` to inputs by name."""
+        """Run an operation with named inputs and return its typed result."""
         result = self._execute(operation.statement, operation.statement_parameters(given))
         return operation.answer(result.to_dicts(), result.summary.transaction)
 

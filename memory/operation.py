@@ -1,12 +1,12 @@
-"""One declaration for each operation of the memory layer.
+"""Declare each memory operation once, as a typed function.
 
-An operation is a typed function: its signature, the sentence beside each parameter and its docstring are all that there
-is to say about it. From them come the procedure ``CALL memory.store(...)``, the method ``db.memory.store(...)``, the
-route ``POST /api/v1/memory/store``, the command ``memoradb memory store``, the MCP tool and the documentation.
+The signature, the parameter descriptions and the docstring generate the procedure ``CALL memory.store(...)``, the
+method ``db.memory.store(...)``, the route ``POST /api/v1/memory/store``, the command ``memoradb memory store``, the MCP
+tool and the documentation.
 
-All of them run the procedure, so an operation checks its input in one place and runs in its statement's transaction.
-Parameters that may be passed by position are the procedure's arguments; the others are entries of its last argument,
-the map ``options``.
+Every interface calls the procedure, so input is validated in one place and the operation runs in the calling
+statement's transaction. Positional parameters become the procedure's arguments. Keyword-only parameters become entries
+of its last argument, the map ``options``.
 """
 
 from __future__ import annotations
@@ -47,9 +47,9 @@ OPTIONS: Final = "options"
 
 
 class Written(msgspec.Struct, kw_only=True):
-    """What every operation that writes answers. No procedure yields it: it is only known once that is committed."""
+    """Base of write results. Procedures cannot yield ``transaction``, which is only known after the commit."""
 
-    transaction: Annotated[int | None, "The number of the change: `undo` takes it back."] = None
+    transaction: Annotated[int | None, "The transaction number; pass it to `undo` to revert the change."] = None
 
 
 class Range(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -65,12 +65,12 @@ class Range(msgspec.Struct, frozen=True, omit_defaults=True):
             raise ArgumentError(f"It is {allowed}, not {value}.")
 
 
-Limit = Annotated[int, "How many at most.", Range(0)]
-Skip = Annotated[int, "How many to leave out, to go on after the first ones.", Range(0)]
+Limit = Annotated[int, "Maximum number of results.", Range(0)]
+Skip = Annotated[int, "Number of results to skip, for paging.", Range(0)]
 
 
 class Parameter(msgspec.Struct, frozen=True):
-    """One input of an operation. ``type`` is as annotated, with its description."""
+    """One input of an operation. ``type`` is the full annotation, including the description."""
 
     name: str
     type: Any
@@ -81,36 +81,36 @@ class Parameter(msgspec.Struct, frozen=True):
 
     @property
     def description(self) -> str:
-        """The sentence beside it."""
+        """The description from the parameter's annotation."""
         return get_args(self.type)[1]
 
 
 class Operation(Generic[P, R]):
-    """A declared operation. As an attribute of ``Memory`` it is a method."""
+    """A declared operation. It is a descriptor, and acts as a method of ``Memory``."""
 
     def __init__(self, function: Callable[Concatenate[Call, P], R], writes: bool, rows: str) -> None:
         self.function = function
         self.name = function.__name__
         self.writes = writes
         self.rows = rows
-        """What a list of results is called in JSON."""
+        """JSON key under which a list of results is returned."""
         self.description = inspect.cleandoc(function.__doc__ or "")
         hints = typing.get_type_hints(function, include_extras=True)
         result = hints["return"]
         self.is_list = get_origin(result) is list
-        """Whether it answers any number of results, and not exactly one."""
+        """Whether the operation returns a list instead of a single result."""
         self.result: type[msgspec.Struct] = get_args(result)[0] if self.is_list else result
         self.parameters = tuple(_parameters(function, hints))
         self.arguments = [p.name for p in self.parameters if not p.is_option]
-        """Of the procedure."""
+        """Names of the procedure's arguments."""
         if len(self.arguments) < len(self.parameters):
             self.arguments.append(OPTIONS)
         given = ", ".join(f"${name}" for name in self.arguments)
         self.fields = tuple(name for name in self.result.__struct_fields__ if name not in Written.__struct_fields__)
-        """What the procedure yields."""
+        """Names of the columns that the procedure yields."""
         fields = ", ".join(self.fields)
         self.statement = f"CALL memory.{self.name}({given}) YIELD {fields} RETURN {fields}"
-        """What all callers run, with ``statement_parameters``."""
+        """The statement that every interface runs, with parameters from ``statement_parameters``."""
 
     @property
     def summary(self) -> str:
@@ -120,18 +120,18 @@ class Operation(Generic[P, R]):
     # --- input
 
     def statement_parameters(self, given: Mapping[str, Any]) -> dict[str, Any]:
-        """The parameters of ``statement`` for inputs by name; what is missing or unknown is left to ``checked``."""
+        """Map named inputs to the parameters of ``statement``. Their values are validated later, by ``checked``."""
         found = {name: given.get(name) for name in self.arguments}
         if OPTIONS in found:
             found[OPTIONS] = {name: value for name, value in given.items() if name not in found}
         return found
 
     def checked(self, given: Mapping[str, Value]) -> dict[str, Any]:
-        """Inputs by name as the function takes them. Null is as if it were left out.
+        """Validate named inputs and return the function's keyword arguments. Null counts as omitted.
 
         Raises:
-            ArgumentError: an input that there is none of, one that is missing, or a value that is not allowed.
-            TypeMismatch: a value of another type.
+            ArgumentError: an input is unknown, missing or has an invalid value.
+            TypeMismatch: a value has the wrong type.
         """
         present = {name: value for name, value in given.items() if value is not None}
         found: dict[str, Any] = {}
@@ -158,7 +158,7 @@ class Operation(Generic[P, R]):
         return found
 
     def input_schema(self) -> dict[str, Any]:
-        """The JSON schema of its inputs: one flat object, since some clients understand no more."""
+        """Return the JSON Schema of the inputs as one flat object, the only form that some clients support."""
         properties: dict[str, Any] = {}
         for parameter in self.parameters:
             schema = json_schema(parameter.type, of_input=True) | described(parameter.type)
@@ -173,12 +173,12 @@ class Operation(Generic[P, R]):
     # --- output
 
     def answer(self, rows: Sequence[Mapping[str, Any]], transaction: int | None = None) -> R:
-        """The typed answer, from the rows of ``statement`` and the number of its transaction."""
+        """Build the typed result from the rows of ``statement`` and its transaction number."""
         found = [read(self.result, row) for row in self._numbered(rows, transaction)]
         return cast("R", found if self.is_list else found[0])
 
     def json(self, rows: Sequence[Mapping[str, Any]], transaction: int | None = None) -> dict[str, Any]:
-        """The answer as an object, from rows of JSON values; what is null or empty is left out."""
+        """Build the JSON result from rows of JSON values, omitting null and empty fields."""
         shown = [_without_empty(row) for row in self._numbered(rows, transaction)]
         return {self.rows: shown} if self.is_list else shown[0]
 
@@ -188,14 +188,14 @@ class Operation(Generic[P, R]):
         return [{**row, "transaction": transaction} for row in rows]
 
     def output_schema(self) -> dict[str, Any]:
-        """The JSON schema of what ``json`` gives."""
+        """Return the JSON Schema of the result of ``json``."""
         result = json_schema(self.result, of_input=False)
         if not self.is_list:
             return result
         rows = {self.rows: {"type": "array", "items": result}}
         return {"type": "object", "properties": rows, "required": [self.rows]}
 
-    # --- a method
+    # --- descriptor protocol
 
     @typing.overload
     def __get__(self, instance: None, owner: type) -> Operation[P, R]: ...
@@ -217,7 +217,7 @@ class Operation(Generic[P, R]):
 
     @cached_property
     def signature(self) -> inspect.Signature:
-        """The function's, without the ``Call`` that it gets first, and with each of its options."""
+        """The public signature: without the leading ``Call``, and with ``**options`` expanded."""
         parameters = [
             inspect.Parameter(
                 p.name,
@@ -235,13 +235,13 @@ def operation(
 ) -> Callable[[Callable[Concatenate[Call, P], R]], Operation[P, R]]:
     """Declare a function as an operation.
 
-    It takes a ``Call`` first. Each further parameter is ``Annotated`` with a sentence that describes it; options that
-    several operations share stand in a ``TypedDict``, as ``**options: Unpack[...]``. It returns a ``msgspec.Struct``
-    or a list of them, whose fields are what the procedure yields.
+    The function takes a ``Call`` first. Every other parameter is ``Annotated`` with a description. Options shared by
+    several operations go in a ``TypedDict``, as ``**options: Unpack[...]``. The function returns a ``msgspec.Struct``
+    or a list of them, whose fields become the procedure's columns.
 
     Args:
-        writes: whether it changes the graph; one that does not also runs where only reading is allowed.
-        rows: what a list of results is called in JSON.
+        writes: whether it modifies the graph. If not, it may also run in read-only statements.
+        rows: the JSON key for a list of results.
     """
     return lambda function: Operation(function, writes, rows)
 
@@ -258,7 +258,7 @@ def _parameters(function: Callable[..., Any], hints: Mapping[str, Any]) -> Itera
 
 
 def _without_empty(value: Any) -> Any:
-    """A value of JSON without members that are null or empty."""
+    """Recursively drop null and empty members from a JSON value."""
     if isinstance(value, list):
         return [_without_empty(item) for item in value]
     if not isinstance(value, Mapping):

@@ -1,6 +1,6 @@
-"""What memories are made of: their types, levels, sources, statuses and relations, and the indexes that find them.
+"""The data model of memories: types, levels, sources, statuses, relations and indexes.
 
-All of it is an ordinary graph, which MemQL reads like any other; ``docs/memory/index.md`` describes it.
+Memories form an ordinary graph that MemQL can query; see ``docs/memory/index.md``.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class MemoryType(Choice):
-    """What a memory is. Its label is the same word with a capital."""
+    """The type of a memory. Its node label is the capitalised name."""
 
     NAMES = (
         "experience",
@@ -31,7 +31,7 @@ class MemoryType(Choice):
 
 
 class Grade(Level):
-    """How sure, how important or how reliable something is."""
+    """A level of confidence, importance or trust."""
 
     NAMES = ("very_low", "low", "medium", "high", "very_high")
 
@@ -55,11 +55,11 @@ class Source(Choice):
 
 
 TRUST: Final = {"user_input": 4, "human_curation": 5, "llm_inference": 2, "external_api": 2, "external_tool": 2}
-"""How reliable what comes from a source is, unless the caller says so; medium where none is named here."""
+"""Default trust by source. Sources not listed default to medium."""
 
 
 class Status(Choice):
-    """What has become of a memory: only the first three are current."""
+    """The lifecycle status of a memory. Only the first three count as current."""
 
     NAMES = ("active", "proposed", "conflict", "ended", "archived", "retracted")
 
@@ -68,13 +68,13 @@ CURRENT: Final = ("active", "proposed", "conflict")
 
 
 class Role(Choice):
-    """Who speaks."""
+    """The role of a speaker."""
 
     NAMES = ("person", "assistant")
 
 
 class Mode(Choice):
-    """Why a memory is changed: it was wrong, or what it says is no longer so."""
+    """The kind of update: the memory was wrong, or it has become out of date."""
 
     NAMES = ("correct", "changed")
 
@@ -86,7 +86,7 @@ class Forgetting(Choice):
 
 
 class Relation(Choice):
-    """How one memory has to do with another. The relationship's type is the same word in capitals."""
+    """A relation between two memories. Its relationship type is the upper-case name."""
 
     NAMES = (
         "similar_to",
@@ -114,11 +114,11 @@ SCHEMA: Final = {
     "memory_concept": "CREATE CONSTRAINT memory_concept IF NOT EXISTS FOR (c:Concept) REQUIRE c.key IS UNIQUE",
     "memory_predicate": "CREATE CONSTRAINT memory_predicate IF NOT EXISTS FOR (p:Predicate) REQUIRE p.name IS UNIQUE",
 }
-"""The statement that makes each index or constraint, by its name."""
+"""The statement that creates each index or constraint, by name."""
 
 
 def make_schema(call: Call) -> None:
-    """Make the indexes and constraints that are missing: a store has them from its first memory on."""
+    """Create any missing indexes and constraints. Called before memories are stored."""
     view, layer = call.context.view, call.layer
     if view.schema_version == layer.schema_seen:
         return

@@ -1,4 +1,4 @@
-"""Which memories an operation looks at, and how it shows them."""
+"""Filters shared by the read operations, and the record that listing operations return."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ from .telling import Moment
 
 
 class Selection(TypedDict, total=False):
-    """Conditions; all that are given hold of what is found."""
+    """Filter options. A memory must satisfy all that are given."""
 
     types: Annotated[list[MemoryType] | list[str] | str | None, "Only memories of these types."]
-    speaker: Annotated[str | None, "Only what this speaker said."]
-    session: Annotated[str | None, "Only what belongs to this session."]
-    space: Annotated[str | None, "The part of the store to look at; what belongs to none, if left out."]
-    since: Annotated[Moment | None, "Only what was said at this time or later."]
-    until: Annotated[Moment | None, "Only what was said before this time."]
-    importance: Annotated[Grade | int | str | None, "Only what matters at least so much."]
-    confidence: Annotated[Grade | int | str | None, "Only what is at least so sure."]
+    speaker: Annotated[str | None, "Only memories from this speaker."]
+    session: Annotated[str | None, "Only memories from this session."]
+    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."]
+    since: Annotated[Moment | None, "Only memories from this time or later."]
+    until: Annotated[Moment | None, "Only memories from before this time."]
+    importance: Annotated[Grade | int | str | None, "Minimum importance."]
+    confidence: Annotated[Grade | int | str | None, "Minimum confidence."]
     statuses: Annotated[
-        list[Status] | list[str] | str | None, "Only memories in these states; the current ones, if left out."
+        list[Status] | list[str] | str | None, "Only these statuses; by default active, proposed and conflict."
     ]
 
 
@@ -41,31 +41,31 @@ _CONDITIONS: Final = {
     "importance": "m.importance >= $importance",
     "confidence": "m.confidence >= $confidence",
 }
-"""What a condition says of the memory ``m``."""
+"""The MemQL predicate on ``m`` for each filter."""
 
 
 class Remembered(msgspec.Struct):
-    """A memory as it is shown."""
+    """A memory as returned by ``recent`` and ``concepts``."""
 
-    id: Annotated[str, "Its id."]
-    content: Annotated[str, "Its text."]
-    type: Annotated[str, "What kind of memory it is."]
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "The memory's text."]
+    type: Annotated[str, "The type of memory."]
     at: Annotated[DateTime | None, "When it was said."] = None
     speaker: Annotated[str | None, "Who said it."] = None
     role: Annotated[str | None, "Whether a person or an assistant said it."] = None
-    session: Annotated[str | None, "The conversation that it belongs to."] = None
-    space: Annotated[str | None, "The part of the store that it belongs to."] = None
-    about: Annotated[list[str], "What it is about, and its topics."] = []
-    status: Annotated[str, "Whether it still holds."] = "active"
-    importance: Annotated[int, "How much it matters, from 1 to 5."] = 3
-    confidence: Annotated[int, "How sure it is, from 1 to 5."] = 3
-    source: Annotated[str | None, "Where it comes from."] = None
-    trust: Annotated[int, "How far it can be relied on, from 1 to 5."] = 3
-    subject: Annotated[str | None, "Of a fact: what it is about."] = None
-    predicate: Annotated[str | None, "Of a fact: what it says of its subject."] = None
-    object: Annotated[str | None, "Of a fact: the value."] = None
-    valid_from: Annotated[DateTime | None, "Since when it is true."] = None
-    valid_to: Annotated[DateTime | None, "Until when it was true."] = None
+    session: Annotated[str | None, "The conversation it belongs to."] = None
+    space: Annotated[str | None, "The space it belongs to."] = None
+    about: Annotated[list[str], "The people, things and topics it is about."] = []
+    status: Annotated[str, "active, proposed or conflict if current; else ended, archived or retracted."] = "active"
+    importance: Annotated[int, "Importance, from 1 to 5."] = 3
+    confidence: Annotated[int, "Certainty, from 1 to 5."] = 3
+    source: Annotated[str | None, "The source of the information."] = None
+    trust: Annotated[int, "Reliability of the source, from 1 to 5."] = 3
+    subject: Annotated[str | None, "The subject of a fact."] = None
+    predicate: Annotated[str | None, "The predicate of a fact."] = None
+    object: Annotated[str | None, "The value of a fact."] = None
+    valid_from: Annotated[DateTime | None, "When it became true."] = None
+    valid_to: Annotated[DateTime | None, "When it stopped being true."] = None
 
 
 _OWN: Final = (
@@ -76,7 +76,7 @@ SHOWN: Final = f"""\
 RETURN {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
   [label IN labels(m) WHERE label <> 'Memory'] AS type,
   [(m)-[:IN_SESSION]->(s) | s.id] AS session, [(m)-[:ABOUT]->(e) | e.name] AS about"""
-"""The end of a statement that finds memories ``m``."""
+"""The RETURN clause that ``shown`` expects, for memories bound to ``m``."""
 
 
 def check_period(selection: Mapping[str, Any]) -> None:
@@ -87,7 +87,7 @@ def check_period(selection: Mapping[str, Any]) -> None:
 
 
 def conditions(selection: Selection) -> tuple[str, dict[str, Any]]:
-    """What follows ``MATCH (m:Memory)`` in a statement that keeps to a selection, and its parameters."""
+    """Return a selection's WHERE condition on ``m``, and its parameters."""
     check_period(selection)
     given: dict[str, Any] = {name: value for name, value in selection.items() if value is not None}
     parts = [text for name, text in _CONDITIONS.items() if name in given]
@@ -97,14 +97,14 @@ def conditions(selection: Selection) -> tuple[str, dict[str, Any]]:
     if (space := given.get("space")) is not None:
         parts.append("m.space = $space")
         parameters["space"] = space
-    else:  # nothing of a space is seen without its name
+    else:  # a space is visible only when requested by name
         parts.append("m.space IS NULL")
     parameters["statuses"] = [str(status) for status in given.get("statuses") or CURRENT]
     return " AND ".join(["m.status IN $statuses", *parts]), parameters
 
 
 def shown(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembered]:
-    """The memories that a statement ending in ``SHOWN`` finds."""
+    """Run a statement that ends in ``SHOWN`` and yield its memories."""
     for *own, labels, session, about in call.rows(text, **parameters):
         values = {name: value for name, value in zip(_OWN, own, strict=True) if value is not None}
         type = labels[0].lower() if labels else "observation"

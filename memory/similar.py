@@ -1,7 +1,7 @@
-"""Memories that are like a text: whoever stores it may know that one of them no longer holds.
+"""Find memories worded like a text, so that the caller can decide whether the text supersedes them.
 
-Two texts are as similar as the share of what both tell that they tell alike, where a word tells more the rarer it is.
-That names the memory that a new one refutes, and does not judge whether it does.
+Similarity approximates the IDF-weighted Jaccard index of the terms. It finds candidates for a contradiction, but does
+not judge whether there is one.
 """
 
 from __future__ import annotations
@@ -16,28 +16,28 @@ if TYPE_CHECKING:
 
 SIMILAR_MAX: Final = 3
 LIKENESS_MIN: Final = 0.2
-"""Of 40 memories that a new one refutes, 2 were less similar to it; of other texts, half have nothing above it."""
+"""Minimum similarity. It missed 2 of 40 contradicted memories, and finds nothing for half of other texts."""
 _TEXT_MAX: Final = 1_000
-"""Characters of a text that are compared."""
+"""Leading characters of the text that are compared."""
 _WORDS_MAX: Final = 5
-"""Shared words that are told."""
+"""Maximum shared words listed in ``why``."""
 _TEXTS: Final = "UNWIND $ids AS node MATCH (m) WHERE id(m) = node RETURN node, m.id, m.content, m.source, m.trust"
 
 
 class Similar(msgspec.Struct):
-    """A memory that is like another one."""
+    """A memory that is similar to a given text."""
 
-    id: Annotated[str, "Its id."]
-    content: Annotated[str, "Its text, or the passage that is similar."]
-    score: Annotated[float, "How similar it is, from 0 to 1."]
-    why: Annotated[str, "What they share."]
-    source: Annotated[str | None, "Where it comes from."] = None
-    trust: Annotated[int | None, "How far it can be relied on, from 1 to 5."] = None
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "The memory's text, or the similar passage of a long one."]
+    score: Annotated[float, "Similarity, from 0 to 1."]
+    why: Annotated[str, "What the two texts have in common."]
+    source: Annotated[str | None, "The source of the information."] = None
+    trust: Annotated[int | None, "Reliability of the source, from 1 to 5."] = None
 
 
 def similar_to(call: Call, text: str, space: str | None, limit: int = SIMILAR_MAX) -> list[Similar]:
-    """The most similar memories that hold, best first."""
-    # Imported here: declarations are read where nothing is searched, and this brings NumPy.
+    """Return the current memories most similar to a text, best first."""
+    # Imported lazily: code that only reads the declarations does not need NumPy.
     import numpy as np
 
     from .recall.search import OTHER_PASSAGES
@@ -53,7 +53,7 @@ def similar_to(call: Call, text: str, space: str | None, limit: int = SIMILAR_MA
     rows = np.flatnonzero(shared)
     if not len(rows):
         return []
-    # What else a passage tells is taken from its length: reading it finds no more of the memories that are refuted.
+    # Estimate a passage's total weight from its length. The exact weight finds no more contradicted memories.
     total = sum(tells.values())
     score = shared[rows] / (total + index.column("length")[rows] * (total / len(tells)) - shared[rows])
     best: dict[int, tuple[float, int, int]] = {}

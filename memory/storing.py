@@ -1,7 +1,7 @@
-"""What happens when something is told: a new memory, or one more source of a known one.
+"""Store a text as a new memory, or as further evidence for an existing one.
 
-A memory's ``key`` says what makes it the same as another. The caller may give one; else it stands for the text's words
-(``texts.fold``), the speaker, the space, and the times that the caller named.
+Duplicates are detected by ``key``. Unless the caller supplies one, it is a hash of the normalised text
+(``texts.fold``), the speaker, the space and any explicit times.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ _HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.valid_to, m.ended_
 
 
 class Stored(Written):
-    """What became of a text."""
+    """The result of storing one text."""
 
     id: Annotated[str, "The memory's id."]
-    status: Annotated[str, "created; reinforced, if it was known already; or conflict, if both cannot hold."]
-    ended: Annotated[list[str], "Memories that no longer hold because of it."] = field(default_factory=list)
-    similar: Annotated[list[Similar], "Memories like it: if one no longer holds, say so with supersedes."] = field(
+    status: Annotated[str, "created, reinforced (already known) or conflict (contradicts another fact)."]
+    ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
+    similar: Annotated[list[Similar], "Similar memories. If one is outdated, store again with `supersedes`."] = field(
         default_factory=list
     )
 
@@ -53,7 +53,7 @@ def store_items(call: Call, items: Sequence[Item], *, with_similar: bool) -> lis
     make_schema(call)
     storing = _Storing(call)
     all_stored = [storing.store(item) for item in items]
-    if with_similar:  # looked for before anything is written: that is quicker, and the new ones are not among them
+    if with_similar:  # search before writing: it is faster, and excludes the new memories
         for item, stored in zip(items, all_stored, strict=True):
             if stored.status != "reinforced":
                 known = {*stored.ended, *(similar.id for similar in stored.similar)}
@@ -64,26 +64,26 @@ def store_items(call: Call, items: Sequence[Item], *, with_similar: bool) -> lis
 
 
 class _Storing:
-    """What one call stores: looked up item by item, written at the end."""
+    """Plans the writes of one call item by item, then applies them together."""
 
     def __init__(self, call: Call) -> None:
         self._call = call
         self._writes = Writes(call)
         self._facts = Told(call)
         self._new: dict[str, dict[str, Any]] = {}
-        """What this call creates, by id."""
+        """Properties of the new memories, by id."""
         self._keys: dict[tuple[str, str | None], str] = {}
-        """Ids of the newest of these, by key and space."""
+        """Id of the latest new memory for each key and space."""
         self._changed: dict[str, dict[str, Value]] = {}
-        """How long other memories hold now, by id."""
+        """Pending validity changes of existing memories, by id."""
 
     def write(self) -> None:
-        """Write what all items together ask for."""
+        """Apply the planned writes."""
         hold(self._call, self._changed)
         self._writes.write()
 
     def store(self, item: Item) -> Stored:
-        """Store one item."""
+        """Plan the writes for one item and return its result."""
         folded = fold(item["content"])
         key = item.get("key") or key_of(item, folded)
         superseded = dict.fromkeys(item.get("supersedes") or ())
@@ -106,7 +106,7 @@ class _Storing:
         return stored
 
     def _known(self, key: str, space: str | None) -> list[tuple[str, str, str]]:
-        """Memories with a key: id, status and text."""
+        """Return the id, status and text of each memory with this key and space."""
         if (key, space) in self._keys:
             new = self._new[self._keys[key, space]]
             return [(new["id"], new["status"], new["content"])]
@@ -121,7 +121,7 @@ class _Storing:
         if not self._writes.find(("Memory", id)):
             raise no_memory(id)
 
-    # --- how long others hold
+    # --- validity of other memories
 
     def _hold(self, id: str, holds: dict[str, Value]) -> None:
         if id in self._new:
@@ -130,7 +130,7 @@ class _Storing:
             self._changed[id] = holds
 
     def _supersede(self, by: str, others: Iterable[str], item: Item) -> list[str]:
-        """End memories whose place another one takes; those for which that is new."""
+        """Mark ``others`` as superseded by a memory, and return those it had not already ended."""
         ended: list[str] = []
         for id in others:
             held = self._new.get(id) or self._changed.get(id)
@@ -145,7 +145,7 @@ class _Storing:
                 self._hold(id, {"status": "ended", "valid_to": held["valid_to"] or since, "ended_by": by})
         return ended
 
-    # --- a new one
+    # --- new memories
 
     def _create(self, stored: Stored, item: Item, key: str) -> None:
         subject = item.get("subject")
@@ -179,7 +179,7 @@ class _Storing:
             self._writes.link(link["relation"].upper(), node, ("Memory", link["id"]))
 
     def _tell(self, stored: Stored, item: Item, subject: str) -> None:
-        """Say of a new memory which fact it is, and of others how long they hold because of it."""
+        """Add the triple to a new memory, and end or flag the facts it contradicts."""
         properties = self._new[stored.id]
         subject = self._writes.spelled(subject)
         predicate, value = predicate_name(item.get("predicate") or ""), item.get("object") or ""
@@ -201,23 +201,23 @@ class _Storing:
                 Similar(other.id, text, 1.0, f"{subject} {predicate} {other.object} at the same time")
             )
 
-    # --- what surrounds a memory
+    # --- trust, sessions and episodes
 
     def _trust(self, item: Item) -> int:
-        """As the caller says or as the source has it, and no more than that of what it derives from."""
+        """Return the given trust or the source's default, capped by that of the memories the item derives from."""
         trust = int(item.get("trust") or TRUST.get(item.get("source") or "", MEDIUM))
         origins = [link["id"] for link in item.get("relates") or () if link["relation"] == "derives_from"]
         known = [value for id in origins for (value,) in self._call.rows(_TRUST, id=id) if value is not None]
         return min(trust, *known) if known else trust
 
     def _place(self, node: Node, name: str | None) -> None:
-        """Put a memory at the end of its session."""
+        """Append a memory to its session, creating the session if necessary."""
         if name is None:
             return
         session, last = ("Session", name), self._writes.last
         if session not in last and self._writes.find(session):
             ((before,),) = self._call.rows(_SESSION, id=name)
-            if before is not None and self._writes.find(("Memory", before)):  # else it was deleted
+            if before is not None and self._writes.find(("Memory", before)):  # it may have been deleted
                 last[session] = before
         elif session not in last:
             self._writes.create("Session", {"id": name})
@@ -227,8 +227,8 @@ class _Storing:
         last[session] = node[1]
 
     def _reinforce(self, id: str, status: str, item: Item) -> None:
-        """Keep what was said as one more source of a known memory."""
-        if status == "archived":  # it is needed again
+        """Record a repeated text as an ``Episode`` of the existing memory."""
+        if status == "archived":  # repeating a memory reactivates it
             ((_, valid_to, _),) = self._call.rows(_HELD, id=id)
             self._hold(id, {"status": "active", "valid_to": valid_to, "ended_by": None})
         episode = self._writes.create(
@@ -247,7 +247,7 @@ class _Storing:
 
 
 def check(item: Item) -> None:
-    """Refuse what contradicts itself."""
+    """Raise ``ArgumentError`` for an empty text, an incomplete triple or an empty validity interval."""
     if not item["content"].strip():
         raise ArgumentError("A memory has a text; this one is empty.")
     triple = [item.get(name) for name in ("subject", "predicate", "object")]
@@ -259,8 +259,8 @@ def check(item: Item) -> None:
 
 
 def key_of(item: Item, folded: str) -> str:
-    """What stands for the words, the speaker, the space and the times that the caller named."""
-    from memoradb.core.serde import encode  # brings NumPy, and declarations are read where nothing is stored
+    """Return the deduplication key: a hash of the normalised text, speaker, space and explicit times."""
+    from memoradb.core.serde import encode  # imported lazily: it loads NumPy
 
     times = [item.get(name) for name in ("at", "valid_from", "valid_to")]
     said: list[Value] = [folded, (item.get("speaker") or "").lower(), item.get("space")]

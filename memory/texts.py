@@ -1,8 +1,9 @@
-"""When two texts say the same: equal words in equal order, whatever their case, marks and spaces.
+"""Normalise texts for duplicate detection.
 
-Careful, since what is taken for the same is stored once. Numbers, units, currencies, signs, negations, order, question
-marks and emoji make another text; capitals, quotes, dashes, commas, full stops, widths and forms of Unicode do not.
-Not NFKC, which makes 10² into 102, nor ``casefold``, which makes Maßen into Massen.
+The rules are conservative, because duplicates are stored only once. Numbers, units, currencies, signs, negations, word
+order, question marks and emoji are significant. Case, spacing, quotes, dashes, commas, full stops, character widths and
+Unicode normal forms are not. NFKC is avoided because it turns 10² into 102, and ``casefold`` because it equates Maßen
+with Massen.
 """
 
 # ruff: noqa: RUF001, RUF002 - characters that look like others are what this is about
@@ -15,11 +16,11 @@ from collections.abc import Iterator
 from typing import Final
 
 FOLDED_MAX: Final = 20_000
-"""Characters of a text that is folded. Longer ones are documents: they are the same where they are equal."""
+"""Maximum characters to normalise. Longer texts are documents, and are compared exactly."""
 
 
 def _table() -> dict[int, str | None]:
-    """What writes the same thing in another way, by character."""
+    """Build the translation table from typographic variants to canonical characters."""
     ways = {
         "'": "‘’‛′`´＇｀",
         '"': "“”„«»″‹›",
@@ -30,7 +31,7 @@ def _table() -> dict[int, str | None]:
         " ": "\xa0\u202f\u2009\u3000",
         "...": "…",
         "": "¿¡•「」『』【】〈〉《》〔〕｢｣",
-        # Invisible: soft hyphens, zero widths, directions of writing, forms of emoji.
+        # Invisible characters: soft hyphens, zero-width and directional marks, variation selectors.
         None: "\xad\u200b\u200c\u200e\u200f\u202a\u202b\u202c\u202d\u202e\u2060\u2066\u2067\u2068\u2069"
         "\ufe0e\ufe0f\ufeff",
     }
@@ -41,7 +42,7 @@ def _table() -> dict[int, str | None]:
 _ALIKE: Final = _table()
 
 _CASED_UNITS: Final = frozenset("mw mb gb kb tb pb mbps gbps kbps mv mg mj ma mm ml mpa mhz mbit gbit kbit pg".split())
-"""After a number their capitals count: 5 mW is not 5 MW."""
+"""Units that are case-sensitive after a number: 5 mW is not 5 MW."""
 
 _TOKEN: Final = re.compile(
     r"(?:https?://|www\.)[^\s\"'<>]*[\w/]"
@@ -58,7 +59,7 @@ _FOOT_OR_INCH: Final = re.compile(r"(?<=\d)['\"](?!\w)")
 
 
 def fold(text: str) -> str:
-    """Equal for two texts that say the same.
+    """Return the normal form of a text. Duplicates have equal normal forms.
 
     >>> fold("I’m  in MALMÖ."), fold("Bo owes 5 mW?")
     ("i'm in malmö", 'bo owes 5 mW ?')
@@ -67,9 +68,9 @@ def fold(text: str) -> str:
 
 
 def _tokens(text: str) -> Iterator[str]:
-    """Words and numbers in order, without case and without marks that change nothing."""
+    """Yield the tokens in order, without insignificant case and punctuation."""
     text = unicodedata.normalize("NFC", text.translate(_ALIKE))
-    if text.count("'") % 2 or text.count('"') % 2:  # else they are quotes
+    if text.count("'") % 2 or text.count('"') % 2:  # paired marks are quotes, not feet or inches
         text = _FOOT_OR_INCH.sub(_spelled_out, text)
     before = ""
     for token in _TOKEN.findall(text):
@@ -84,7 +85,7 @@ def _spelled_out(mark: re.Match[str]) -> str:
 
 
 def _is_cased(token: str, before: str) -> bool:
-    """Whether capitals count: in addresses, in units, and in codes such as xK9."""
+    """Return whether a token is case-sensitive: a URL, a unit, or a code such as xK9."""
     if token.isalpha():
         return before[-1:].isdigit() and token.lower() in _CASED_UNITS
     if "://" in token:

@@ -1,8 +1,8 @@
-"""Taking back what one transaction did to memories, from the log alone.
+"""Revert one transaction's changes to memories, using only the log.
 
-Memories that were there before are put back as they were. One that the transaction created is retracted: it stays in
-the store like everything that was ever told. What was changed again since is refused, unless that was taken back
-itself: so the history is asked who wrote last, not whether values are equal.
+Modified memories get their previous values back. Created memories are retracted, not deleted. The undo fails if a later
+transaction changed the same properties and was not itself undone. This check uses the write history, not a comparison
+of values.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ from .facts import Topic, is_functional, settle_again
 from .schema import MemoryType
 
 NOTE: Final = "memory.undoes"
-"""What a transaction that takes another one back notes of the graph: the other's number."""
+"""Name of the graph note in which an undo records the number of the transaction it reverts."""
 TYPE: Final = "type"
-"""Stands for the label that says a memory's type, among names of properties."""
+"""Pseudo-property that represents a memory's type label."""
 
 _KEPT: Final = frozenset(("embedding", "embedder", "version", "checked_at"))
-"""Properties that tell nothing of what a memory says."""
+"""Bookkeeping properties, which undo neither compares nor restores."""
 _DERIVED: Final = frozenset(("valid_to", "ended_by"))
-"""Where a subject has one value at a time these, and mostly the status, follow from the facts that are believed."""
+"""Properties that ``facts.settle`` derives for functional predicates, as it does most statuses."""
 _TAKEN_BACK: Final = frozenset(("retracted", "archived"))
 _LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES")
-"""Relationships that memories which were there before gain and lose."""
+"""Relationship types that operations add to or remove from existing memories."""
 
 _SET: Final = """\
 MATCH (m:Memory) WHERE id(m) = $id
@@ -50,11 +50,11 @@ RETURN id(other), other.id"""
 
 
 def undo_transaction(call: Call, number: int) -> list[str]:
-    """Take a transaction back: the ids of the memories that it had changed.
+    """Revert a transaction and return the ids of the memories it had changed.
 
     Raises:
-        ArgumentError: it changed no memory, was taken back already, or something later stands on it.
-        HistoryUnavailable: there is no such transaction, or it is no longer kept.
+        ArgumentError: it changed no memory, was already undone, or a later change depends on it.
+        HistoryUnavailable: the transaction does not exist or is no longer retained.
     """
     past = call.context.past
     assert past is not None, "memories are in a database"
@@ -66,7 +66,7 @@ def undo_transaction(call: Call, number: int) -> list[str]:
 
 
 class _Version(Struct):
-    """What one transaction changed of a memory."""
+    """One transaction's change to a memory."""
 
     transaction: int
     before: dict[str, Value]
@@ -77,7 +77,7 @@ class _Version(Struct):
 
 
 class _Undoing:
-    """One transaction that is to be taken back."""
+    """Reverts one transaction."""
 
     def __init__(self, call: Call, past: Past, commit: Commit) -> None:
         self._call = call
@@ -87,7 +87,7 @@ class _Undoing:
         self._states = States(past.history.at(commit.position - 1))
         self._nodes = {id_of(c.element): c for c in changes if c.kind == "node" and self._is_memory(c)}
         new = {change.element for change in changes if change.change == "created"}
-        # Of memories that were there before: what is around new ones stays with them.
+        # Only relationships of existing memories are reverted. New memories keep theirs when retracted.
         links = [change for change in changes if change.kind == "relationship" and change.start not in new]
         self._gained = [id_of(c.element) for c in links if c.change == "created" and c.type in _LINKS]
         self._lost = [state for c in links if c.change == "deleted" and (state := self._states.before(c)) is not None]
@@ -98,7 +98,7 @@ class _Undoing:
         return "Memory" in (change.labels if before is None else before.labels)
 
     def run(self) -> list[str]:
-        """Check all of it, then write."""
+        """Check that every change can be reverted, then revert them."""
         mine = {node: self._mine(node) for node in self._nodes}
         gained = [link for link in self._gained if self._call.rows(_LINKED, id=link)]
         lost = [link for link in self._lost if link.type in _LINKS and link.start and link.end]
@@ -116,7 +116,7 @@ class _Undoing:
     # --- memories
 
     def _mine(self, node: int) -> _Version:
-        """What the transaction changed of a memory; ArgumentError where that is not the last word on it."""
+        """Return the transaction's change to a memory, or raise ``ArgumentError`` if it cannot be reverted."""
         versions = self._versions(node)
         mine = next(version for version in versions if version.transaction == self._number)
         is_new = not mine.before
@@ -140,7 +140,7 @@ class _Undoing:
         return mine
 
     def _versions(self, node: int) -> list[_Version]:
-        """All that was done to a memory, oldest first; what follows from other facts is left out."""
+        """Return a memory's changes, oldest first. Derived properties do not count as changed."""
         history, context = self._past.history, self._call.context
         found: list[_Version] = []
         before: dict[str, Value] = {}
@@ -157,7 +157,7 @@ class _Undoing:
         return found
 
     def _meant(self, before: Mapping[str, Value], after: Mapping[str, Value]) -> set[str]:
-        """Names of the properties that were changed on purpose."""
+        """Return the names of the properties that were changed explicitly rather than derived."""
         changed = _different(before, after)
         if self._topic(after) is not None:
             changed -= _DERIVED
@@ -166,7 +166,7 @@ class _Undoing:
         return changed
 
     def _topic(self, memory: Mapping[str, Any]) -> Topic | None:
-        """What a memory is about, where it is one of the facts that end each other."""
+        """Return the memory's topic if it is a fact with a functional predicate, else None."""
         subject, predicate = memory.get("subject"), memory.get("predicate")
         if subject is None or predicate is None or not is_functional(self._call, predicate):
             return None
@@ -177,7 +177,7 @@ class _Undoing:
         if topic is not None:
             self._topics[topic] = None
         values: dict[str, Value] = {"status": "retracted"}
-        if mine.before:  # what follows from other facts, too: it is settled again afterwards
+        if mine.before:  # derived properties are restored too, and recomputed afterwards
             values = {name: mine.before.get(name) for name in _different(mine.before, mine.after)}
         if TYPE in values:
             parts = [f"REMOVE m:{mine.after[TYPE]}"] if mine.after[TYPE] else []
@@ -189,12 +189,12 @@ class _Undoing:
 
 
 def id_of(element: str) -> int:
-    """The id in an element id."""
+    """Extract the numeric id from an element id."""
     return int(element.rpartition(":")[2])
 
 
 def _different(before: Mapping[str, Value], after: Mapping[str, Value]) -> set[str]:
-    """Names of the properties that are not equal, but for those that tell nothing."""
+    """Return the names of the properties that differ, ignoring bookkeeping."""
     return {name for name in before.keys() | after.keys() if before.get(name) != after.get(name)} - _KEPT
 
 

@@ -1,6 +1,6 @@
-"""What an operation is about to write: collected first, then written by few statements with many rows.
+"""Buffer an operation's writes and apply them in a few batched statements.
 
-Looking something up is quick until a transaction has written, so operations look up all that they need before.
+Lookups are faster before a transaction's first write, so operations do all their reads first.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from .call import Call
 from .texts import fold
 
 Node: TypeAlias = tuple[str, str]
-"""A node by its label, and by its first property in ``PROPERTIES``."""
+"""Identifies a node by its label and the value of that label's first property in ``PROPERTIES``."""
 
 PROPERTIES: Final = {
     "Session": ("id",),
@@ -29,14 +29,14 @@ PROPERTIES: Final = {
         *("trust", "subject", "predicate", "object", "valid_from", "valid_to", "ended_by"),
     ),
 }
-"""What nodes are created with, in the order in which they are."""
+"""The properties of new nodes, by label. Labels are created in this order."""
 
 _FIND: Final = {label: f"MATCH (n:{label} {{{keys[0]}: $key}}) RETURN id(n)" for label, keys in PROPERTIES.items()}
 _NAME: Final = "MATCH (e:Entity {key: $key}) RETURN e.name"
 _PLANNED: Final = -1
 
 _Shape: TypeAlias = tuple[tuple[str, bool], ...]
-"""The relationships that nodes are created with: their types, and whether they start there."""
+"""The (type, is outgoing) pairs of the relationships created together with a node."""
 
 
 class Writes:
@@ -45,44 +45,44 @@ class Writes:
     def __init__(self, call: Call) -> None:
         self._call = call
         self._ids: dict[Node, int | None] = {}
-        """Of all nodes that were asked for; None where there is none yet."""
+        """Cached node ids: None if the node does not exist, ``_PLANNED`` if it is buffered."""
         self._nodes: dict[tuple[str, str], dict[Node, dict[str, Value]]] = {(label, ""): {} for label in PROPERTIES}
         self._links: dict[tuple[str, Node, Node], None] = {}
         self.last: dict[Node, str] = {}
-        """The newest memory of each session, after all of this."""
+        """Id of each session's last memory once the writes are applied."""
 
     def find(self, node: Node) -> bool:
-        """Whether a node is there or is about to be created."""
+        """Return whether a node exists or is buffered."""
         if node not in self._ids:
             found = self._call.rows(_FIND[node[0]], key=node[1])
             self._ids[node] = found[0][0] if found else None
         return self._ids[node] is not None
 
     def create(self, label: str, properties: dict[str, Value], type: str = "") -> Node:
-        """A new node with a label, and with that of its ``type``."""
+        """Buffer a new node. ``type`` is an optional second label, written as ``:Fact``."""
         node = label, str(properties[PROPERTIES[label][0]])
         self._nodes.setdefault((label, type), {})[node] = properties
         self._ids[node] = _PLANNED
         return node
 
     def named(self, label: str, name: str) -> Node:
-        """The entity or concept with a name, in whatever case it is written; a new one where there is none."""
+        """Find an entity or concept by name, ignoring case, or buffer a new one."""
         node = label, fold(name) or name
         return node if self.find(node) else self.create(label, {"key": node[1], "name": name})
 
     def spelled(self, subject: str) -> str:
-        """The one spelling for all facts of a subject: that of its entity."""
+        """Return the canonical spelling of a subject, which is the name of its entity."""
         node = self.named("Entity", subject)
         new = self._nodes["Entity", ""].get(node)
         return str(new["name"] if new else self._call.rows(_NAME, key=node[1])[0][0])
 
     def link(self, type: str, source: Node, target: Node) -> None:
-        """A new relationship between nodes that are there or about to be created."""
+        """Buffer a relationship between existing or buffered nodes."""
         assert self.find(source) and self.find(target), (source, target)
         self._links[type, source, target] = None
 
     def write(self) -> None:
-        """Write all of it."""
+        """Create all buffered nodes and relationships."""
         for (label, type), nodes in self._nodes.items():
             if nodes:
                 self._create(label, type, nodes)
@@ -93,7 +93,7 @@ class Writes:
             self._call.rows(_link(type), rows=rows)
 
     def _create(self, label: str, type: str, nodes: dict[Node, dict[str, Value]]) -> None:
-        """Create nodes of one kind, with their relationships to nodes that are there."""
+        """Create nodes with the same labels, together with their relationships to existing nodes."""
         ends: dict[Node, list[tuple[str, bool, Node]]] = {node: [] for node in nodes}
         for link in list(self._links):
             relation, source, target = link
@@ -119,7 +119,7 @@ class Writes:
 
 
 def no_memory(id: str) -> EntityNotFound:
-    """The error for an id that is none."""
+    """Return the error for an unknown memory id."""
     return EntityNotFound(f"There is no memory `{id}`.", hint="Ids are those that `store` and `recall` answer.")
 
 
@@ -136,7 +136,7 @@ def _creation(label: str, type: str, shape: _Shape) -> str:
 
 
 def _link(type: str) -> str:
-    """The statement that links nodes."""
+    """Return the statement that creates relationships of a type between pairs of node ids."""
     return f"""\
 UNWIND $rows AS row
 MATCH (a) WHERE id(a) = row[0]

@@ -1,4 +1,4 @@
-"""What turns text into vectors."""
+"""The ``Embedder`` protocol, and an adapter for plain functions."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ from memoradb.core.errors import ArgumentError, ConfigurationError
 
 @runtime_checkable
 class Embedder(Protocol):
-    """Equal texts give equal vectors, on every machine."""
+    """Turns texts into vectors. Equal texts must give equal vectors on every machine."""
 
     name: str
-    """Stands beside its vectors: those of another name are made anew."""
+    """Stored with each vector. Vectors stored under another name are recomputed."""
 
     @property
     def dimensions(self) -> int: ...
 
     def embed_many(self, texts: Sequence[str]) -> NDArray[np.float32]:
-        """Unit vectors, float32, shape (texts, dimensions); a text without any word gives zeros."""
+        """Return float32 unit vectors of shape (texts, dimensions). A text without words gives zeros."""
         ...
 
 
@@ -32,7 +32,7 @@ EmbeddingFunction: TypeAlias = Callable[[list[str]], Any]
 
 
 class FunctionEmbedder:
-    """A function as an embedder. Its name is the function's ``name``, if it has one, else that it was defined with."""
+    """Adapts a function to ``Embedder``, named after its ``name`` attribute or else its qualified name."""
 
     def __init__(self, function: EmbeddingFunction) -> None:
         self._function = function
@@ -41,17 +41,17 @@ class FunctionEmbedder:
 
     @property
     def dimensions(self) -> int:
-        """Of its vectors, which the first one tells; 0 where it fails."""
+        """The vector length, learned from the first successful call; 0 until there has been one."""
         if not self._dimensions:
             with suppress(Exception):
                 self.embed_many(["text"])
         return self._dimensions
 
     def embed_many(self, texts: Sequence[str]) -> NDArray[np.float32]:
-        """Its vectors at length 1.
+        """Call the function and normalise its vectors to unit length.
 
         Raises:
-            ArgumentError: what it returned is not one vector for each text.
+            ArgumentError: the function did not return one finite vector per text.
         """
         found = np.asarray(self._function(list(texts)), np.float32)
         if found.ndim != 2 or len(found) != len(texts) or not found.shape[1] or not np.isfinite(found).all():
@@ -61,7 +61,7 @@ class FunctionEmbedder:
 
 
 def as_embedder(given: Embedder | EmbeddingFunction) -> Embedder:
-    """What ``memoradb.open`` takes as ``embedder``; ConfigurationError for anything else."""
+    """Convert the ``embedder`` argument of ``memoradb.open``, or raise ``ConfigurationError``."""
     if isinstance(given, Embedder):
         return given
     if callable(given):

@@ -1,9 +1,9 @@
-"""The built-in embedder: hashed words and character n-grams. Lexical, not semantic.
+"""The built-in embedder, which hashes words and character n-grams. It is lexical, not semantic.
 
-Each word, and each run of 3 to 5 characters of it, adds a signed weight at a hashed place of a 256-dimensional vector
-(feature hashing, Weinberger et al. 2009); weights grow with the logarithm of the count, and the vector is scaled to
-length 1. Texts that share words or parts of words are near each other: *parse* and *parsing*, but not *car* and
-*automobile*. It needs no model, no network and no dependency; what understands meaning plugs in behind ``Embedder``.
+Each word and each of its 3- to 5-grams adds a signed weight to one of 256 dimensions (feature hashing, Weinberger et
+al. 2009). Weights grow with the logarithm of the count, and the vector is normalised. Texts that share words or parts
+of words are close: *parse* and *parsing*, but not *car* and *automobile*. It needs no model, network or dependency.
+Semantic models plug in through ``Embedder``.
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ NAME = "hashed-256"
 DIMENSIONS = 256
 _WORD = re.compile(r"[^\W_]+")
 _CAMEL = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
-# A word's n-grams weigh 1 together. At 2.0 the whole word drowned them (parse and parsing: cosine 0.08, parse and bread
-# 0.02); at 0.7 they count (0.27 and 0.05), and a shared word still counts about half.
+# Weight of a whole word; its n-grams together have norm 1. At 2.0 the word dominates (cosine 0.08 for parse/parsing,
+# 0.02 for parse/bread). At 0.7 the n-grams matter (0.27 and 0.05), and a shared word still counts about half.
 _WORD_WEIGHT = 0.7
 _STOP = frozenset(
     "a an and are as at be by can do for from has have if in is it its may not of on or that the then this to was were "
@@ -32,7 +32,7 @@ _STOP = frozenset(
 
 @lru_cache(maxsize=65_536)
 def _features(word: str) -> tuple[NDArray[np.intp], NDArray[np.float64]]:
-    """Places and signed weights of a word and of its n-grams, marked at both ends."""
+    """Return the dimensions and signed weights of a word and its n-grams, including boundary markers."""
     marked = f"<{word}>"
     grams = [marked[i : i + n] for n in (3, 4, 5) for i in range(len(marked) - n + 1)]
     hashes = [zlib.crc32(b"w" + word.encode("utf-8", "surrogatepass"))]
@@ -56,20 +56,20 @@ def _vector(text: str) -> NDArray[np.float64]:
         [f[1] if n == 1 else f[1] * (1.0 + math.log(n)) for f, n in zip(features, counts.values(), strict=True)]
     )
     vector = np.bincount(places, weights, DIMENSIONS)
-    # fsum, not a dot product: BLAS adds in another order on another machine.
+    # Use fsum for reproducibility: the summation order of a BLAS dot product depends on the machine.
     norm = math.sqrt(math.fsum((vector * vector).tolist()))
     return vector / (norm or 1.0)
 
 
 def embed_many(texts: Sequence[str]) -> NDArray[np.float32]:
-    """Unit vectors of all texts: float32, shape (texts, 256)."""
+    """Return float32 unit vectors of shape (texts, 256)."""
     if not texts:
         return np.zeros((0, DIMENSIONS), np.float32)
     return np.stack([_vector(t) for t in texts]).astype(np.float32)
 
 
 def embed(text: str) -> list[float]:
-    """One text's vector as a list of 256 floats.
+    """Return the vector of one text as a list of 256 floats.
 
     >>> len(embed("parse a date")), embed("parse a date") == embed("Parse a DATE!")
     (256, True)

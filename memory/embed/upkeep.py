@@ -1,8 +1,8 @@
-"""Vectors for memories, made beside the transactions that store them.
+"""Embed memories in the background, outside the transactions that store them.
 
-An embedder may be slow, or fail: no writer waits for it, and a text is found by its words before it has a vector. What
-has none, or one of another embedder, gets one when the database is opened; what is stored later, as soon as it is
-committed. What fails is tried again, a text at a time, at growing intervals.
+An embedder may be slow or fail, so writers never wait for it; a text is searchable by its words before it has a vector.
+On opening, memories without a vector from the current embedder are queued. Later ones are picked up from the change
+feed. Failed texts are retried one at a time with exponential backoff.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ from memoradb.memql.past import Past
 from .embedder import Embedder
 
 BATCH: Final = 32
-"""Texts that an embedder gets at once."""
+"""Texts per call of the embedder."""
 TEXT_MAX: Final = 4_000
-"""Characters of a text that it gets: models read no more than their first few hundred words."""
+"""Characters of each text passed to the embedder. Models only read the first few hundred words."""
 PAUSE_SECONDS_MAX: Final = 60.0
 
 _MISSING: Final = """\
@@ -36,7 +36,7 @@ SET m.embedding = row.vector, m.embedder = $embedder"""
 
 
 class Database(Protocol):
-    """What has memories."""
+    """The part of a database that ``VectorUpkeep`` uses."""
 
     @property
     def storage(self) -> Past: ...
@@ -44,24 +44,24 @@ class Database(Protocol):
 
 
 class VectorUpkeep:
-    """Which memories need a vector, and a step at a time to give them one."""
+    """Tracks the memories that need a vector and embeds them batch by batch."""
 
     def __init__(self, database: Database, embedder: Embedder) -> None:
         self._database = database
         self._embedder = embedder
         self._position: int | None = None
-        """How far the log was followed; None: what is there was not looked at yet."""
+        """Log position up to which changes have been read; None before the initial scan."""
         self._new: dict[int, None] = {}
         """Ids of nodes whose text needs a vector."""
         self._failed: dict[int, None] = {}
-        """Those whose turn comes when nothing is new, one at a time: one bad text must not keep others waiting."""
+        """Node ids to retry when nothing is new. They go one at a time, so a bad text cannot block others."""
         self._failures = 0
-        """Since the last success."""
+        """Failures since the last success."""
         self.error: Exception | None = None
         """The last failure."""
 
     def step(self) -> float | None:
-        """Make some vectors; after how many seconds to go on, unless something is committed before. None: only then."""
+        """Embed one batch. Return the seconds to wait at most before the next step, or None to wait for a commit."""
         self._follow()
         waiting, count = (self._new, BATCH) if self._new else (self._failed, 1)
         ids = list(waiting)[:count]
@@ -71,7 +71,7 @@ class VectorUpkeep:
         texts = {id: text for id, text in found if text}
         try:
             vectors = self._embedder.embed_many(list(texts.values())) if texts else ()
-        except Exception as error:  # whatever somebody else's model may raise
+        except Exception as error:  # third-party code may raise anything
             self.error = error
             self._failures += 1
             self._take(ids)
@@ -92,7 +92,7 @@ class VectorUpkeep:
             self._failed.pop(id, None)
 
     def _follow(self) -> None:
-        """Learn which texts are new."""
+        """Queue the nodes whose content changed since the last call."""
         past = self._database.storage
         newest = past.position
         if self._position is not None:
@@ -109,19 +109,19 @@ class VectorUpkeep:
         self._position = newest
 
     def run(self) -> None:
-        """Go on until the database is closed."""
+        """Run steps until the database is closed."""
         with suppress(DatabaseClosed):
             while True:
                 try:
                     pause = self.step()
                 except DatabaseClosed:
                     return
-                except MemoraDBError as error:  # such as a full disk: it stays to be done
+                except MemoraDBError as error:  # for example a full disk; the work stays queued
                     self.error, pause = error, PAUSE_SECONDS_MAX
                 if pause != 0.0:
                     self._database.storage.history.wait_beyond(self._position or 0, pause)
 
 
 def start(database: Database, embedder: Embedder) -> None:
-    """Keep vectors up to date in a thread of its own. A model that does not answer keeps no process alive."""
+    """Start the embedding thread. It is a daemon, so a hanging model cannot keep the process alive."""
     threading.Thread(target=VectorUpkeep(database, embedder).run, name="memoradb-vectors", daemon=True).start()

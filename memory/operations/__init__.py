@@ -1,1 +1,5 @@
-"""The operations of the memory layer, a family a file."""
+"""Declarations of the public operations, grouped into ``store``, ``recall``, ``change`` and ``browse``.
+
+Their docstrings and parameter descriptions are shown to users and models. To add an operation, decorate a function with
+``@operation``, list it in ``memory.Memory``, and name its tool in ``server.mcp.catalogue``.
+"""

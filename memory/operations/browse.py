@@ -1,4 +1,4 @@
-"""``recent``, ``concepts``, ``explore`` and ``statistics``: look at memories without a question."""
+"""``recent``, ``concepts``, ``explore`` and ``statistics``: browse memories without a search query."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ..selection import SHOWN, Remembered, Selection, conditions, shown
 
 @operation()
 def recent(call: Call, *, limit: Limit = 10, skip: Skip = 0, **selection: Unpack[Selection]) -> list[Remembered]:
-    """List what was said last, the newest first."""
+    """List the most recent memories, newest first."""
     where, parameters = conditions(selection)
     text = f"""\
 MATCH (m:Memory) WHERE {where}
@@ -30,13 +30,13 @@ WITH m ORDER BY m.at DESC, m.id DESC SKIP $skip LIMIT $limit
 @operation()
 def concepts(
     call: Call,
-    names: Annotated[list[str] | str, "Topics, people, places or things, by their names."],
+    names: Annotated[list[str] | str, "Names of topics, people, places or things."],
     *,
     limit: Limit = 10,
     skip: Skip = 0,
     **selection: Unpack[Selection],
 ) -> list[Remembered]:
-    """Find what is remembered about topics, people and things: first what is about most of them, then the newest."""
+    """Find memories about named topics, people or things, ordered by how many names match, then newest first."""
     where, parameters = conditions(selection)
     text = f"""\
 UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
@@ -52,34 +52,34 @@ def explore(
     call: Call,
     start: Annotated[str, "A memory's id, or the name of a topic, person or thing."],
     *,
-    depth: Annotated[int, "How many steps to follow, 4 at most."] = 1,
+    depth: Annotated[int, "Number of hops to follow, from 1 to 4."] = 1,
     relations: Annotated[
         list[str] | str | None, "Only relationships of these types, such as about or supports."
     ] = None,
-    space: Annotated[str | None, "The part of the store to look at; what belongs to none, if left out."] = None,
+    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
     limit: Limit = 50,
 ) -> list[Connection]:
-    """Follow what a memory, a person or a topic is connected with, the nearest first."""
+    """List the relationships around a memory, person or topic, nearest first."""
     return connections(call, start, depth, relations, space, limit)
 
 
 class Statistics(msgspec.Struct):
-    """How much is remembered."""
+    """The result of ``statistics``."""
 
-    memories: Annotated[int, "Memories that hold."]
-    types: Annotated[dict[str, int], "How many there are of each type."]
-    statuses: Annotated[dict[str, int], "How many memories there are in each state, with those that no longer hold."]
-    sessions: Annotated[int, "Conversations."]
-    entities: Annotated[int, "People, places and things."]
-    concepts: Annotated[int, "Topics."]
-    spaces: Annotated[list[str], "Parts of the store."]
-    oldest: Annotated[DateTime | None, "When the oldest was said."] = None
-    newest: Annotated[DateTime | None, "When the newest was said."] = None
+    memories: Annotated[int, "Number of current memories."]
+    types: Annotated[dict[str, int], "Number of current memories by type."]
+    statuses: Annotated[dict[str, int], "Number of memories by status, including those no longer current."]
+    sessions: Annotated[int, "Number of conversations."]
+    entities: Annotated[int, "Number of people, places and things."]
+    concepts: Annotated[int, "Number of topics."]
+    spaces: Annotated[list[str], "Names of the spaces in use."]
+    oldest: Annotated[DateTime | None, "Time of the oldest memory."] = None
+    newest: Annotated[DateTime | None, "Time of the newest memory."] = None
 
 
 @operation()
 def statistics(call: Call) -> Statistics:
-    """Count what is remembered, in all parts of the store."""
+    """Count the memories, sessions, entities and concepts in all spaces."""
     rows = call.rows(
         "MATCH (m:Memory) WHERE m.status IS NOT NULL\n"
         "RETURN [label IN labels(m) WHERE label <> 'Memory'], m.status, m.space, count(*), min(m.at), max(m.at)"

@@ -1,4 +1,4 @@
-"""``update``, ``forget`` and ``undo``: change what is remembered. Nothing is deleted, and the history has what was."""
+"""``update``, ``forget`` and ``undo``: change memories. None is deleted, and the history keeps old values."""
 
 from __future__ import annotations
 
@@ -16,33 +16,33 @@ from ..telling import Moment
 
 
 class Changes(TypedDict, total=False):
-    """What can be said anew of a memory; all else stays."""
+    """The fields that ``update`` can change. Omitted fields keep their values."""
 
-    type: Annotated[MemoryType | str | None, "What kind of memory it is."]
+    type: Annotated[MemoryType | str | None, "The type of memory."]
     speaker: Annotated[str | None, "Who said it."]
     role: Annotated[Role | str | None, "Whether a person or an assistant said it."]
     at: Annotated[Moment | None, "When it was said."]
-    about: Annotated[list[str] | str | None, "The people, places and things that it is about: all of them."]
-    concepts: Annotated[list[str] | str | None, "The topics that it belongs to: all of them."]
-    importance: Annotated[Grade | int | str | None, "How much it matters."]
-    confidence: Annotated[Grade | int | str | None, "How sure it is."]
-    source: Annotated[Source | str | None, "Where it comes from."]
-    trust: Annotated[Grade | int | str | None, "How far it can be relied on."]
-    object: Annotated[str | None, "Of a fact: the value."]
-    valid_from: Annotated[Moment | None, "Since when it is true."]
-    valid_to: Annotated[Moment | None, "Until when it was true."]
-    pinned: Annotated[bool | None, "Whether it belongs into every context."]
+    about: Annotated[list[str] | str | None, "The people, places and things it is about; replaces the old list."]
+    concepts: Annotated[list[str] | str | None, "The topics it belongs to; replaces the old list."]
+    importance: Annotated[Grade | int | str | None, "How important the memory is."]
+    confidence: Annotated[Grade | int | str | None, "How certain the information is."]
+    source: Annotated[Source | str | None, "The source of the information."]
+    trust: Annotated[Grade | int | str | None, "Reliability of the source."]
+    object: Annotated[str | None, "The value of a fact."]
+    valid_from: Annotated[Moment | None, "When it became true."]
+    valid_to: Annotated[Moment | None, "When it stopped being true."]
+    pinned: Annotated[bool | None, "Whether to include it in every context."]
     locked: Annotated[bool | None, "Whether it is protected from changes until it is unlocked."]
-    review_by: Annotated[Moment | None, "When somebody should look at it again."]
+    review_by: Annotated[Moment | None, "When it is due for review."]
 
 
 class Updated(Written):
-    """What became of a memory."""
+    """The result of ``update``."""
 
-    id: Annotated[str, "The id of the memory that holds now: a new one, if what it says has changed."]
-    status: Annotated[str, "corrected; created, if a new memory took its place; or conflict, if two cannot both hold."]
-    version: Annotated[int, "Its version now."]
-    ended: Annotated[list[str], "Memories that no longer hold because of it."] = field(default_factory=list)
+    id: Annotated[str, "Id of the current memory; a new id in mode `changed`."]
+    status: Annotated[str, "corrected, created (replaced by a new memory) or conflict (contradicts another fact)."]
+    version: Annotated[int, "The memory's new version."]
+    ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
 
 
 @operation(writes=True)
@@ -51,14 +51,14 @@ def update(
     id: Annotated[str, "The memory's id."],
     content: Annotated[str | None, "The new text."] = None,
     *,
-    mode: Annotated[Mode | str, "correct, if it was wrong; changed, if it was right and is no longer so."] = "correct",
-    expected: Annotated[int | None, "The version that you know; refused if somebody has changed it since."] = None,
-    reason: Annotated[str | None, "Why; kept in the history."] = None,
+    mode: Annotated[Mode | str, "`correct` if it was wrong; `changed` if it was true but no longer is."] = "correct",
+    expected: Annotated[int | None, "Fail unless the memory is still at this version."] = None,
+    reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
     **changes: Unpack[Changes],
 ) -> Updated:
-    """Correct a memory, or replace it by what holds now.
+    """Correct a memory, or replace one that is out of date.
 
-    A correction keeps its id. What has changed becomes a new memory, and the old one ends.
+    A correction keeps the id. With mode `changed`, a new memory is created and the old one ends.
     """
     given = {name: value for name, value in {"content": content, **changes}.items() if value is not None}
     known = Known(call, id)
@@ -73,47 +73,47 @@ def update(
 
 
 class Forgotten(Written):
-    """A memory that is no longer told."""
+    """The result of ``forget`` for one memory."""
 
-    id: Annotated[str, "Its id."]
+    id: Annotated[str, "The memory's id."]
     status: Annotated[str, "retracted or archived."]
-    restored: Annotated[list[str], "Memories that hold again, since it had ended them."] = field(default_factory=list)
+    restored: Annotated[list[str], "Ids of memories that are current again."] = field(default_factory=list)
 
 
 @operation(writes=True)
 def forget(
     call: Call,
-    ids: Annotated[list[str] | str, "The memories' ids."],
+    ids: Annotated[list[str] | str, "Ids of the memories to forget."],
     mode: Annotated[
-        Forgetting | str, "retract, if it is wrong; archive, if it is right but no longer needed."
+        Forgetting | str, "`retract` if it is wrong; `archive` if it is true but no longer needed."
     ] = "retract",
-    reason: Annotated[str | None, "Why; kept in the history."] = None,
+    reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
 ) -> list[Forgotten]:
-    """Stop telling memories: all of them or, where one is refused, none.
+    """Retract or archive memories so that they are no longer recalled. If one fails, none is changed.
 
-    They stay in the store and its history. What a retracted memory had ended holds again.
+    They stay in the store and its history. Retracting a memory restores the memories it had ended.
     """
     status = "retracted" if mode == "retract" else "archived"
     return [Forgotten(id, *forget_one(call, id, status)) for id in dict.fromkeys(ids)]
 
 
 class Undone(Written):
-    """What was taken back."""
+    """The result of ``undo``."""
 
-    undone: Annotated[int, "The number of the change that was taken back."]
-    ids: Annotated[list[str], "The memories that it had changed, as they were before; new ones are retracted."]
+    undone: Annotated[int, "Number of the reverted transaction."]
+    ids: Annotated[list[str], "Ids of the affected memories: changed ones are restored, new ones retracted."]
 
 
 @operation(writes=True)
 def undo(
     call: Call,
-    number: Annotated[int, "The number of the change, which the operation that made it answered as `transaction`."],
-    reason: Annotated[str | None, "Why; kept in the history."] = None,
+    number: Annotated[int, "The `transaction` number returned by the operation to revert."],
+    reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
 ) -> Undone:
-    """Take back what one operation did.
+    """Revert the changes of one earlier operation.
 
-    It is refused where something later stands on it: then that has to be undone first.
+    This fails if a later change depends on it; undo the later change first.
     """
-    from ..undoing import undo_transaction  # reads the log, which brings NumPy
+    from ..undoing import undo_transaction  # imported lazily: reading the log loads NumPy
 
     return Undone(number, undo_transaction(call, number))

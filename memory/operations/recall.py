@@ -1,4 +1,4 @@
-"""``recall``, ``similar`` and ``context``: find what is remembered."""
+"""``recall``, ``similar`` and ``context``: search memories."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ..selection import Selection
 from ..similar import Similar, similar_to
 
 _Question = Annotated[str, "What you want to know, in plain words, as you would ask a person."]
-_Fit = Annotated[float, "Answer nothing where `fit` is below this; 0 answers the best there is.", Range(0, 1)]
+_Fit = Annotated[float, "Return no matches if `fit` is below this; 0 always returns the best ones.", Range(0, 1)]
 
 
 @operation()
@@ -25,10 +25,10 @@ def recall(
     min_fit: _Fit = 0.0,
     **selection: Unpack[Selection],
 ) -> list[Found]:
-    """Find the memories that bear most on a question, best first.
+    """Find the memories most relevant to a question, best first.
 
-    `fit` tells whether the store knows anything about it: where it is low, the answer is "nothing known". Whether a
-    known topic lacks just the detail that was asked for, you have to judge.
+    A low `fit` means that the store knows nothing about the question. A high `fit` means that the topic is known; check
+    whether the results contain the specific detail you need.
     """
     return find(call, question, limit, selection, fit_min=min_fit, skip=skip)
 
@@ -39,9 +39,9 @@ def similar(
     to: Annotated[str, "A text, or the id of a memory."],
     *,
     limit: Limit = 10,
-    space: Annotated[str | None, "The part of the store to look at; what belongs to none, if left out."] = None,
+    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
 ) -> list[Similar]:
-    """Find the memories that say nearly the same as a text or a memory, the most similar first."""
+    """Find memories whose wording is similar to a text or another memory, most similar first."""
     known = call.rows("MATCH (m:Memory {id: $id}) RETURN m.content, m.space", id=to)
     text, own = known[0] if known else (to, space)
     found = similar_to(call, text, own if space is None else space, limit + 1)
@@ -53,9 +53,9 @@ def context(
     call: Call,
     task: Annotated[str, "What you are about to do or answer."],
     *,
-    words: Annotated[int, "How long the text may be.", Range(0)] = 500,
+    words: Annotated[int, "Maximum length of the text in words.", Range(0)] = 500,
     min_fit: _Fit = 0.3,
     **selection: Unpack[Selection],
 ) -> Context:
-    """Put together what matters for a task, as a text within a budget of words; empty where nothing is known."""
+    """Assemble the memories relevant to a task into one text within a word budget; empty if nothing is known."""
     return context_of(call, task, words, min_fit, selection)

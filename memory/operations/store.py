@@ -1,4 +1,4 @@
-"""``store`` and ``storeAll``: tell a memory."""
+"""``store`` and ``storeAll``: add memories."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ from ..telling import Item, Options
 def store(call: Call, content: Annotated[str, "The text to remember."], **options: Unpack[Options]) -> Stored:
     """Remember a text.
 
-    A text that says the same as a known memory, of the same speaker, space and time, reinforces that one. Similar
-    memories come with the answer; whether one of them no longer holds, the caller knows.
+    If a memory with the same wording, speaker, space and time exists, it is reinforced instead of duplicated. The
+    result lists similar memories, so you can decide whether any of them is now out of date.
     """
     return store_items(call, [Item(content=content, **options)], with_similar=True)[0]
 
 
 @operation(writes=True)
 def storeAll(
-    call: Call, items: Annotated[list[Item] | list[dict[str, Any]], "The memories, each as `store` takes it."]
+    call: Call, items: Annotated[list[Item] | list[dict[str, Any]], "The memories, each with the inputs of `store`."]
 ) -> list[Stored]:
-    """Remember several texts at once: all of them or, where one is refused, none.
+    """Remember several texts in one transaction. If one fails, none is stored.
 
-    Similar memories are not looked for.
+    Unlike `store`, this does not search for similar memories.
     """
     return store_items(call, cast("list[Item]", items), with_similar=False)

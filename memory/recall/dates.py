@@ -1,4 +1,4 @@
-"""The dates that a question names: "3 June 2023", "in July", "2023-06-03", and, where today is known, "last week"."""
+"""Extract dates from a question: "3 June 2023", "in July", "2023-06-03", or relative ones like "last week"."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Final, TypeAlias
 from .patterns import MONTHS
 
 Days: TypeAlias = tuple[int, int]
-"""First and last day, since 1970."""
+"""An inclusive date range, in days since 1970-01-01."""
 
 _MONTH_NUMBERS: Final = {name: number for number, name in enumerate(MONTHS, 1)}
 _WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
@@ -29,12 +29,12 @@ _EPOCH: Final = dt.date(1970, 1, 1).toordinal()
 
 
 def dates_in(question: str, today: int | None, years: range) -> list[Days]:
-    """Days and months that a question names.
+    """Return the date ranges mentioned in a question.
 
     Args:
-        question: in English, or with dates as numbers.
-        today: days since 1970; None: "yesterday" and the like say nothing.
-        years: those that a month without a year may be of.
+        question: English text, or any text with ISO dates.
+        today: days since 1970-01-01, or None to ignore relative dates.
+        years: candidate years for a month given without one.
 
     >>> dates_in("on 3 June, 2023, or in July", None, range(2023, 2024))
     [(19511, 19511), (19539, 19569)]
@@ -53,7 +53,7 @@ def dates_in(question: str, today: int | None, years: range) -> list[Days]:
 
 
 def _days(year: int, month: int, day: str | None) -> Iterator[Days]:
-    """A day, or a whole month; nothing where there is no such date."""
+    """Yield the range of a day or a whole month, or nothing if the date is invalid."""
     try:
         first = dt.date(year, month, int(day or 1)).toordinal() - _EPOCH
     except ValueError:

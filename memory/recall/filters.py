@@ -1,4 +1,4 @@
-"""Which memories may be found at all."""
+"""Filters that restrict which memories recall may return."""
 
 from __future__ import annotations
 
@@ -15,23 +15,23 @@ from .index import NO_TIME, RecallIndex
 
 
 class Filters(Struct, frozen=True):
-    """All conditions hold of what is found; None is no condition."""
+    """A conjunction of conditions. A field that is None does not filter."""
 
     types: Collection[str] | None = None
     speaker: str | None = None
     session: int | None = None
     since: DateTime | None = None
-    """From this moment on."""
+    """Inclusive lower bound on the memory's time."""
     until: DateTime | None = None
-    """Before this moment."""
+    """Exclusive upper bound on the memory's time."""
     statuses: Collection[str] | None = CURRENT
-    """The others are as if they were not there: they lead to nothing beside them either."""
+    """Memories with any other status are ignored entirely, and add nothing to their neighbours' scores."""
     importance_min: int | None = None
     confidence_min: int | None = None
     ids: Collection[int] | None = None
 
     def allowed(self, index: RecallIndex, rows: IntArray) -> BoolArray:
-        """Of each row, whether it may be found, but for its status: see ``RecallIndex.only``."""
+        """Return a mask of the rows that pass. ``statuses`` is applied separately, by ``RecallIndex.only``."""
         allowed = np.ones(len(rows), np.bool_)
         if self.types is not None:
             types = frozenset(self.types)

@@ -1,6 +1,6 @@
-"""An index for every state of the graph that is asked: made once, then brought up to date by what was written since.
+"""Provide a recall index for any snapshot: built once, then updated incrementally from the log.
 
-Nothing of it is stored. A transaction that asks has its own writes in what it finds.
+The indexes are never persisted. A transaction's index includes its own uncommitted writes.
 """
 
 from __future__ import annotations
@@ -32,35 +32,35 @@ from .index import RecallIndex
 from .reading import IN_SESSION, KEYS, LABEL, NEXT, VECTOR_KEYS, read_memories
 
 Spaces: TypeAlias = Mapping[str | None, RecallIndex]
-"""Each space has an index of its own: how rare a word is in one tells nothing of another."""
+"""One index per space, so that word frequencies in one space do not affect another."""
 
 _STATES_MAX: Final = 4
-"""States whose indexes are kept. Those of the present share nearly everything."""
+"""Number of snapshots whose indexes are cached. Recent snapshots share almost all their data."""
 _NOTHING: Final = RecallIndex()
 _NO_IDS: Final = np.zeros(0, np.int64)
 
 
 class RecallIndexes:
-    """The indexes of one graph. Any number of threads."""
+    """The recall indexes of one graph. Thread-safe."""
 
     def __init__(self, history: History, embedder: Embedder | None = None) -> None:
-        """``embedder``: whose vectors count; None: nobody's."""
+        """Index only the vectors produced by ``embedder``, or no vectors if it is None."""
         self._history = history
         self.embedder = embedder
         self._keys = KEYS if embedder is None else (*KEYS, *VECTOR_KEYS)
         self._states: Cache[int, Spaces] = Cache(LruPolicy(_STATES_MAX))
-        """By position of the log."""
+        """Cached indexes by log position."""
         self._changing = threading.Lock()
         self._written: WeakKeyDictionary[Overlay, _Written] = WeakKeyDictionary()
 
     def of(self, view: GraphView, space: str | None = None, *, noted: bool = True) -> RecallIndex:
-        """What a view has in a space.
+        """Return the index of one space as seen by a view.
 
         Args:
-            view: any state, or a transaction's own.
-            space: as its memories name it; None: those that name none.
-            noted: in a serializable transaction, memories that others store or delete before it commits are a
-                conflict. False for what may be a little out of date.
+            view: a snapshot or a transaction's view.
+            space: the name of the space, or None for memories without one.
+            noted: whether to record the read, so that a serializable transaction conflicts with concurrent inserts and
+                deletes of memories. Pass False if slightly stale results are acceptable.
         """
         if isinstance(view, Recorder):
             if noted:
@@ -75,11 +75,11 @@ class RecallIndexes:
         return self._states.get_or_load(view.position, lambda: (self._made(view), 1))
 
     def _made(self, view: Snapshot) -> Spaces:
-        """From the nearest state before it that is at hand, or from the graph."""
+        """Build a snapshot's indexes from the nearest earlier cached state, or else by scanning the graph."""
         before = max((held for held in self._states.keys() if held < view.position), default=None)  # noqa: SIM118
         known = None if before is None else self._states.peek(before)
         if before is not None and known is not None:
-            with suppress(HistoryUnavailable):  # what happened since is no longer kept
+            with suppress(HistoryUnavailable):  # the log since then has expired
                 commits = self._history.changes(before, view.position)
                 touched = _joined([_touched(commit.changeset, self._keys) for commit in commits])
                 return self._brought_up(known, view, touched)
@@ -97,7 +97,7 @@ class RecallIndexes:
         return known.spaces
 
     def _brought_up(self, spaces: Spaces, view: GraphView, touched: _Touched) -> Spaces:
-        """With what a later view has of these."""
+        """Return ``spaces`` with the touched memories re-read from ``view``."""
         ids = touched.nodes
         if len(touched.deleted_links):
             unlinked = [index.linked_by(touched.deleted_links) for index in spaces.values()]
@@ -112,18 +112,18 @@ class RecallIndexes:
             index = spaces.get(space) or RecallIndex()
             gone = np.setdiff1d(ids, np.array([memory.id for memory in memories], np.int64))
             if memories or len(index.rows_of(gone)):
-                with self._changing:  # states share what they have in common
+                with self._changing:  # index versions share their storage
                     changed[space] = index.changed(memories, gone.tolist())
         return changed
 
 
 class _Touched(Struct, frozen=True):
-    """What may have changed for recall."""
+    """Elements whose changes may affect the index."""
 
     nodes: IntArray = _NO_IDS
-    """Ids."""
+    """Ids of created, changed or deleted nodes."""
     deleted_links: IntArray = _NO_IDS
-    """Ids of relationships."""
+    """Ids of deleted relationships."""
 
 
 def _joined(parts: Sequence[_Touched]) -> _Touched:
@@ -144,7 +144,7 @@ def _touched(changeset: Changeset, keys: Sequence[str]) -> _Touched:
 
 
 class _Written(Struct):
-    """How far a transaction's own changes are in its indexes."""
+    """A transaction's indexes, and which of its writes they already include."""
 
     spaces: Spaces
     rolled_back: int
@@ -156,7 +156,7 @@ class _Written(Struct):
     dead_relationships: BitMap = field(default_factory=BitMap)
 
     def touched(self, overlay: Overlay, keys: Sequence[str]) -> _Touched:
-        """What changed since this was last asked."""
+        """Return the elements that the transaction changed since the last call."""
         changes = overlay.changes
         slots = BitMap()
         for chunk in changes.nodes.items[self.node_chunks :]:

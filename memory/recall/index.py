@@ -1,7 +1,7 @@
-"""The passages of one space, as far as recall asks for them: words, order within sessions, and a few columns.
+"""The passage index of one space: postings, the order within sessions, and columns for filtering and ranking.
 
-An index is a value: a change makes another one, which shares what stays the same. So readers of older states go on
-undisturbed, and a transaction has its own.
+An index is immutable. A change returns a new version that shares the unchanged data, so readers of older snapshots are
+unaffected and each transaction can have its own version.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from .vectors import Vectors
 from .words import tokens, words_of
 
 NO_TIME: Final = np.iinfo(np.int64).min
-"""``at`` of a memory without time."""
+"""Value of the ``at`` and ``day`` columns for a memory without a time."""
 
 _YEARS_MAX: Final = 50
 
@@ -42,10 +42,10 @@ _COLUMNS: Final[dict[str, type]] = {
     "importance": np.int8,
     "confidence": np.int8,
     "at": np.int64,
-    "follows": np.int64,  # the memory before it, -1 for none and for all but a memory's first passage
+    "follows": np.int64,  # node id of the preceding memory, or -1; set on first passages only
     "session_link": np.int64,
     "order_link": np.int64,
-    "vector": np.int32,  # its number, -1 for none and for all but a memory's first passage
+    "vector": np.int32,  # position in ``Vectors``, or -1; set on first passages only
     "day": np.int64,
     "assistant": np.bool_,
     "timely": np.bool_,
@@ -54,32 +54,32 @@ _COLUMNS: Final[dict[str, type]] = {
 
 
 class Memory(Struct, frozen=True):
-    """What recall knows of a memory."""
+    """The fields of a memory that are indexed."""
 
     id: int
-    """Its node's. Ids grow, so of two equal hits the one with the higher id is the newer."""
+    """The node id. Ids increase, so ranking uses them to break ties in favour of newer memories."""
     text: str
     speaker: str | None = None
     role: str | None = None
-    """``person`` or ``assistant``; None: by the speaker's name."""
+    """``person`` or ``assistant``; None infers the role from the speaker's name."""
     session: int | None = None
     after: int | None = None
-    """The memory that comes before it in its session."""
+    """Node id of the preceding memory in the session."""
     at: DateTime | None = None
     labels: tuple[str, ...] = ()
-    """Its types."""
+    """The labels that give the memory's type."""
     status: str = "active"
     importance: int = 3
     confidence: int = 3
     session_link: int = -1
     order_link: int = -1
-    """The relationships that say its session, and what comes before it."""
+    """Id of the incoming ``NEXT`` relationship, or -1. ``session_link`` is the id of ``IN_SESSION``."""
     vector: NDArray[np.float32] | None = None
-    """Of the text or its beginning, of length 1; all are of one embedder."""
+    """Unit vector of the start of the text. All vectors in an index come from one embedder."""
 
 
 class Numbers(dict[Any, int]):
-    """Numbers for names, in the order in which they are first asked for."""
+    """Dictionary encoding: assigns each value the next code when it is first looked up."""
 
     def __missing__(self, name: Any) -> int:
         number = self[name] = len(self)
@@ -87,7 +87,7 @@ class Numbers(dict[Any, int]):
 
 
 class _Storage:
-    """What all states of an index share: it only grows."""
+    """Append-only data shared by the versions of an index."""
 
     def __init__(self) -> None:
         self.used = 0
@@ -96,10 +96,10 @@ class _Storage:
         self.vectors = Vectors()
         self.speakers = Speakers()
         self.numbers = {name: Numbers() for name in ("session", "labels", "status")}
-        """What stands for values in these columns."""
+        """Dictionaries of the encoded columns."""
 
     def branch(self, count: int) -> _Storage:
-        """One that goes on after ``count`` rows in another way."""
+        """Fork the storage after ``count`` rows, for a version that diverges from the newest."""
         other = _Storage()
         other.used = count
         other.columns = {name: column[:count].copy() for name, column in self.columns.items()}
@@ -109,7 +109,7 @@ class _Storage:
         return other
 
     def append(self, rows: Sequence[Mapping[str, int]], words: Sequence[Sequence[str]]) -> None:
-        """More passages."""
+        """Append passages with their words."""
         used, total = self.used, self.used + len(rows)
         for name in _COLUMNS:
             column = self.columns[name] = grown(self.columns[name], total, used)
@@ -122,9 +122,9 @@ _EMPTY_LINKS: Final = np.full(1, -1, np.int32)
 
 
 class RecallIndex:
-    """One state. Rows are passages; ``None`` of its arrays may be written to.
+    """One version of the index, with a row per passage. Callers must not modify its arrays.
 
-    Rows of memories that changed or are gone stay, but not ``alive``.
+    Rows of changed or deleted memories remain, but are cleared in ``alive``.
     """
 
     def __init__(self) -> None:
@@ -132,14 +132,14 @@ class RecallIndex:
         self.count = 0
         self.alive: BoolArray = np.zeros(0, np.bool_)
         self.before: NDArray[np.int32] = _EMPTY_LINKS
-        """For each row the one before it in its session, -1 for none. One longer than there are rows: so -1 has -1."""
+        """Each row's predecessor in its session, or -1. An extra last entry makes ``before[-1]`` -1 as well."""
         self.after: NDArray[np.int32] = _EMPTY_LINKS
         self._only: dict[frozenset[str], RecallIndex] = {}
 
     # --- changing
 
     def changed(self, memories: Sequence[Memory] = (), gone: Collection[int] = ()) -> RecallIndex:
-        """With these memories, new or in place of what is known by their ids, and without those that are gone."""
+        """Return a version with ``memories`` inserted or replaced and the node ids in ``gone`` removed."""
         storage = self._storage if self._storage.used == self.count else self._storage.branch(self.count)
         old = self.rows_of(np.fromiter((*gone, *(memory.id for memory in memories)), np.int64))
         rows, words = _passages_of(memories, storage)
@@ -150,7 +150,7 @@ class RecallIndex:
         return made
 
     def only(self, statuses: frozenset[str]) -> RecallIndex:
-        """As if there were no memories but those in these states."""
+        """Return a version that contains only memories with one of these statuses."""
         known = self._only.get(statuses)
         if known is None:
             others = np.flatnonzero(self.alive & ~self.holds("status", np.arange(self.count), statuses.__contains__))
@@ -158,7 +158,7 @@ class RecallIndex:
         return known
 
     def _without(self, rows: IntArray, storage: _Storage, count: int) -> RecallIndex:
-        """Without some rows, and with more that the storage has up to ``count``, which stand for themselves yet."""
+        """Return a version without ``rows``, extended to ``count`` rows. The new rows are not linked yet."""
         made = RecallIndex()
         made._storage, made.count = storage, count
         made.alive = np.ones(made.count, np.bool_)
@@ -170,7 +170,7 @@ class RecallIndex:
         return made
 
     def rows_of(self, ids: IntArray) -> IntArray:
-        """The living rows of these memories, ascending."""
+        """Return the live rows of these memories in ascending order."""
         if not len(ids) or not self.count:
             return np.zeros(0, np.int64)
         of = self.column("memory")
@@ -178,17 +178,17 @@ class RecallIndex:
         return np.flatnonzero(found & self.alive)
 
     def linked_by(self, relationships: IntArray) -> IntArray:
-        """Ids of the memories whose session or place in it rests on one of these."""
+        """Return the node ids of memories whose session or order depends on one of these relationships."""
         links = np.isin(self.column("session_link"), relationships) | np.isin(self.column("order_link"), relationships)
         return self.column("memory")[links & self.alive].astype(np.int64)
 
     def _link(self, first_new: int, old: IntArray) -> None:
-        """Put the new rows into their sessions' order, and let others follow those who come next now."""
+        """Link the new rows into their sessions and repair the links around removed rows."""
         before, after, of, follows = self.before, self.after, self.column("memory"), self.column("follows")
         new = np.arange(first_new, self.count)
         inside = new[1:][of[new[1:]] == of[new[:-1]]]
         before[inside], after[inside - 1] = inside - 1, inside
-        # Whatever follows, or is followed by, what changed.
+        # Relink every memory that is adjacent to a changed one.
         touched = np.concatenate((old, new))
         leaders = np.unique(np.concatenate((of[touched], follows[touched])))
         heads = np.flatnonzero(self.alive & (follows >= 0) & np.isin(follows, leaders))
@@ -201,47 +201,47 @@ class RecallIndex:
         known = (of[rows[last]] == follows[heads]) & (follows[heads] != of[heads])
         heads, last = heads[known], rows[last[known]]
         after[last], before[heads] = heads, last
-        before[heads[after[last] != heads]] = -1  # of several that follow one memory, the newest does
+        before[heads[after[last] != heads]] = -1  # if a memory has several successors, the newest wins
 
     # --- reading
 
     def column(self, name: str) -> NDArray[Any]:
-        """A column's value for each row. Not to be written to."""
+        """Return a column's values for all rows. Callers must not modify the array."""
         return self._storage.columns[name][: self.count]
 
     @property
     def speakers(self) -> Speakers:
-        """Who spoke, here or in another state."""
+        """The speaker dictionary, which is shared with other versions."""
         return self._storage.speakers
 
     def speaks(self, number: int) -> bool:
-        """Whether anything that a speaker said is here."""
+        """Return whether this version contains a passage by the speaker."""
         return bool((self.alive & (self.column("speaker") == number)).any())
 
     def holds(self, column: str, rows: IntArray, test: Callable[[Any], bool]) -> BoolArray:
-        """Of each of these rows, whether its value passes: a session, a tuple of labels or a status."""
+        """Return a mask of the rows whose ``session``, ``labels`` or ``status`` value passes ``test``."""
         passes = np.array([test(value) for value in list(self._storage.numbers[column])], np.bool_)
         return passes[self.column(column)[rows]]
 
     @cached_property
     def passages(self) -> int:
-        """How many there are."""
+        """The number of live passages."""
         return int(np.count_nonzero(self.alive))
 
     @cached_property
     def relative_length(self) -> FloatArray:
-        """Of each row, 1 is the mean."""
+        """Each row's length divided by the mean passage length."""
         length = self.column("length")
         return length / max(1.0, float(length.sum(where=self.alive)) / max(1, self.passages))
 
     @cached_property
     def session_sizes(self) -> IntArray:
-        """Passages by number of session."""
+        """The number of live passages for each session code."""
         return np.bincount(self.column("session")[self.alive])
 
     @cached_property
     def years(self) -> range:
-        """Those in which memories were made; the newest, if they are many."""
+        """The years that the memories span, going back at most ``_YEARS_MAX`` from the newest."""
         day = self.column("day")
         known = day[self.alive & (day != NO_TIME)]
         if not len(known):
@@ -250,7 +250,7 @@ class RecallIndex:
         return range(max(int(limits[0]), int(limits[1]) - _YEARS_MAX), int(limits[1]) + 1)
 
     def nearness(self, vector: NDArray[np.float32]) -> FloatArray:
-        """Of each row: how much nearer than most its vector is, in standard deviations; 0 for rows without."""
+        """Return the z-score of each row's cosine similarity to ``vector``, or 0 for rows without a vector."""
         found = np.zeros(self.count)
         rows = np.flatnonzero(self.alive & (self.column("vector") >= 0))
         if len(rows):
@@ -259,7 +259,7 @@ class RecallIndex:
         return found
 
     def find(self, word: str) -> Postings32:
-        """Living rows that hold a word, ascending, and how often: shape (2, found)."""
+        """Return the live rows containing a word, ascending, and its frequencies, in shape (2, found)."""
         found = self._storage.postings.find(word, self.count)
         if self.passages < self.count and found.shape[1]:
             return found[:, self.alive[found[0]]]
@@ -273,7 +273,7 @@ def _longer(links: NDArray[np.int32], count: int) -> NDArray[np.int32]:
 
 
 def _passages_of(memories: Sequence[Memory], storage: _Storage) -> tuple[list[dict[str, int]], list[list[str]]]:
-    """Rows, by column, and their words."""
+    """Split memories into passages, and return the column values and the words of each."""
     rows: list[dict[str, int]] = []
     texts: list[list[str]] = []
     sessions, labels, statuses = (storage.numbers[name] for name in ("session", "labels", "status"))
@@ -282,7 +282,7 @@ def _passages_of(memories: Sequence[Memory], storage: _Storage) -> tuple[list[di
         at = memory.at
         shared = {
             "memory": memory.id,
-            # A memory without session is one of its own.
+            # A memory without a session forms a session of its own.
             "session": sessions[memory.id if memory.session is None else memory.session],
             "speaker": storage.speakers.number(memory.speaker),
             "labels": labels[memory.labels],

@@ -1,4 +1,4 @@
-"""Cut long texts into passages of about 80 words: a long text is found, and returned, by the part that matters."""
+"""Split long texts into passages of about 80 words, so that recall can match and return the relevant part."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from typing import Final, TypeAlias
 from .words import UNSPACED
 
 PASSAGE_WORDS: Final = 80
-"""From 60 to 200 words the same memories are found; 60 and 80 bring most of the evidence into a given space."""
+"""Target words per passage. Recall is equal from 60 to 200; 60 and 80 fit the most evidence into a word budget."""
 _WHOLE_MAX: Final = 96
-"""Words of a text that stays one passage."""
+"""Texts of up to this many words are not split."""
 _SENTENCE_MAX: Final = 160
-"""Words of a sentence that is not cut."""
+"""Sentences of up to this many words are not split."""
 _CHARACTERS_PER_WORD: Final = 2
-"""In scripts without spaces."""
+"""Characters counted as one word in scripts written without spaces."""
 
 Span: TypeAlias = tuple[int, int]
-"""Where a passage begins and ends in its text, in characters."""
+"""Start and end character offsets of a passage."""
 
 _LINE: Final = re.compile(r"[^\n]*\S[^\n]*")
 _SENTENCE: Final = re.compile(r"\S.*?(?:[.!?](?=\s)|[。！？]|\Z)", re.DOTALL)  # noqa: RUF001 (these end sentences too)
@@ -29,7 +29,7 @@ _PART: Final = re.compile(
 
 
 def passages(text: str) -> list[Span]:
-    """The passages of a text, in order: cut at ends of lines, within long lines at ends of sentences.
+    """Return the passages of a text in order, splitting at line breaks and, within long lines, between sentences.
 
     >>> passages("A short text.")
     [(0, 13)]
@@ -52,7 +52,7 @@ def passages(text: str) -> list[Span]:
 
 
 def _size(text: str) -> int:
-    """About how many words a text has."""
+    """Estimate the number of words in a text."""
     size = len(text.split())
     if not text.isascii():
         size += sum(map(len, UNSPACED.findall(text))) // _CHARACTERS_PER_WORD
@@ -60,7 +60,7 @@ def _size(text: str) -> int:
 
 
 def _pieces(text: str, span: Span, cuts: Sequence[re.Pattern[str]]) -> Iterator[tuple[int, int, int]]:
-    """Parts of a text that are no longer than a passage, with their sizes in words: cut by the first way that does."""
+    """Yield (start, stop, words) for the pieces of a span, applying finer ``cuts`` until each is short enough."""
     start, stop = span
     size = _size(text[start:stop])
     if not cuts or size <= (PASSAGE_WORDS if len(cuts) > 1 else _SENTENCE_MAX):

@@ -1,4 +1,4 @@
-"""What a passage says beside its words: that it names a time, and that it holds beyond its day. English alone."""
+"""Detect time expressions and standing preferences in a passage. English only."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ _STANDING: Final = re.compile(
 
 
 def names_time(lowered: set[str], text: str) -> bool:
-    """Whether a passage has a time expression, by its tokens in lower case."""
+    """Return whether a passage contains a time expression. ``lowered`` holds its lower-case tokens."""
     if not _TIMES.isdisjoint(lowered):
         return True
     return "this" in lowered and _PART_OF_DAY_OR_YEAR.search(text) is not None
 
 
 def is_standing(lowered: set[str], text: str) -> bool:
-    """Whether a person says what is to hold from then on: a habit, a preference, an instruction."""
+    """Return whether a passage states a lasting habit, preference or instruction."""
     return not _STANDING_SIGNS.isdisjoint(lowered) and _STANDING.search(text) is not None

@@ -1,4 +1,4 @@
-"""Which passages hold a word, and how often."""
+"""The inverted index from words to passages."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ _NONE: Final = np.zeros((2, 0), np.int32)
 
 
 class Postings:
-    """For each word the rows that hold it, ascending, and how often they do. Rows are only ever added.
+    """Append-only posting lists: for each word, the rows that contain it, ascending, and its frequencies.
 
-    Readers ask for the rows below a number, so one object serves every state of an index that only grew. A state that
-    goes another way than the newest one keeps its own additions on top of what is ``below``.
+    Readers pass a row count, so one object serves every version of an index that has only grown. A version that
+    diverges from the newest keeps its additions in a new layer on top of ``below``.
     """
 
     def __init__(self, below: Postings | None = None, rows_below: int = 0) -> None:
@@ -26,10 +26,10 @@ class Postings:
         self._rows_below = rows_below
         self.depth: int = 0 if below is None else below.depth + 1
         self._entries: dict[str, tuple[Postings32, int]] = {}
-        """By word: an array of (rows, counts) with room for more, and how many are in it. Replaced, never changed."""
+        """By word: a (rows, counts) array with spare capacity, and its used length. Used entries never change."""
 
     def add(self, first_row: int, texts: Sequence[Sequence[str]]) -> None:
-        """The words of consecutive rows."""
+        """Index the words of consecutive rows, starting at ``first_row``."""
         every = list(itertools.chain.from_iterable(texts))
         numbers = {word: number for number, word in enumerate(dict.fromkeys(every))}
         words = np.fromiter(map(numbers.__getitem__, every), np.int64, len(every))
@@ -47,7 +47,7 @@ class Postings:
             start = stop
 
     def find(self, word: str, count: int) -> Postings32:
-        """Rows below ``count`` that hold the word, and how often: shape (2, found)."""
+        """Return the rows below ``count`` that contain the word, and its frequencies, in shape (2, found)."""
         array, size = self._entries.get(word, (_NONE, 0))
         found = array[:, :size]
         if size and found[0, -1] >= count:
@@ -59,7 +59,7 @@ class Postings:
 
 
 def _joined(array: Postings32, size: int, more: Postings32) -> tuple[Postings32, int]:
-    """An entry with more rows."""
+    """Append to a posting list, growing its array if necessary."""
     total = size + more.shape[1]
     if total > array.shape[1]:
         larger = np.empty((2, total + max(4, total // 2)), np.int32)

@@ -1,4 +1,4 @@
-"""What a question asks for: its words, the people and dates it names, a time, or what the assistant said."""
+"""Analyse a question: its search terms, the speaker and dates it mentions, and the kind of answer it wants."""
 
 from __future__ import annotations
 
@@ -29,31 +29,31 @@ _ASKING: Final = frozenset(
         )
     )
 )
-"""Words that ask, and say nothing of what is asked about; they count where there are no others."""
+"""Words that phrase a request but do not indicate its topic. They are searched only if no other terms remain."""
 _TOKEN: Final = re.compile(r"([^\W_]+)(?:['\u2019]s\b)?")
 
 
 class Question(Struct, frozen=True):
-    """A question, understood."""
+    """An analysed question."""
 
     words: dict[str, str]
-    """What to look for, each with the token that it was written as."""
+    """Search terms, each mapped to its original token."""
     speaker: int | None
-    """Whom it names, if that is one."""
+    """Code of the speaker, if the question names exactly one."""
     dates: list[Days]
     wants_time: bool
     wants_replies: bool
-    """It is about what the assistant said, or wants a summary, which a reply is more likely to hold."""
+    """Whether it asks for something the assistant said, or for a summary, which replies are likelier to contain."""
     nameless: str
-    """It without the names of speakers, for an embedder."""
+    """The question without speaker names, as passed to the embedder."""
 
 
 def understand(text: str, index: RecallIndex, today: int | None) -> Question:
-    """Take a question to an index apart. ``today`` is in days since 1970; see ``dates_in``."""
+    """Analyse a question against an index. ``today`` is in days since 1970-01-01; see ``dates_in``."""
     asked = tokens(text)
     named = index.speakers.named_in(asked, index.speaks)
     names = frozenset[str]().union(*named.values())
-    # A speaker's name is a condition, not a word to look for: texts that hold it merely greet that person.
+    # A speaker's name is not a search term: texts that contain it usually just address that person.
     rest = [token for token in asked if fold(token) not in names]
     words = _written(rest) or _written(asked)
     topic = {word: token for word, token in words.items() if word not in _ASKING}

@@ -1,20 +1,20 @@
-"""Recall: which memories bear on a question, why, and whether the store knows anything about it.
+"""Rank memories by relevance to a question, and estimate whether the store knows anything about it.
 
     score = 1.0 text + 0.6 session + 0.5 speaker + 0.9 date + 0.4 time + 0.2 standing - 0.8 assistant
 
-Every part but the last is between 0 and 1 before its weight:
+Before weighting, every component except ``meaning`` is between 0 and 1:
 
 =========  =========================================================================================================
-text       BM25 over passages (Robertson and Zaragoza 2009); a word counts by the highest of its score here, .7 of that
-           in the passage before, .4 of that after, .3 of that two before: an answer seldom repeats its question's
-           words. Divided by the best.
-session    the mean ``text`` of the session's three best passages, divided by the best: a topic stays in its session
-speaker    the question names this speaker and no other
-date       closeness to a date in the question: one speaks of things on the day or soon after
-time       the question asks when or how long, and the passage has a time expression
-standing   a person says what is to hold from then on
-assistant  the assistant speaks, and the question is not about that: what people said is mostly what is asked for
-meaning    only with an embedder: how much nearer than most the vectors are, in standard deviations; weight 0.1
+text       BM25 over passages (Robertson and Zaragoza 2009), divided by the best score. Answers seldom repeat the
+           question's words, so each term takes the maximum of its score here, 0.7 of its score in the previous
+           passage, 0.4 in the next, and 0.3 in the one before the previous.
+session    Mean ``text`` of the session's three best passages, divided by the best mean. Topics cluster in sessions.
+speaker    The question names this speaker and no other.
+date       Closeness to a date in the question. People mention events on the day or soon after.
+time       The question asks when or how long, and the passage contains a time expression.
+standing   A person states a lasting habit, preference or instruction.
+assistant  The assistant said it and the question is not about its replies. Most questions concern what people said.
+meaning    With an embedder only: z-score of the cosine similarity, with weight 0.1.
 =========  =========================================================================================================
 """
 
@@ -38,11 +38,11 @@ from .search import about_sessions, search
 from .why import why, words_at
 
 ALONE: Final = {"speaker": 0.5, "date": 0.05, "meaning": 2.0}
-"""Values of parts above which a passage may be found for that alone."""
+"""Thresholds above which one component makes a passage a candidate even without a matching word."""
 
 
 class Weights(Struct, frozen=True):
-    """What each part is worth. Found by measuring on conversations of people, and of people with assistants."""
+    """Weights of the score components, tuned on conversations between people and with assistants."""
 
     text: float = 1.0
     session: float = 0.6
@@ -55,23 +55,23 @@ class Weights(Struct, frozen=True):
 
 
 class Hit(Struct, frozen=True):
-    """One memory, by its best passage."""
+    """A ranked memory and its best passage."""
 
     memory: int
     """The id of its node."""
     passage: slice
-    """Of the memory's text: ``text[hit.passage]``."""
+    """The passage's range in the memory's text."""
     score: float
     parts: dict[str, float]
-    """What each part adds to the score."""
+    """The weighted contribution of each component to the score."""
     why: str
 
 
 class Recalled(Struct, frozen=True):
-    """What a question finds."""
+    """The result of a search."""
 
     fit: float
-    """0 to 1: how much of the question's words, weighted by how rare they are, the best place has."""
+    """The IDF-weighted fraction of the question's terms in or next to the passage that covers most, 0 to 1."""
     hits: list[Hit]
 
 
@@ -84,16 +84,16 @@ def recall(
     now: DateTime | None = None,
     embed: Callable[[str], NDArray[np.float32]] | None = None,
 ) -> Recalled:
-    """The ``k`` memories that bear most on a question, best first; of equal ones the newer first.
+    """Return the ``k`` most relevant memories, best first. Ties go to the newer memory.
 
     Args:
-        index: what is searched.
-        question: as a person types it; there is no query syntax.
-        k: at most so many memories.
-        filters: what may be found. They change no score.
-        weights: what the parts are worth.
-        now: what "yesterday" refers to; None: to nothing.
-        embed: makes the question's vector, where memories have some of the same embedder.
+        index: the index to search.
+        question: natural language; there is no query syntax.
+        k: maximum number of memories.
+        filters: restrict the hits. Apart from ``statuses``, they do not affect scores.
+        weights: weights of the score components.
+        now: reference time for relative dates, or None to ignore them.
+        embed: embeds the question with the embedder that produced the indexed vectors.
     """
     if filters.statuses is not None:
         index = index.only(frozenset(filters.statuses))
@@ -132,7 +132,7 @@ def recall(
 
 
 def _best(memories: IntArray, score: FloatArray, places: IntArray, k: int) -> IntArray:
-    """The places of the ``k`` best memories' best passages, out of ``places``. Of equals the newer first."""
+    """Select from ``places`` the best passage of each of the top ``k`` memories. Ties go to the newer memory."""
     wanted = 4 * k
     while True:
         some = places
@@ -149,7 +149,7 @@ def _best(memories: IntArray, score: FloatArray, places: IntArray, k: int) -> In
 
 
 def _named(index: RecallIndex, asked: Question) -> dict[str, NDArray[Any]]:
-    """Of each row whether the one whom the question names said it, and how near it is to the days that it names."""
+    """Compute the ``speaker`` and ``date`` components for all rows, if the question mentions either."""
     parts: dict[str, NDArray[Any]] = {}
     if asked.speaker is not None:
         parts["speaker"] = index.column("speaker") == asked.speaker

@@ -1,4 +1,4 @@
-"""Memories as the graph has them: ``(:Memory)`` nodes, their sessions, and their order there."""
+"""Read ``(:Memory)`` nodes, their sessions and their order from the graph for indexing."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ NEXT: Final = "NEXT"
 KEYS: Final = ("id", "content", "space", "speaker", "role", "at", "status", "importance", "confidence")
 """The properties that recall reads."""
 VECTOR_KEYS: Final = ("embedding", "embedder")
-"""And those that it reads where there is an embedder."""
+"""Additional properties read when an embedder is configured."""
 _MIDDLE: Final = 3
-"""Importance and confidence of a memory that has none."""
+"""Default importance and confidence."""
 
 
 def read_memories(view: GraphView, slots: IntArray, embedder: Embedder | None) -> dict[str | None, list[Memory]]:
-    """The memories among these nodes, by space: those with an id and a text. Vectors of other embedders are left."""
+    """Return the memories among these nodes, grouped by space. Vectors from other embedders are ignored."""
     slots = slots[view.has_label(slots, LABEL)]
     ids = view.ids(Element.NODE, slots).tolist()
     sessions = _linked(view, slots, IN_SESSION, Direction.OUT)
@@ -42,7 +42,7 @@ def read_memories(view: GraphView, slots: IntArray, embedder: Embedder | None) -
     found: dict[str | None, list[Memory]] = {}
     for place, (id, labels, *values) in enumerate(zip(ids, view.labels_of(slots), *columns, strict=True)):
         name, text, space, speaker, role, at, status, importance, confidence = values
-        if type(name) is not str or type(text) is not str:  # somebody else's, with the same label
+        if type(name) is not str or type(text) is not str:  # an unrelated node with the same label
             continue
         session, session_link = sessions.get(place, (None, -1))
         after, order_link = before.get(place, (None, -1))
@@ -67,16 +67,16 @@ def read_memories(view: GraphView, slots: IntArray, embedder: Embedder | None) -
 
 
 def _vector(value: Value, maker: Value, embedder: Embedder) -> NDArray[np.float32] | None:
-    """A memory's vector, if it is one of the embedder's."""
+    """Return the stored vector if it is valid and ``embedder`` produced it, else None."""
     items = value.elements if isinstance(value, Vector) else value
     if maker != embedder.name or not isinstance(items, (list, tuple)) or len(items) != embedder.dimensions:
         return None
-    with suppress(TypeError, ValueError):  # something else than numbers
+    with suppress(TypeError, ValueError):  # the list is not numeric
         return np.array(items, np.float32)
 
 
 def _linked(view: GraphView, slots: IntArray, type: str, direction: Direction) -> dict[int, tuple[int, int]]:
-    """By place in ``slots``: the id of the node at the other end, and that of the relationship. The newest counts."""
+    """Map positions in ``slots`` to the (neighbour id, relationship id) of their newest such relationship."""
     found = view.expand(slots, (type,), direction)
     nodes, links = view.ids(Element.NODE, found.node), view.ids(Element.RELATIONSHIP, found.relationship)
     order = np.argsort(links)

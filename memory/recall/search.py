@@ -1,4 +1,4 @@
-"""What recall finds by words: BM25 over passages, in which neighbours count, and sessions that are about them."""
+"""Lexical scoring: BM25 over passages, propagated to their neighbours and aggregated by session."""
 
 from __future__ import annotations
 
@@ -18,33 +18,32 @@ B: Final = 0.75
 TWO_AFTER: Final = 0.3
 BEFORE: Final = 0.4
 AFTER: Final = 0.7
-"""What a word in one passage counts for the one two after it, before it, and after it: an answer seldom repeats its
-question's words.
+"""Fractions of a term's score credited to the passages two after, before and after the one that contains it.
+
+Answers seldom repeat the words of the question they follow.
 """
 OTHER_PASSAGES: Final = 1_000
-"""So many are thought of beside a store's own where it says how much of a question it knows: among three memories no
-word is rare, though it may be in the language.
-"""
+"""Imaginary passages added to the collection size in the IDF for ``fit``, since no word is rare in a tiny store."""
 
 
 class Matches(Struct, frozen=True):
-    """What a question's words say of some rows."""
+    """Lexical scores of the candidate rows."""
 
     rows: IntArray
-    """Ascending."""
+    """Row numbers in ascending order."""
     text: FloatArray
-    """BM25 with neighbours, 0 to 1; the best row has 1."""
+    """BM25 including neighbours, scaled so that the best row has 1."""
     covered: FloatArray
-    """The share of the words' weight (how rare they are) that is found there, 0 to 1."""
+    """The IDF-weighted fraction of the terms found in or next to each row, 0 to 1."""
 
 
 def search(index: RecallIndex, holding: Sequence[Postings32], wanted: BoolArray) -> Matches:
-    """Match words with passages and their neighbours.
+    """Score the passages that contain a term, and their neighbours.
 
     Args:
-        index: what is searched.
-        holding: what the index finds for each word.
-        wanted: of each row, whether it is to be there whatever it says.
+        index: the index to search.
+        holding: the posting list of each term.
+        wanted: mask of rows to include even without a match.
     """
     sizes = np.array([found.shape[1] for found in holding], np.int64)
     idf = np.log(1 + (index.passages - sizes + 0.5) / (sizes + 0.5))
@@ -54,7 +53,7 @@ def search(index: RecallIndex, holding: Sequence[Postings32], wanted: BoolArray)
     rarity = np.repeat(idf, sizes)
     scores = rarity * (K1 + 1) * frequencies / (frequencies + K1 * (1 - B + B * index.relative_length[rows]))
     after = index.after[rows]
-    # Rows without a neighbour have -1: the last place, which is nobody's.
+    # A missing neighbour is -1, which indexes a spare last element.
     places = np.concatenate((index.after[after], index.before[rows], after, rows))
     seen = np.append(wanted, False)
     seen[places] = True
@@ -66,7 +65,7 @@ def search(index: RecallIndex, holding: Sequence[Postings32], wanted: BoolArray)
     shares = np.repeat((TWO_AFTER, BEFORE, AFTER, 1.0), len(rows))
     text, covered = np.zeros(len(sizes) * width), np.zeros(len(sizes) * width)
     np.maximum.at(text, at, shares * np.tile(scores, 4))
-    covered[at] = shares * np.tile(np.repeat(tells, sizes), 4)  # of several the last, which is the highest
+    covered[at] = shares * np.tile(np.repeat(tells, sizes), 4)  # the last assignment wins, and is the highest
     text, covered = (values.reshape(-1, width).sum(axis=0)[:-1] for values in (text, covered))
     return Matches(here, text / (text.max(initial=0.0) or 1.0), covered / (tells.sum() or 1.0))
 
@@ -75,14 +74,14 @@ _NO_WORD: Final = np.zeros((2, 0), np.int32)
 
 
 def about_sessions(index: RecallIndex, matches: Matches) -> FloatArray:
-    """For each row: the mean of the three best texts in its session, divided by the best of any session."""
+    """Return for each row the mean of its session's three best text scores, divided by the best such mean."""
     of = index.column("session")[matches.rows]
-    order = np.argsort(of, kind="stable")  # rows of a session mostly stand together: nearly sorted
+    order = np.argsort(of, kind="stable")  # nearly sorted already: a session's rows are mostly adjacent
     text, session = matches.text[order], of[order]
     starts = np.flatnonzero(np.append(True, session[1:] != session[:-1]))
     group = np.repeat(np.arange(len(starts)), np.append(starts[1:], len(of)) - starts)
     sums, left = np.zeros(len(starts)), np.full(len(starts), 3)
-    for _ in range(3):  # the best value, as often as it is there; then the next
+    for _ in range(3):  # take the maximum, counting ties, then the next highest
         best = np.maximum.reduceat(text, starts)
         equal = text == best[group]
         count = np.minimum(left, np.add.reduceat(equal, starts, dtype=np.int64))

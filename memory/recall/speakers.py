@@ -1,4 +1,4 @@
-"""Who speaks, and whom a question names."""
+"""Encode speakers, and recognise their names in a question."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from .patterns import MONTHS
 from .words import STOP, fold, tokens
 
 NOBODY: Final = -1
-"""The speaker of a memory that has none."""
+"""Speaker code of a memory without a speaker."""
 UNKNOWN: Final = -2
 _ROLES: Final = frozenset(("user", "assistant", "system", "tool", "human", "ai", "me", "you"))
-"""Speakers called so have no name."""
+"""Generic speaker labels, which are never matched as names."""
 _AMBIGUOUS: Final = STOP | frozenset(MONTHS) | frozenset("art bill grace hope joy mark rich rose".split())
-"""Names that are words too: in a question they are a person's only with a capital."""
+"""Names that are also ordinary words. They match a speaker only when capitalised."""
 
 
 def role_of(speaker: str | None, role: str | None) -> str:
-    """``person`` or ``assistant``; where nothing says so, a speaker called "assistant" is one.
+    """Return ``role`` if given, else ``assistant`` for a speaker of that name and ``person`` for any other.
 
     >>> role_of("Assistant", None), role_of("Ann", None), role_of("Ann", "assistant")
     ('assistant', 'person', 'assistant')
@@ -29,17 +29,17 @@ def role_of(speaker: str | None, role: str | None) -> str:
 
 
 class Speakers:
-    """Numbers of speakers by name; case makes no difference. Names are only added, so all states may share them."""
+    """A case-insensitive dictionary of speakers. It is append-only, so index versions can share it."""
 
     def __init__(self) -> None:
         self._numbers: dict[str, int] = {}
         self._by_word: dict[str, tuple[int, ...]] = {}
         self._words: list[frozenset[str]] = []
         self.names: list[str] = []
-        """By number, as first written."""
+        """Names by code, in the spelling first seen."""
 
     def number(self, name: str | None) -> int:
-        """A speaker's number, a new one for a new name."""
+        """Return a speaker's code, assigning one if the name is new."""
         if name is None:
             return NOBODY
         folded = name.casefold()
@@ -57,17 +57,17 @@ class Speakers:
         return number
 
     def find(self, name: str) -> int:
-        """A speaker's number, ``UNKNOWN`` for a name that nobody has."""
+        """Return a speaker's code, or ``UNKNOWN``."""
         return self._numbers.get(name.casefold(), UNKNOWN)
 
     def named_in(self, asked: Sequence[str], speaks: Callable[[int], bool]) -> dict[int, frozenset[str]]:
-        """The speakers whom the tokens of a question name, each with the words that do.
+        """Map the codes of the speakers named in a question to the words that name them.
 
-        A part of a name is enough ("Ann" for "Ann Lee") unless somebody's whole name is there.
+        A partial name ("Ann" for "Ann Lee") matches unless the question contains some speaker's full name.
 
         Args:
-            asked: the tokens.
-            speaks: whether a speaker is one of those who count.
+            asked: the question's tokens.
+            speaks: tests whether a speaker occurs in the index version being searched.
         """
         said = {fold(token) for token in asked if fold(token) not in _AMBIGUOUS or token[0].isupper()}
         some = {number for word in said for number in self._by_word.get(word, ()) if speaks(number)}

@@ -1,4 +1,4 @@
-"""Vectors of memories, for stores that have an embedder: how near each is to a question."""
+"""In-memory embeddings of memories, compared with a question by exact scan."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from memoradb.core.growth import grown
 
 
 class Vectors:
-    """Numbered float32 vectors of one length. They are only ever added; branches are as those of ``Postings``."""
+    """Append-only float32 vectors of one dimension. Diverging versions are layered as in ``Postings``."""
 
     def __init__(self, below: Vectors | None = None) -> None:
         self._below = below
@@ -19,7 +19,7 @@ class Vectors:
         self.count = self._first
 
     def add(self, vector: NDArray[np.float32]) -> int:
-        """One more vector; its number."""
+        """Append a vector and return its position."""
         used = self.count - self._first
         if not used:
             self._rows = np.zeros((0, len(vector)), np.float32)
@@ -29,7 +29,7 @@ class Vectors:
         return self.count - 1
 
     def products(self, vector: NDArray[np.float32]) -> FloatArray:
-        """The inner product of a vector with each, by number."""
+        """Return the inner product of ``vector`` with every stored vector, by position."""
         own = self._rows[: self.count - self._first]
         found = own @ vector if len(own) else np.zeros(0, np.float32)
         if self._below is not None:

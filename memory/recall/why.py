@@ -1,4 +1,4 @@
-"""Why a memory was found, in a few plain words."""
+"""Explain in a few words why a memory was recalled."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ _REASONS = {
 _SESSION_MIN = 0.75
 _DATE_MIN = 0.5
 _MEANING_MIN = 2.0
-"""Values of parts from which they are worth telling."""
+"""Thresholds above which a score component is mentioned."""
 
 
 def words_at(rows: IntArray, found: Iterable[tuple[str, Postings32]]) -> list[list[str]]:
-    """For each row those words that it holds; ``found`` is what the index has for each."""
+    """Return the terms that each row contains. ``found`` pairs each term with its posting list."""
     said: list[list[str]] = [[] for _ in rows]
     for word, (places, _) in found:
         at = np.searchsorted(places, rows)
@@ -36,12 +36,12 @@ def words_at(rows: IntArray, found: Iterable[tuple[str, Postings32]]) -> list[li
 
 
 def why(words: Sequence[str], speaker: str | None, shares: Mapping[str, float]) -> str:
-    """One line.
+    """Return a one-line explanation of a hit.
 
     Args:
-        words: those of the question that the passage has, as they were asked.
-        speaker: who said it, where the question names them.
-        shares: each part before its weight, 0 to 1.
+        words: the matching terms, as spelled in the question.
+        speaker: the passage's speaker, if the question names them.
+        shares: the unweighted score components.
 
     >>> why(["charity", "race"], "Ann", {"text": 1.0, "speaker": 1.0, "session": 0.8, "time": 1.0})
     'says "charity", "race"; said by Ann; its session is about this; names a time'

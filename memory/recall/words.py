@@ -1,9 +1,9 @@
-"""Text to words: split, fold, stem.
+"""Turn text into index terms: tokenise, fold and stem.
 
-A word is a run of letters and digits; case, accents of Latin letters and Unicode's compatible forms make no difference.
-English endings are cut. Where a script has no spaces (Chinese, Japanese, Thai and their neighbours) or glues particles
-to its words (Korean), each character and each pair of neighbours is a word, so that parts of a sentence are found.
-Identifiers count as a whole and by their parts: ``parseDate`` is found by *parse date*.
+A token is a run of letters and digits. Case, Latin accents and Unicode compatibility forms are ignored, and English
+suffixes are removed. Scripts without spaces (such as Chinese, Japanese and Thai) or with attached particles (Korean)
+are indexed as character unigrams and bigrams, so that parts of a sentence match. Identifiers are indexed whole and by
+their parts: *parse date* finds ``parseDate``.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ UNSPACED: Final = re.compile(
     "]+"
 )
 _TOKEN: Final = re.compile(r"[^\W_]+")
-# Combining marks of Indic and Arabic scripts are no letters to ``re``, and would cut words in two.
+# ``re`` does not treat the combining marks of Indic and Arabic scripts as letters, and would split words at them.
 _MARKED_TOKEN: Final = re.compile(
     "(?:[^\\W_]|[\u0300-\u036f\u0591-\u05c7\u0610-\u061a\u064b-\u065f\u0900-\u0963\u0966-\u0dff\u0e00-\u0eff"
     "\u1000-\u109f\u1780-\u17d3])+"
@@ -29,7 +29,7 @@ _MARKED_TOKEN: Final = re.compile(
 _PARTS: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
 _PART_LENGTH_MIN: Final = 3
 _CACHED_MAX: Final = 200_000
-"""Distinct tokens that are remembered with their words; about 40 MB at most."""
+"""Maximum entries in the token cache; about 40 MB."""
 
 STOP: Final = frozenset(
     "a an and are as at be been being but by can could did do does doing done for from had has have having he her "
@@ -38,11 +38,11 @@ STOP: Final = frozenset(
     "will with would you your yours about after also am any because before both during each few more most no nor not "
     "only other own same some such very s t ve re ll d m don didn doesn isn wasn aren couldn won".split()
 )
-"""Words that tell nothing of what a text is about."""
+"""English stop words."""
 
 
 def tokens(text: str) -> list[str]:
-    """Runs of letters and digits, as written."""
+    """Split text into runs of letters and digits, preserving case."""
     if text.isascii():
         return _TOKEN.findall(text)
     return _MARKED_TOKEN.findall(unicodedata.normalize("NFKC", text))
@@ -67,10 +67,10 @@ _IRREGULAR: Final = {
 
 
 def stem(word: str) -> str:
-    """A word without its English ending: plural, -ing, -ed, -ly, -ment, -ness, -ful.
+    """Remove an English suffix: plural, -ing, -ed, -ly, -ment, -ness or -ful.
 
-    Snowball's stemmer finds half a point more on conversations and as much less on chats with assistants; in Python it
-    takes thirty times as long, which is a second for the words of 10,000 memories.
+    Snowball gains half a point of recall on conversations and loses as much on chats with assistants. In Python it is
+    thirty times slower, which costs a second per 10,000 memories.
 
     >>> [stem(word) for word in ("parties", "hiking", "planned", "lives", "bus", "bought")]
     ['parti', 'hik', 'plan', 'liv', 'bus', 'buy']
@@ -102,7 +102,7 @@ _VOWEL: Final = re.compile("[aeiouy]")
 
 
 def fold(token: str) -> str:
-    """A token without case, and without the accents of Latin letters.
+    """Fold a token's case and strip the accents from Latin letters.
 
     >>> fold("Café"), fold("Straße"), fold("ЁЛКА")
     ('cafe', 'strasse', 'ёлка')
@@ -129,7 +129,7 @@ def _words_of(token: str) -> tuple[str, ...]:
 
 
 def _characters(token: str) -> list[str]:
-    """Characters and pairs of neighbours of the runs without spaces, and the words between them."""
+    """Return the unigrams and bigrams of runs in unspaced scripts, plus the terms between those runs."""
     found: list[str] = []
     end = 0
     for run in UNSPACED.finditer(token):
@@ -141,7 +141,7 @@ def _characters(token: str) -> list[str]:
 
 
 class _Table(dict[str, tuple[str, ...]]):
-    """The words of each token that was seen. A text is then a few look-ups."""
+    """Caches the terms of each token, so that analysing a text is mostly dictionary lookups."""
 
     def __missing__(self, token: str) -> tuple[str, ...]:
         found = _words_of(token)
@@ -156,7 +156,7 @@ _table: Final = _Table()
 
 
 def words_of(found: list[str]) -> list[str]:
-    """The words of tokens, in their order.
+    """Return the index terms of tokens, in order.
 
     >>> words_of(tokens("She plans Ann's party")), words_of(tokens("parseDate")), words_of(tokens("東京へ"))
     (['plan', 'ann', 'parti'], ['parsedat', 'pars', 'dat'], ['東', '京', 'へ', '東京', '京へ'])
