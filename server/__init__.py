@@ -1,4 +1,14 @@
-"""How the database is reached: HTTP, wire, MCP."""
+"""Network access to a database over HTTP, the wire protocol and MCP.
+
+Start with ``app``, which starts and stops the listeners according to ``config``. The protocols live in ``http/``,
+``wire/`` and ``mcp/``, and run statements through ``session``. ``client/`` implements ``memoradb.connect``.
+
+- ``transactions`` tracks the explicit transactions of HTTP clients.
+- ``items`` implements the simple node, edge and vector API.
+- ``changes``, ``summary`` and ``retried`` provide the change feed, statement summaries and results of retried writes.
+- ``proxy`` serves the ports when another process has the database open.
+- ``replica`` connects storage and consensus into one member of a Raft group.
+"""
 
 if __name__ != "memoradb.server":
     raise ImportError("server/ is the package memoradb.server: write `import memoradb.server`")

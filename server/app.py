@@ -1,4 +1,4 @@
-"""A server: HTTP, the wire protocol and MCP on one event loop, over one database. The place to start reading."""
+"""Serve one database over HTTP, the wire protocol and MCP on a single event loop."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ _log = logging.getLogger("memoradb.server")
 
 
 class NotFoundHandler(Handler):
-    """Any other address."""
+    """Answers unknown paths with 404."""
 
     def prepare(self) -> None:
         super().prepare()
@@ -56,7 +56,7 @@ class NotFoundHandler(Handler):
 
 
 def make_application(core: SessionCore) -> Application:
-    """The Tornado application: every route."""
+    """Build the Tornado application with all routes."""
     base = {"core": core}
     items = {"core": core, "items": Items(core.database)}
     return Application(
@@ -86,17 +86,17 @@ def make_application(core: SessionCore) -> Application:
 
 
 def listening_socket(host: str, port: int) -> socket.socket:
-    """A socket that listens.
+    """Return a non-blocking socket that listens on the given address.
 
     Raises:
-        ConfigurationError: the port is taken, not allowed, or the address is none of this machine's.
+        ConfigurationError: the port is in use or not permitted, or the address is not local.
     """
     listener = None
     try:
         found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, proto=socket.IPPROTO_TCP)
         family, kind, protocol, _, address = found[0]
-        # The protocol is named so that asyncio knows its connections as TCP and turns Nagle's delay off: with it on, an
-        # answer in two parts takes 44 ms (measured).
+        # Pass the protocol explicitly, so that asyncio recognises TCP and disables Nagle's algorithm. Otherwise a
+        # response sent in two writes takes 44 ms (measured).
         listener = socket.socket(family, kind, protocol)
         if os.name == "posix":
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -117,7 +117,7 @@ def listening_socket(host: str, port: int) -> socket.socket:
 
 
 def listening_sockets(config: ServerConfig) -> list[socket.socket]:
-    """One for each port that is not 0; none where one of them is taken, which is a ConfigurationError."""
+    """Listen on every non-zero port. If one fails, close the others and raise ``ConfigurationError``."""
     with contextlib.ExitStack() as stack:
         found = [
             stack.enter_context(listening_socket(config.host, port))
@@ -129,10 +129,10 @@ def listening_sockets(config: ServerConfig) -> list[socket.socket]:
 
 
 class Server:
-    """Starts and stops the protocols of one database. The database stays the caller's."""
+    """Starts and stops the listeners for a database. The caller remains responsible for closing the database."""
 
     def __init__(self, database: Database, config: ServerConfig, listeners: Sequence[socket.socket] = ()) -> None:
-        """``listeners``: sockets that listen already, for the ports that are not 0, in the order of ``config``."""
+        """``listeners`` optionally supplies bound sockets for the non-zero ports, in the order HTTP, wire, MCP."""
         config.check()
         self.config = config
         self.core = SessionCore(database, config)
@@ -145,13 +145,13 @@ class Server:
         self._stopping = False
 
     async def start(self) -> None:
-        """Listen on every port that is not 0.
+        """Start listening on every non-zero port.
 
-        All ports are taken first, so that one that is not free stops the start. MCP's library takes about a second to
-        load: that happens in the background, and who calls its port before waits for it.
+        All ports are bound first, so a busy port aborts the start. The MCP SDK takes about a second to import. It loads
+        in the background, and early MCP clients wait for it.
 
         Raises:
-            ConfigurationError: a port is taken.
+            ConfigurationError: a port is in use.
         """
         config = self.config
         if not self._sockets:
@@ -163,7 +163,7 @@ class Server:
         sockets = iter(self._sockets)
         loop = asyncio.get_running_loop()
         if config.http_port:
-            # Bodies are measured by the handlers, which can say what is wrong; Tornado would only hang up.
+            # The handlers enforce the body limit and report an error. Tornado would just close the connection.
             http = self._http = HTTPServer(make_application(self.core), max_body_size=4 * DISCARD_BYTES_MAX)
             http.add_socket(next(sockets))
         if config.wire_port:
@@ -180,7 +180,7 @@ class Server:
         self._background.append(task)
 
     async def _warm_up(self) -> None:
-        """Load the parser now rather than under the first client's statement."""
+        """Load the parser now, so that the first client does not wait for it."""
         await self.core.call(lambda: self.core.database.execute("RETURN 1"))
 
     async def _serve_mcp(self, listener: socket.socket) -> None:
@@ -188,27 +188,27 @@ class Server:
             uvicorn = await self.core.call(lambda: import_module("uvicorn"))
             app = await self.core.call(lambda: import_module("memoradb.server.mcp.app"))
         except BaseException:
-            listener.close()  # who waits for an answer learns that there is none
+            listener.close()  # disconnect waiting clients instead of letting them hang
             raise
         if self._stopping:
             return
-        # The SDK announces itself on the log; a server's start says that already.
+        # Silence the SDK's startup messages, which repeat our own.
         logging.getLogger("mcp").setLevel(logging.WARNING)
         http = app.HttpApp(self.core)
         settings = uvicorn.Config(
             http, log_level="warning", access_log=False, lifespan="off", timeout_graceful_shutdown=1
         )
         server = uvicorn.Server(settings)
-        server.capture_signals = contextlib.nullcontext  # signals are the command's
+        server.capture_signals = contextlib.nullcontext  # the command handles signals
         async with http.open():
             serving = asyncio.ensure_future(server.serve(sockets=[listener]))
             await self._mcp_stopped.wait()
-        # Only now: uvicorn would wait for clients that listen, and cancel them with a traceback.
+        # Stop uvicorn last. Otherwise it waits for open event streams, then cancels them with a traceback.
         server.should_exit = True
         await serving
 
     async def stop(self) -> None:
-        """Take no more connections, let running statements end or stop them, then close all connections."""
+        """Stop accepting connections, let running statements finish or cancel them, then disconnect all clients."""
         self._stopping = True
         if self._http is not None:
             self._http.stop()
@@ -234,10 +234,10 @@ def _log_failure(task: asyncio.Task[None]) -> None:
 
 @contextlib.contextmanager
 def running(database: Database, config: ServerConfig) -> Iterator[Server]:
-    """A server on a thread of its own, for programs (and tests) that are not asynchronous themselves.
+    """Run a server on a background thread, for synchronous programs and tests.
 
     Raises:
-        ConfigurationError: as ``Server.start`` does.
+        ConfigurationError: see ``Server.start``.
     """
     runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)
     loop = runner.get_loop()
@@ -253,4 +253,4 @@ def running(database: Database, config: ServerConfig) -> Iterator[Server]:
     finally:
         loop.call_soon_threadsafe(loop.stop)
         thread.join()
-        runner.close()  # and what libraries left running on the loop
+        runner.close()  # also cancels tasks that libraries left on the loop

@@ -10,17 +10,17 @@ from memoradb.memql.changes import CommittedChanges, check_after, committed_chan
 from memoradb.storage.engine import Engine
 
 COMMITS: Final = 100
-"""Transactions of a page, unless another number is asked for."""
+"""Default number of transactions per page."""
 
 CHANGES_MAX: Final = 10_000
-"""A page ends with the transaction that makes it so long."""
+"""A page ends with the transaction that brings it to this many changes."""
 
 WAIT_MS_MAX: Final = 60_000
 POLL_SECONDS: Final = 0.02
 
 
 class Page(NamedTuple):
-    """Some transactions in order."""
+    """Consecutive transactions from the change feed."""
 
     commits: list[CommittedChanges]
     next: int
@@ -29,13 +29,13 @@ class Page(NamedTuple):
 
 
 async def wait_for_changes(storage: Engine, after: int, wait_ms: int, is_gone: Callable[[], bool]) -> None:
-    """Return when there is a transaction after a position, when the time is up, or when the client ``is_gone``.
+    """Wait until a transaction commits after position ``after``, the timeout expires or the client disconnects.
 
     Raises:
         ArgumentError: the log has no such position.
     """
     check_after(after, storage)
-    # Waiting costs no worker: the position is looked at from the loop, every so often.
+    # Poll from the event loop, so that waiting does not occupy a worker.
     loop = asyncio.get_running_loop()
     end = loop.time() + min(wait_ms, WAIT_MS_MAX) / 1e3
     while storage.position <= after and loop.time() < end and not is_gone():
@@ -43,7 +43,7 @@ async def wait_for_changes(storage: Engine, after: int, wait_ms: int, is_gone: C
 
 
 def page(storage: Engine, after: int, limit: int = COMMITS) -> Page:
-    """What transactions after a position did; in a worker, since it reads the log."""
+    """Return the page after a log position. This reads the log, so call it from a worker."""
     newest = following = storage.position
     commits: list[CommittedChanges] = []
     size = 0

@@ -1,4 +1,4 @@
-"""How a server is run: ports, address, limits, who may come in."""
+"""Server settings: address, ports, limits and authentication."""
 
 from __future__ import annotations
 
@@ -11,10 +11,11 @@ from memoradb.core.errors import ConfigurationError
 
 @dataclass(frozen=True, slots=True)
 class ServerConfig:
-    """Port 0 turns a protocol off. ``token``: what clients must present; None lets everybody in, on loopback only.
+    """The settings of a server. Port 0 disables a protocol.
 
-    ``query_timeout_ms``: the longest a statement may run. ``grace_seconds``: what running statements get to end by
-    themselves when the server stops.
+    Clients must present ``token``. None disables authentication, which is allowed only on loopback.
+    ``query_timeout_ms`` limits each statement. ``grace_seconds`` is how long running statements may continue at
+    shutdown.
     """
 
     host: str = "127.0.0.1"
@@ -29,7 +30,7 @@ class ServerConfig:
     mcp_read_only: bool = False
 
     def check(self) -> None:
-        """ConfigurationError where the settings cannot be honoured."""
+        """Raise ``ConfigurationError`` if a port is invalid or a non-loopback host has no token."""
         if self.token is None and not is_loopback(self.host):
             raise ConfigurationError(
                 f"Refusing to listen on {self.host} without authentication.",
@@ -42,14 +43,14 @@ class ServerConfig:
 
     @property
     def reachable_host(self) -> str:
-        """The host as it is written in an address by a client on this machine."""
+        """The host as a local client would write it in a URL."""
         if self.host in ("", "0.0.0.0", "::"):
             return "127.0.0.1"
         return f"[{self.host}]" if ":" in self.host else self.host
 
 
 def is_loopback(host: str) -> bool:
-    """Whether only this machine reaches ``host``."""
+    """Return whether ``host`` is ``localhost`` or a loopback address."""
     if host == "localhost":
         return True
     try:

@@ -1,9 +1,8 @@
-"""The simple API: nodes, edges and vectors by the caller's own integer ids.
+"""The simple API: nodes, edges and vectors addressed by caller-chosen integer ids.
 
-A node has the label ``Item`` beside its own, and a unique property ``id``; an edge's kind becomes its type in capitals;
-a node's vector is its property ``embedding``, in the vector index ``item_vectors``. So what comes in here is
-an ordinary graph, open to MemQL. Each call is one statement or one transaction. Posting a node again adds to it;
-posting an edge again makes a second one.
+The data is an ordinary graph that MemQL can query. Each node has the extra label ``Item`` and a unique ``id`` property.
+An edge's type is its kind in upper case. A node's vector is its ``embedding`` property, indexed by ``item_vectors``.
+Each write is one transaction. Posting a node again merges into it; posting an edge again creates a second edge.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from memoradb.result import plain
 
 KINDS: Final = ("owns", "links", "related", "child_of", "similar_to")
 DIMENSIONS: Final = 128
-"""Of the vector index made on first use; an index ``item_vectors`` that is there already decides otherwise."""
+"""Dimensions of the vector index created on first use. An existing ``item_vectors`` index takes precedence."""
 VECTORS: Final = "item_vectors"
 DEPTH_MAX: Final = 10
 TOP_MAX: Final = 1_000
@@ -53,26 +52,26 @@ class Items:
     # --- writing
 
     def insert_node(self, node: dict[str, Any]) -> dict[str, Any]:
-        """``{"id": 100, "label": "UserPreference"}``; further members become properties."""
+        """Upsert a node such as ``{"id": 100, "label": "UserPreference"}``. Other members become properties."""
         counts = self.batch({"nodes": [node]})
         return {"id": node["id"], "label": node.get("label", "Node"), **counts}
 
     def insert_edge(self, edge: dict[str, Any]) -> dict[str, Any]:
-        """``{"from": 1, "to": 2, "kind": "related"}``."""
+        """Create an edge such as ``{"from": 1, "to": 2, "kind": "related"}``."""
         counts = self.batch({"edges": [edge]})
         return {"from": edge["from"], "to": edge["to"], "kind": edge.get("kind", "related"), **counts}
 
     def insert_vector(self, vector: dict[str, Any]) -> dict[str, Any]:
-        """``{"id": 1, "dims": [128 floats]}``: the vector of node 1; it replaces one that is there."""
+        """Set or replace a node's vector, given as ``{"id": 1, "dims": [128 floats]}``."""
         counts = self.batch({"vectors": [vector]})
         return {"id": vector["id"], "dimensions": len(vector["dims"]), **counts}
 
     def batch(self, parts: dict[str, Any]) -> dict[str, Any]:
-        """``{"nodes": [...], "edges": [...], "vectors": [...]}`` in one transaction; answers with counts.
+        """Write ``{"nodes": [...], "edges": [...], "vectors": [...]}`` in one transaction and return the counts.
 
         Raises:
-            ArgumentError: a member that is not of its form.
-            EntityNotFound: an edge or vector names a node that does not exist; nothing is written then.
+            ArgumentError: an item is malformed.
+            EntityNotFound: an edge or vector refers to a missing node. Nothing is written.
         """
         self._prepare()
         nodes = [self._node(n) for n in self._list(parts, "nodes")]
@@ -146,7 +145,7 @@ class Items:
     # --- reading
 
     def node(self, identity: int) -> dict[str, Any]:
-        """One node with its labels and properties; EntityNotFound where there is none."""
+        """Return a node's labels and properties, or raise ``EntityNotFound``."""
         rows = self._database.execute("MATCH (n:Item {id: $id}) RETURN n", {"id": identity}).rows
         if not rows:
             raise EntityNotFound(f"There is no node {identity}.", detail="NodeNotFound")
@@ -164,7 +163,7 @@ class Items:
         }
 
     def query_related(self, identity: int, depth: int = 1) -> dict[str, Any]:
-        """Nodes within ``depth`` hops, either way, nearest first."""
+        """Return the nodes within ``depth`` hops in either direction, nearest first."""
         depth = _integer(depth, "depth", 1, DEPTH_MAX)
         self.node(identity)
         seen = {identity}
@@ -183,7 +182,7 @@ class Items:
         return {"id": identity, "depth": depth, "count": len(related), "related": related}
 
     def query_similar(self, identity: int, top_k: int = 10) -> dict[str, Any]:
-        """The nodes whose vectors are most like this node's."""
+        """Return the nodes whose vectors are most similar to this node's."""
         top_k = _integer(top_k, "top_k", 1, TOP_MAX)
         if not self.node(identity)["has_vector"]:
             return {"id": identity, "top_k": top_k, "count": 0, "similar": []}
@@ -198,7 +197,7 @@ class Items:
         return {"id": identity, "top_k": top_k, "count": len(similar), "similar": similar}
 
     def query_hybrid(self, identity: int, depth: int = 2, top_k: int = 5) -> dict[str, Any]:
-        """Related and similar nodes together; a node that is both stands first."""
+        """Merge the related and the similar nodes, ranking those in both sets first."""
         related = self.query_related(identity, depth)["related"]
         similar = self.query_similar(identity, top_k)["similar"]
         merged: dict[int, dict[str, Any]] = {n["id"]: dict(n) for n in related}

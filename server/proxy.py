@@ -1,9 +1,9 @@
-"""A server whose database another process has open: this one has the ports, that one has the server.
+"""A TCP proxy for ``memoradb serve`` when another process has the database open.
 
-    client  <--->  proxy: the ports  <--->  upstream: a whole ``Server`` on ports of its own, in the database's process
+    client  <--->  proxy: the public ports  <--->  upstream: a ``Server`` on private ports, in the database's process
 
-Bytes are passed on as they come, so every protocol works without the proxy knowing any. The two also have a connection
-between them: on it the proxy says what it wants, and the end of either process is seen by the other.
+The proxy forwards raw bytes, so it works for every protocol. A control connection carries its configuration and lets
+each process detect the other's exit.
 """
 
 from __future__ import annotations
@@ -27,18 +27,18 @@ PIECE_BYTES: Final = 64 << 10
 
 
 class Wanted(msgspec.Struct):
-    """What the proxy asks for: how clients are treated, and which protocols there are."""
+    """The configuration that the proxy requests for the upstream server."""
 
     token: str | None
     query_timeout_ms: int
     has_ports: list[bool]
-    """Of HTTP, the wire protocol and MCP."""
+    """Whether HTTP, the wire protocol and MCP are enabled, in that order."""
     mcp_tools: str = "core"
     mcp_read_only: bool = False
 
 
 class Contents(msgspec.Struct):
-    """What is in a graph, as a server's start tells it."""
+    """A summary of the graph for the startup banner."""
 
     nodes: int
     relationships: int
@@ -46,20 +46,20 @@ class Contents(msgspec.Struct):
 
 
 def contents_of(database: Database) -> Contents:
-    """Of the newest state."""
+    """Summarise the latest snapshot."""
     view = database.snapshot()
     return Contents(view.statistics.nodes(), view.statistics.relationships(), list(view.labels()))
 
 
 class Upstream(msgspec.Struct):
-    """What it is told: the ports to pass connections on to, 0 where it has none itself, and what is in the graph."""
+    """The reply to the proxy: the upstream ports (0 if disabled) and a summary of the graph."""
 
     ports: list[int]
     contents: Contents
 
 
 async def serve(core: SessionCore, connection: socket) -> None:
-    """The side that has the database: run a server for the proxy at the other end until one of the two ends."""
+    """Run an upstream server for the proxy on ``connection`` until either side stops."""
     reader, writer = await asyncio.open_connection(sock=connection)
     wanted = msgspec.json.decode(await reader.readline(), type=Wanted)
     listeners = [listening_socket(LOOPBACK, 0) for has_port in wanted.has_ports if has_port]
@@ -90,14 +90,14 @@ async def forward(
     announce: Callable[[Contents], None],
     stopped: asyncio.Event,
 ) -> None:
-    """The side that has the ports: pass their connections on until the other side ends, or ``stopped`` is set.
+    """Forward client connections until the upstream process exits or ``stopped`` is set.
 
     Args:
-        connection: to the process that has the database, which ``serve`` answers there.
-        config: what clients were promised.
-        listeners: for the ports that are not 0; they stay open.
-        announce: called once clients can come.
-        stopped: then running statements may end as on any server.
+        connection: the control connection, handled by ``serve`` in the other process.
+        config: the settings that apply to clients.
+        listeners: sockets for the non-zero ports. They are left open.
+        announce: called once clients can connect.
+        stopped: requests a shutdown, with the usual grace period for running statements.
     """
     reader, writer = await asyncio.open_connection(sock=connection)
     has_ports = [bool(port) for port in (config.http_port, config.wire_port, config.mcp_port)]
@@ -107,7 +107,7 @@ async def forward(
     if not line:
         return
     upstream = msgspec.json.decode(line, type=Upstream)
-    # Copies, since asyncio closes what it listens on.
+    # Duplicate the sockets, because asyncio closes the ones it listens on.
     forwarding = [
         await asyncio.start_server(_to(port), sock=listener.dup())
         for listener, port in zip(listeners, filter(None, upstream.ports), strict=True)
@@ -127,7 +127,7 @@ async def forward(
 
 
 def _to(port: int) -> Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]:
-    """What to do with a client: pass on what it says to the server at ``port``, and what that answers."""
+    """Return a connection handler that copies bytes between a client and the upstream ``port``."""
 
     async def pass_on(from_client: asyncio.StreamReader, to_client: asyncio.StreamWriter) -> None:
         with closing(to_client), suppress(OSError):

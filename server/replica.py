@@ -1,14 +1,14 @@
-"""One member of a group with its graph: consensus decides the order of changes, storage keeps and applies them.
+"""One member of a Raft group with its graph. Consensus orders the changes; storage persists and applies them.
 
-    write   execute here -> changeset -> propose -> everybody's log -> committed -> visible
-    follow  committed elsewhere -> apply -> visible
+    leader    execute -> changeset -> propose -> replicate -> committed -> visible
+    follower  committed -> apply -> visible
 
-Neither side knows the other. Consensus sees the storage's log as its ``LogStore`` and this class as its state machine;
-storage sees it as its ``Sequencer``. The leader applies a change before it is committed, so that the next writer can
-build on it; readers see it afterwards. Where another leader has put something else in its place, the graph is made anew
-from the newest checkpoint and what is committed.
+Neither layer knows the other. Consensus uses the storage log as its ``LogStore`` and ``Replica`` as its state machine;
+storage uses ``Replica`` as its ``Sequencer``. The leader applies a change before it commits, so that the next writer
+can build on it, but readers see it only afterwards. If another leader overwrites such an entry, the graph is rebuilt
+from the latest checkpoint and the committed log.
 
-Nothing here waits, sleeps or sends: see ``consensus.member`` for what the caller brings.
+This module never waits, sleeps or sends. See ``consensus.member`` for the caller's duties.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ from memoradb.storage.view import GraphWriter
 _Answer = TypeVar("_Answer")
 
 _SESSION: Final = "client/"
-"""Notes of the graph that begin so hold the newest request of a client, and the position before it."""
+"""Prefix of the graph notes that hold each client's latest request number."""
 
 
 class Replica:
@@ -68,28 +68,28 @@ class Replica:
         wait: Callable[[int], None] | None = None,
         history: str = "all",
     ) -> None:
-        """Take up the work of a member that was here before; or, told so, of a new one.
+        """Restart an existing member, or create one if ``begins`` or ``joins`` is given.
 
-        A directory that should hold a member and holds nothing has lost it. Its number must not be used again: nobody
-        knows what it had promised.
+        If an existing member's directory is empty, its state is lost. Its id must not be reused, because its votes and
+        acknowledgements are unknown.
 
         Args:
-            vfs: the disk.
+            vfs: the file system.
             path: the data directory.
-            id: the member's number.
-            config: how it behaves.
-            clock: tells the times of transactions.
+            id: the member's id.
+            config: the Raft settings.
+            clock: the source of transaction timestamps.
             chance: see ``RaftCore``.
-            graph: the graph's uuid, the same for all members.
-            begins: the group is new, and these are its members.
-            joins: the member is new, and the group is not: whoever leads will tell the rest.
+            graph: the graph's UUID, which is the same on all members.
+            begins: the initial members, when bootstrapping a new group.
+            joins: whether this is a new member of an existing group, to be brought up to date by the leader.
             observer: see ``RaftCore``.
-            wait: returns once a position is committed, by whatever drives the member; see ``Sequencer.wait``.
-            history: how much of the past is kept.
+            wait: blocks until a position is committed; supplied by the member's driver. See ``Sequencer.wait``.
+            history: the history retention setting.
 
         Raises:
-            ForeignDirectory: there is no member here, or something else.
-            DatabaseLocked, StorageError: as ``Engine.open``.
+            ForeignDirectory: the directory holds no member, or unrelated data.
+            DatabaseLocked, StorageError: see ``Engine.open``.
         """
         self.path = path
         self._vfs = vfs
@@ -97,16 +97,16 @@ class Replica:
         self._wait = wait
         self._retention = Retention.parse(history)
         self._ahead: deque[tuple[int, int]] = deque()
-        """Index and term of the changes that are applied here and not known to be committed."""
+        """Index and term of the entries applied locally but not yet known to be committed."""
         self._marked = b""
-        """The hard state that the superblock has."""
+        """The hard state last written to the superblock."""
         self._uuid, self._lock = open_directory(vfs, path, begins is not None or joins, lambda: graph, graph)
         found = recover(vfs, path, self._uuid, loss=clock.now_ns() // 1_000_000)
         self.log: LogWriter = found.writer
         self._manifest = found.checkpoint
         base = found.base
         if found.checkpoint is None:
-            # The members are a state that no entry tells: whoever comes later must be given it, not the log.
+            # No log entry records the initial membership, so later members must start from a snapshot.
             base = GroupState(0, int(begins is not None))
             if self.log.group().index != base.index:
                 self.log.restart(base)
@@ -140,12 +140,12 @@ class Replica:
         )
         self.member = Member(core, self.log, self)
         self.engine = self._engine(found.store)
-        """The graph; another object when it had to be made anew."""
+        """The storage engine. Replaced whenever the graph is rebuilt."""
         if self._manifest is None:
-            self.checkpoint()  # it remembers who they are
+            self.checkpoint()  # persists the initial membership
 
     def _remembered(self, copies: Sequence[bytes], committed: int) -> HardState:
-        """Term and vote stand in the log and in the superblock: where one copy is damaged, the other tells."""
+        """Recover the term and vote from their copies in the log and the superblock, either of which may be damaged."""
         found = [decode_hard_state(copy, committed) for copy in copies]
         newest = max(found, key=lambda state: (state.term, state.voted_for), default=HardState(committed=committed))
         if found and self.log.group().hard_state != encode_hard_state(newest):
@@ -154,10 +154,10 @@ class Replica:
         return newest
 
     def sync(self) -> None:
-        """Make durable what was written to the log. A new term or vote is written down a second time.
+        """Sync the log, and copy a changed term or vote to the superblock.
 
         Raises:
-            ReadOnlyDatabase: it could not be made durable; the member must stop.
+            ReadOnlyDatabase: the sync failed, and the member must stop.
         """
         self.log.sync()
         hard_state = self.log.group().hard_state
@@ -180,7 +180,7 @@ class Replica:
         )
 
     def close(self) -> None:
-        """Let go of the directory. Nothing is lost by not calling it."""
+        """Close the log and unlock the directory. Skipping this loses no data."""
         self.log.close()
         self._lock.release()
 
@@ -189,14 +189,14 @@ class Replica:
     def write(
         self, work: Callable[[GraphWriter], _Answer], client: int = 0, number: int = 0
     ) -> tuple[_Answer | None, int]:
-        """Run ``work`` on the newest state as one transaction; its answer, and the position where it stands.
+        """Run ``work`` as one transaction on the latest state. Return its result and log position.
 
-        Nobody may be told the answer before the position is committed: see ``committed``. With a client and the number
-        of its request a second call does nothing, and gives None and a position that is past it.
+        The caller must withhold the result until ``committed`` reaches that position. If ``client`` and its request
+        ``number`` are given, a duplicate does nothing and returns None with a position at or after the original.
 
         Raises:
-            NotLeader: ask another.
-            ProposalDropped: not now.
+            NotLeader: retry on another member.
+            ProposalDropped: retry later.
             OutcomeUnknown: see ``consensus.sessions``.
         """
         self.member.check_leads()
@@ -227,17 +227,17 @@ class Replica:
         return self.log.transaction
 
     def append(self, payload: bytes, time_us: int) -> int:
-        """See ``Sequencer``."""
+        """Propose a changeset and return its log index; see ``Sequencer``."""
         core = self.member.core
         index = self.member.propose(payload, time_us)
         self._ahead.append((index, core.term))
         return index
 
     def wait(self, position: int) -> int:
-        """See ``Sequencer``.
+        """Wait until a position is committed; see ``Sequencer``.
 
         Raises:
-            OutcomeUnknown: leadership was lost before it was committed.
+            OutcomeUnknown: leadership was lost before the commit.
         """
         if position > self.committed and self._wait is not None:
             self._wait(position)
@@ -248,7 +248,7 @@ class Replica:
     # --- as the state machine
 
     def apply(self, entries: Sequence[Entry], configuration: Configuration) -> None:
-        """See ``StateMachine``."""
+        """Apply committed entries, skipping those already applied as leader; see ``StateMachine``."""
         last = entries[-1].index
         ahead = self._ahead
         changes: list[tuple[int, bytes]] = []
@@ -266,18 +266,18 @@ class Replica:
             self.engine.publish(last)
 
     def _make_anew(self, position: int) -> None:
-        """What was applied here as leader did not become the group's: forget it."""
+        """Rebuild the graph as of ``position``, discarding changes that were applied but not committed."""
         self._ahead.clear()
         self.engine = self._engine(state_at(self._vfs, self.path, self._uuid, position))
 
     def missing(self, snapshot: Snapshot) -> list[str]:
-        """See ``StateMachine``."""
+        """Return the snapshot files that this member lacks; see ``StateMachine``."""
         if snapshot.index <= self.member.core.log.committed:
-            return []  # it will be ignored
+            return []  # the snapshot is stale and will be ignored
         return missing_files(self._vfs, self.path, _decode_manifest(snapshot.data))
 
     def part(self, name: str, offset: int, size: int) -> tuple[bytes, int] | None:
-        """See ``StateMachine``."""
+        """Return a chunk of a checkpoint file and the file's size; see ``StateMachine``."""
         manifest = self._manifest
         if manifest is None or all(file.path != name for file in manifest.files):
             return None
@@ -285,20 +285,20 @@ class Replica:
         return bytes(whole[offset : offset + size]), len(whole)
 
     def keep(self, name: str, content: bytes) -> None:
-        """See ``StateMachine``."""
+        """Store a snapshot file received from the leader; see ``StateMachine``."""
         path = f"{self.path}/{name}"
         self._vfs.make_directory(path.rpartition("/")[0])
         self._vfs.write_atomically(path, content)
 
     def restore(self, snapshot: Snapshot) -> None:
-        """See ``StateMachine``."""
+        """Replace the graph with a fully received snapshot; see ``StateMachine``."""
         self._manifest = adopt(self._vfs, self.path, _decode_manifest(snapshot.data), self.log)
         self._make_anew(snapshot.index)
 
     # --- as an EntryStore
 
     def entries(self, first: int, last: int, size: int) -> Sequence[Entry]:
-        """See ``raft.log.EntryStore``."""
+        """Read a range of entries from disk; see ``raft.log.EntryStore``."""
         found: list[Entry] = []
         for record in read_entries(self._vfs, self.path, self._uuid, first, last):
             found.append(_entry(record))
@@ -308,21 +308,21 @@ class Replica:
         return limited(found, size)
 
     def term(self, index: int) -> int:
-        """See ``raft.log.EntryStore``."""
+        """Read an entry's term from disk; see ``raft.log.EntryStore``."""
         return next(read_entries(self._vfs, self.path, self._uuid, index, index)).term
 
     def snapshot(self) -> Snapshot | None:
-        """See ``raft.log.EntryStore``."""
+        """Return the latest checkpoint as a Raft snapshot; see ``raft.log.EntryStore``."""
         manifest = self._manifest
         if manifest is None:
             return None
         at = manifest.at or manifest.place.group(0)
         return Snapshot(at.index, at.term, _decode_members(manifest.members), msgspec.json.encode(manifest))
 
-    # --- what is due now and then
+    # --- maintenance
 
     def rest(self) -> None:
-        """Do what is due beside the changes: checkpoints, log segments, the superblock."""
+        """Run any due maintenance of checkpoints, log segments and the superblock."""
         self.engine.rest()
         checkpointer = self.engine.checkpointer
         assert checkpointer is not None
@@ -332,7 +332,7 @@ class Replica:
             self.log.trust()
 
     def checkpoint(self) -> None:
-        """Write the newest state as files, unless it is ahead of what is committed."""
+        """Checkpoint the latest state, unless it includes uncommitted changes."""
         if self._ahead:
             return
         checkpointer = self.engine.checkpointer

@@ -12,22 +12,22 @@ from .client.answers import decode_result
 from .http.values import msgpack_result
 
 CLOCK_STEP_US: Final = 5_000_000
-"""How far the clock may have been set back while a request was under way."""
+"""Microseconds by which the clock may have stepped back while a request was in flight."""
 
 KEPT_ROWS_MAX: Final = 1_000
-"""Rows of a write's answer that are kept with its transaction."""
+"""Maximum rows of a result that is stored with its transaction."""
 
 
 def kept_answer(result: StatementResult) -> bytes:
-    """What is kept of an answer for a client that asks again; empty where that would be too much."""
+    """Encode a result for storage with its transaction. Return empty bytes if it has too many rows."""
     return msgpack_result(result) if result.row_count <= KEPT_ROWS_MAX else b""
 
 
 def kept_result(found: Answered, query: str) -> StatementResult:
-    """The answer of a statement that was done, of what was kept with its transaction.
+    """Rebuild the result of a committed statement from its stored form.
 
     Raises:
-        ConnectionLost: its rows were too many to be kept.
+        ConnectionLost: the result was too large to be stored.
     """
     if not found.answer:
         raise ConnectionLost(

@@ -1,8 +1,8 @@
-"""One session core under every protocol: run a statement for a client, with its limits, without blocking the loop.
+"""Run statements for all protocols, with timeouts and cancellation, without blocking the event loop.
 
-A statement runs in a worker thread, from where it can be cancelled. One that has been seen to be short runs on the loop
-itself the next time, since the hand-over to a thread costs more than a point read; should it take longer than expected,
-it is stopped and starts again in a worker, which only a statement that reads may do.
+Statements normally run in worker threads. A read that proved short runs directly on the loop next time, because a
+thread handoff costs more than a point read. If it overruns its budget there, it is aborted and restarted in a worker,
+which is safe only for reads.
 """
 
 from __future__ import annotations
@@ -32,16 +32,16 @@ from .transactions import OpenTransactions
 T = TypeVar("T")
 
 SHORT_NS: Final = 500_000
-"""A read that took no longer runs on the loop from then on: a thread hand-over costs about a tenth of that."""
+"""Reads that finish within this many nanoseconds run on the loop next time. A handoff costs about a tenth of it."""
 
 LOOP_BUDGET_NS: Final = 5_000_000
-"""What a statement on the loop may take before it is moved to a worker: all other clients wait for it."""
+"""Nanoseconds that a statement may block the loop, and thus all other clients, before it moves to a worker."""
 
 SHORT_TEXT_MAX: Final = 4_096
-"""Characters of statements that are remembered as short."""
+"""Maximum length, in characters, of a statement remembered as short."""
 
 SHORT_MAX: Final = 10_000
-"""Statements remembered as short."""
+"""Maximum number of statements remembered as short."""
 
 WORKERS: Final = 8
 
@@ -50,7 +50,7 @@ POLL_SECONDS: Final = 0.005
 
 @dataclass(slots=True)
 class Served:
-    """Counters of one server."""
+    """Statement counters of one server."""
 
     statements: int = 0
     errors: int = 0
@@ -60,29 +60,29 @@ class Served:
 
 
 class SessionCore:
-    """Statements of all clients of one server."""
+    """Runs the statements of all clients of one server."""
 
     def __init__(self, database: Database, config: ServerConfig) -> None:
         self.database = database
         self.config = config
         self.served = Served()
         self.transactions = OpenTransactions(database.storage)
-        """Those of clients without a connection of their own."""
+        """Explicit transactions that are not tied to a connection."""
         self._in_work: set[str] = set()
-        """Requests that may be about to commit: see ``Origin.request``."""
+        """Ids of in-flight requests that may still commit; see ``Origin.request``."""
         self._short: dict[str, None] = {}
         self._running: set[Cancellation] = set()
         self._calls = 0
         self._executor = ThreadPoolExecutor(WORKERS, thread_name_prefix="memoradb-query")
 
     def is_allowed(self, token: str | None) -> bool:
-        """Whether a client with this token may come in; compared in constant time."""
+        """Return whether the token grants access. The comparison takes constant time."""
         if self.config.token is None:
             return True
         return token is not None and hmac.compare_digest(token.encode(), self.config.token.encode())
 
     def cancellation(self, timeout_ms: int | None = None) -> Cancellation:
-        """A switch for one statement, with its deadline."""
+        """Return a cancellation token for one statement, with its timeout capped by the server's limit."""
         clock = self.database.query_engine.clock
         limit = self.config.query_timeout_ms
         wanted = limit if timeout_ms is None else min(timeout_ms, limit)
@@ -90,7 +90,7 @@ class SessionCore:
 
     @property
     def running(self) -> int:
-        """Statements that run or wait for a worker."""
+        """The number of statements running or waiting for a worker."""
         return len(self._running)
 
     async def run(
@@ -105,9 +105,9 @@ class SessionCore:
         transaction: Transaction | None = None,
         options: Options = PLAIN_OPTIONS,
     ) -> T:
-        """Run one statement and answer what ``present`` makes of its result; both off the loop where they may be long.
+        """Run a statement and return ``present(result)``. Both run in a worker unless known to be short.
 
-        Cancelling the awaiting task cancels the statement. ``options`` has what is not an argument of its own.
+        Cancelling the awaiting task cancels the statement. ``cancellation`` and ``read_only`` override ``options``.
         """
         self.served.statements += 1
         self.served.by_protocol[protocol] = self.served.by_protocol.get(protocol, 0) + 1
@@ -147,7 +147,7 @@ class SessionCore:
     ) -> tuple[StatementResult, T]:
         options = structs.replace(options, cancellation=cancellation, read_only=read_only)
         with self._writing(options.origin):
-            cancellation.check()  # it may have waited long for this worker
+            cancellation.check()  # the deadline may have passed in the queue
             engine = self.database.query_engine
             result = engine.execute(query, parameters, transaction=transaction, options=options)
         return result, present(result)
@@ -162,7 +162,7 @@ class SessionCore:
         cancellation.check()
         engine = self.database.query_engine
         budget = Cancellation(engine.clock, engine.clock.monotonic_ns() + LOOP_BUDGET_NS)
-        # Read-only: what the text meant when it was remembered may have changed with a procedure's registration.
+        # Force read-only: registering a procedure may have changed the meaning of the text since it was timed.
         result = engine.execute(query, parameters, options=Options(cancellation=budget, read_only=True))
         self.served.on_loop += 1
         self.served.time_ns += result.summary.time_ns
@@ -171,11 +171,11 @@ class SessionCore:
         return present(result)
 
     def _remember(self, query: str, result: StatementResult) -> None:
-        """Note a read that was short. CALL may do anything, also twice: it never runs on the loop."""
+        """Remember a short read. Statements with CALL are excluded, since a restart could repeat side effects."""
         summary = result.summary
         if (
             summary.query_type == "r"
-            and summary.as_of is None  # a state of the past may have to be made first
+            and summary.as_of is None  # a historical snapshot may have to be rebuilt first
             and summary.time_ns - summary.compile_ns <= SHORT_NS
             and len(query) <= SHORT_TEXT_MAX
             and "CALL" not in query.upper()
@@ -184,11 +184,11 @@ class SessionCore:
                 self._short.clear()
             self._short[query] = None
 
-    # --- writes whose answer gets lost
+    # --- retried writes
 
     @contextmanager
     def _writing(self, origin: Origin | None) -> Iterator[None]:
-        """Surrounds what commits, in its worker: that goes on where the client is gone."""
+        """Mark a request as in flight. Used in the worker, which may commit even after the client disconnects."""
         if origin is None or origin.request is None:
             yield
             return
@@ -199,7 +199,7 @@ class SessionCore:
             self._in_work.discard(origin.request)
 
     async def commit(self, transaction: Transaction, origin: Origin | None) -> Committed:
-        """Commit what ``origin`` asked for."""
+        """Commit a transaction in a worker, recording ``origin`` with it."""
 
         def commit() -> Committed:
             if origin is not None:
@@ -210,7 +210,7 @@ class SessionCore:
         return await self.call(commit)
 
     async def outcome(self, request: str, since_us: int) -> Answered | None:
-        """What became of a request whose client lost its connection: see ``Engine.answered``."""
+        """Wait until a request is no longer in flight, then look up its commit; see ``Engine.answered``."""
         while request in self._in_work:
             await asyncio.sleep(POLL_SECONDS)
         return await self.call(lambda: self.database.storage.answered(request, since_us))
@@ -231,7 +231,7 @@ class SessionCore:
             cancellation.cancel()
 
     async def drain(self, seconds: float) -> None:
-        """Let running statements end, for ``seconds`` at most; then stop them and wait for that."""
+        """Wait up to ``seconds`` for running statements, then cancel the rest and wait for them to stop."""
         loop = asyncio.get_running_loop()
         end = loop.time() + seconds
         while (self._running or self._calls) and loop.time() < end:
@@ -241,5 +241,5 @@ class SessionCore:
             await asyncio.sleep(0.01)
 
     def close(self) -> None:
-        """Take no more statements."""
+        """Shut down the worker pool."""
         self._executor.shutdown(wait=True, cancel_futures=True)

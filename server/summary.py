@@ -1,4 +1,4 @@
-"""A statement's summary as plain maps: what every protocol sends after the rows."""
+"""Encode the statement summary that the protocols send after the rows."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from memoradb.memql.result import StatementResult
 
 
 def summary_value(result: StatementResult) -> dict[str, object]:
-    """Query type, counters that are not zero, times in ms; what else there is: position, plan, notifications."""
+    """Return the summary as a plain map, with times in milliseconds and without zero counters or unset fields."""
     summary = result.summary
     counters = {n: v for n in type(summary.counters).__struct_fields__ if (v := getattr(summary.counters, n))}
     value: dict[str, object] = {

@@ -1,7 +1,7 @@
-"""Transactions of several statements for clients without a connection of their own: each has a secret name.
+"""Explicit transactions for clients without a dedicated connection, identified by unguessable ids.
 
-One belongs to whoever presented the token that it was begun with, takes one statement at a time, and is rolled back
-where nobody uses it for a while. All of this happens on the loop; statements and commits run in workers.
+A transaction is bound to the token it was begun with, runs one statement at a time, and is rolled back when idle for
+too long. This bookkeeping runs on the event loop; statements and commits run in workers.
 """
 
 from __future__ import annotations
@@ -24,17 +24,17 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.transactions.transaction import Isolation, Transaction
 
 IDLE_MS: Final = 60_000
-"""Rolled back after so long without a statement, unless it was begun with another time."""
+"""Default idle time, in milliseconds, after which a transaction is rolled back."""
 
 IDLE_MS_MAX: Final = 3_600_000
 
 OPEN_MAX: Final = 100
-"""Transactions of all clients that may be open at a time: each keeps what changed since it began."""
+"""Maximum open transactions across all clients. Each one retains the changes made since it began."""
 
 
 @dataclass(slots=True)
 class _Open:
-    """One of them. ``timer`` runs while no statement does."""
+    """An open transaction. Its idle ``timer`` runs between statements."""
 
     storage: Transaction
     owner: str | None
@@ -44,7 +44,7 @@ class _Open:
 
 
 class OpenTransactions:
-    """The transactions of one server's clients, by name."""
+    """The open transactions of one server, by id."""
 
     def __init__(self, storage: Engine) -> None:
         self._storage = storage
@@ -61,17 +61,17 @@ class OpenTransactions:
         timeout_ms: int | None = None,
         idle_ms: int | None = None,
     ) -> str:
-        """A new transaction's name.
+        """Begin a transaction and return its id.
 
         Args:
-            owner: the token of whoever may use it.
+            owner: the token required to use it.
             isolation: ``serializable`` or ``snapshot``.
-            timeout_ms: rolled back after so long, used or not; None: only where it is idle.
-            idle_ms: rolled back after so long without a statement.
+            timeout_ms: maximum total lifetime, or None for no limit.
+            idle_ms: maximum time between statements.
 
         Raises:
-            LimitError: there are too many.
-            ConfigurationError: a time or isolation that there is none of.
+            LimitError: too many transactions are open.
+            ConfigurationError: a timeout or the isolation level is invalid.
         """
         idle_ms = IDLE_MS if idle_ms is None else idle_ms
         if not 0 < idle_ms <= IDLE_MS_MAX:
@@ -91,11 +91,11 @@ class OpenTransactions:
 
     @contextmanager
     def use(self, name: str, owner: str | None) -> Iterator[Transaction]:
-        """The transaction called ``name``, for one statement.
+        """Reserve a transaction for one statement.
 
         Raises:
-            TransactionClosed: there is none of that name, or it is another client's.
-            TransactionError: another statement runs in it.
+            TransactionClosed: the id is unknown or belongs to another token.
+            TransactionError: another statement is running in it.
         """
         found = self._take(name, owner)
         found.is_busy = True
@@ -107,13 +107,13 @@ class OpenTransactions:
                 self._wait(name)
 
     def end(self, name: str, owner: str | None) -> Transaction:
-        """The transaction, to be committed or rolled back: it has no name any more. Errors as ``use``."""
+        """Unregister a transaction and return it for the caller to commit or roll back. Raises like ``use``."""
         found = self._take(name, owner)
         del self._open[name]
         return found.storage
 
     def close(self) -> None:
-        """Roll all back."""
+        """Roll back all open transactions."""
         for name in list(self._open):
             self._expire(name)
 

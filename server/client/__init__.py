@@ -1,8 +1,11 @@
-"""Clients of a served database: ``memoradb.connect("http://...")`` and ``memoradb.connect("memoradb://...")``.
+"""Clients for ``memoradb.connect("http://...")`` and ``memoradb.connect("memoradb://...")``.
 
-Both have ``execute`` as an embedded database has it, and answer with the same ``Result`` of the same values: over HTTP
-they ask for MessagePack, which keeps the types that JSON has not. Errors come back as the classes they were on the
-server. Transactions of several statements belong to the connection over ``memoradb://``, and have a name over HTTP.
+Both offer the same ``execute`` and ``Result`` as an embedded database, and raise the same error classes. The HTTP
+client requests MessagePack to preserve types that JSON lacks. Explicit transactions belong to the connection in the
+wire protocol, and are identified by an id over HTTP.
+
+``address`` chooses between ``http_client`` and ``wire_client``. They share ``answers`` (encoding and decoding),
+``connections`` (sockets) and ``transaction``.
 """
 
 from .address import connect

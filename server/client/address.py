@@ -1,4 +1,4 @@
-"""From an address to the client that speaks its protocol."""
+"""Choose the client for a URL."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ TIMEOUT_SECONDS = 300.0
 
 
 def connect(url: str, *, token: str | None = None, timeout: float = TIMEOUT_SECONDS) -> HttpClient | WireClient:
-    """A client of the server at ``url``: ``http://host:8080`` or ``memoradb://host:7688``.
+    """Return a client for the server at ``url``: ``http://host:8080`` or ``memoradb://host:7688``.
 
     Raises:
-        ConfigurationError: another scheme, or no port where one should be.
-        ProtocolError: nobody answers there.
-        AuthenticationError: the server wants another token.
+        ConfigurationError: the scheme or port is invalid.
+        ProtocolError: the server is unreachable.
+        AuthenticationError: the server rejects the token.
     """
     parts = urlsplit(url)
     try:

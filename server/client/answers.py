@@ -1,4 +1,4 @@
-"""What both protocols share: requests that can be sent, and answers as the objects they were on the server."""
+"""Request encoding and response decoding shared by both clients."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from ..wire.messages import decode_column, decode_value, encode_value, to_wire
 
 
 def remote_error(fields: Mapping[str, Any], query: str | None = None) -> MemoraDBError:
-    """The server's error as the class it was there, pointing into ``query`` as it did there."""
+    """Rebuild a server error with its original class and its position in ``query``."""
     kind = getattr(errors, str(fields.get("error") or fields.get("type")), None)
     message = str(fields.get("message") or "The server failed.")
     if not (isinstance(kind, type) and issubclass(kind, MemoraDBError)):
@@ -40,7 +40,7 @@ def remote_error(fields: Mapping[str, Any], query: str | None = None) -> MemoraD
 
 
 def summary_of(query: str, fields: Mapping[str, Any]) -> Summary:
-    """What a statement did, of the fields that tell of it."""
+    """Rebuild a statement's summary from the fields of a response."""
     return Summary(
         query,
         fields.get("query_type", ""),
@@ -57,10 +57,10 @@ def summary_of(query: str, fields: Mapping[str, Any]) -> Summary:
 
 
 def decode_result(answer: bytes, query: str) -> StatementResult:
-    """A whole result in MessagePack, as HTTP sends it and transactions keep it.
+    """Decode a complete MessagePack result, as sent over HTTP or stored with a transaction.
 
     Raises:
-        RemoteProtocolError: it is something else.
+        RemoteProtocolError: the data is malformed.
     """
     fields = decode_value(answer)
     values = [decode_column(c, fields["count"]) for c in fields["values"]]
@@ -69,10 +69,10 @@ def decode_result(answer: bytes, query: str) -> StatementResult:
 
 
 def sendable(parameters: Mapping[str, Any] | None) -> Any:
-    """Parameters as the protocols carry them.
+    """Convert parameters to their wire representation.
 
     Raises:
-        TypeMismatch: a value that MemQL has no type for.
+        TypeMismatch: a value has no MemQL type.
     """
     normal = normalise_parameters(parameters) if parameters else {}
     given = to_wire(normal)
@@ -84,7 +84,7 @@ def sendable(parameters: Mapping[str, Any] | None) -> Any:
 
 
 def check_text(query: str) -> None:
-    """ArgumentError where a statement cannot be sent as UTF-8."""
+    """Raise ``ArgumentError`` if the statement cannot be encoded as UTF-8."""
     try:
         query.encode()
     except UnicodeEncodeError as error:

@@ -1,4 +1,4 @@
-"""Connections that are kept open between two calls, which the other side may close at any time (RFC 9112, 9.5)."""
+"""Helpers for persistent connections, which the peer may close at any time (RFC 9112, 9.5)."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from memoradb.core.errors import ProtocolError
 
 
 def dial(host: str, port: int, timeout: float) -> socket.socket:
-    """A connection to a server; ``timeout`` seconds without a byte end it.
+    """Connect to a server, with a socket timeout of ``timeout`` seconds.
 
     Raises:
-        ProtocolError: nobody answers there.
+        ProtocolError: the server is unreachable.
     """
     try:
         connection = socket.create_connection((host, port), timeout=timeout)
@@ -22,7 +22,7 @@ def dial(host: str, port: int, timeout: float) -> socket.socket:
 
 
 def is_dropped(connection: socket.socket) -> bool:
-    """Whether the other side has closed a connection on which nothing is awaited."""
+    """Return whether an idle connection has been closed."""
     if connection.fileno() < 0:
         return True
     timeout = connection.gettimeout()

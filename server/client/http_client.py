@@ -1,4 +1,4 @@
-"""The client that speaks HTTP."""
+"""The HTTP client."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ _TRANSACTIONS: Final = "/api/v1/transactions"
 
 
 class HttpClient(Transactions):
-    """Statements over ``POST /query``; one connection, kept open. Threads may share it: they take turns."""
+    """Runs statements through ``POST /query`` on one persistent connection. Thread-safe; requests are serialised."""
 
     def __init__(self, host: str, port: int, token: str | None, timeout: float) -> None:
         self._connection = http.client.HTTPConnection(host, port, timeout=timeout)
         self._lock = threading.Lock()
         self._open: set[str] = set()
-        """Transactions that were begun and neither committed nor rolled back."""
+        """Ids of this client's open transactions."""
         self._is_closed = False
         self._headers = {"Content-Type": MSGPACK, "Accept": MSGPACK}
         if token is not None:
@@ -66,7 +66,7 @@ class HttpClient(Transactions):
         return Result(decode_result(answer, query))
 
     def _json(self, method: str, path: str, body: Any = None) -> Any:
-        """The JSON that answers a request."""
+        """Send a JSON request and return the decoded response."""
         headers = self._headers | {"Content-Type": "application/json", "Accept": "application/json"}
         status, _, answer = self._request(method, path, b"" if body is None else orjson.dumps(body), headers)
         if status >= 400:
@@ -78,7 +78,7 @@ class HttpClient(Transactions):
             if self._is_closed:
                 raise ProtocolError("The client is closed.")
             if self._connection.sock is not None and is_dropped(self._connection.sock):
-                self._connection.close()  # the request makes another
+                self._connection.close()  # the request reconnects
             try:
                 self._connection.request(method, path, body, dict(headers))
                 response = self._connection.getresponse()
@@ -87,16 +87,16 @@ class HttpClient(Transactions):
                 self._connection.close()
                 where = f"{self._connection.host}:{self._connection.port}"
                 raise ProtocolError(f"The server at {where} cannot be reached: {error}.") from error
-            except BaseException:  # Ctrl-C: what is on its way would be taken for the next answer
+            except BaseException:  # after Ctrl-C, the pending response would be mistaken for the next one
                 self._connection.close()
                 raise
 
     # --- transactions
 
     def begin(self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None) -> ClientTransaction:
-        """An explicit transaction, as ``Database.begin``; use it as a context manager.
+        """Begin an explicit transaction, like ``Database.begin``. Use it as a context manager.
 
-        The server rolls it back where it is not used for a minute.
+        The server rolls it back after a minute of inactivity.
         """
         body = {"isolation": isolation} | ({} if timeout_ms is None else {"timeout_ms": timeout_ms})
         name = self._json("POST", _TRANSACTIONS, body)["id"]
@@ -114,9 +114,9 @@ class HttpClient(Transactions):
     # --- the change feed
 
     def changes(self, after: int = 0, *, wait_ms: int = 0) -> Iterator[dict[str, Any]]:
-        """What each transaction after a position of the log did, as JSON has it: see ``GET /api/v1/changes``.
+        """Yield the transactions after a log position as JSON; see ``GET /api/v1/changes``.
 
-        Ends with the newest one; where ``wait_ms`` is given, when none came for so long.
+        Iteration stops at the newest transaction or, with ``wait_ms``, once none arrives within that time.
         """
         while True:
             page = self._json("GET", f"/api/v1/changes?after={after}&wait_ms={wait_ms}")
@@ -126,8 +126,8 @@ class HttpClient(Transactions):
             after = page["next"]
 
     def close(self) -> None:
-        """End the connection; the transactions that were begun on it and are open are rolled back."""
-        with contextlib.suppress(MemoraDBError):  # the server ends them by itself, a little later
+        """Roll back this client's open transactions and close the connection."""
+        with contextlib.suppress(MemoraDBError):  # on failure, the server's idle timeout rolls them back
             for name in list(self._open):
                 self._end(name, commit=False)
         self._is_closed = True

@@ -1,4 +1,4 @@
-"""Transactions of several statements, whichever protocol carries them."""
+"""Explicit client transactions, independent of the protocol."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ T = TypeVar("T")
 
 
 class ClientTransaction(HasMemory):
-    """Several statements on a server that take effect together, or not at all.
+    """An explicit transaction on a server.
 
-    Leaving the ``with`` block commits; an exception rolls back, and so does the end of the connection.
+    Leaving the ``with`` block commits. An exception or closing the connection rolls back.
     """
 
     def __init__(
         self, execute: Callable[[str, Mapping[str, Any] | None, int | None], Result], end: Callable[[bool], None]
     ) -> None:
-        """``execute`` runs a statement in it; ``end`` commits or, given false, rolls back."""
+        """``execute`` runs a statement in the transaction. ``end(True)`` commits and ``end(False)`` rolls back."""
         self._execute = execute
         self._finish = end
         self._is_open = True
@@ -33,16 +33,16 @@ class ClientTransaction(HasMemory):
     def execute(
         self, query: str, parameters: Mapping[str, Any] | None = None, *, timeout_ms: int | None = None
     ) -> Result:
-        """Run one statement inside the transaction. One that fails changes nothing; the transaction goes on."""
+        """Run a statement in the transaction. If it fails, it changes nothing and the transaction stays open."""
         return self._execute(query, parameters, timeout_ms)
 
     @property
     def is_open(self) -> bool:
-        """Whether it was neither committed nor rolled back."""
+        """Whether the transaction has been neither committed nor rolled back."""
         return self._is_open
 
     def check_open(self) -> None:
-        """TransactionClosed where it was committed or rolled back."""
+        """Raise ``TransactionClosed`` if the transaction has ended."""
         if not self._is_open:
             raise TransactionClosed("The transaction was committed or rolled back before.")
 
@@ -50,12 +50,12 @@ class ClientTransaction(HasMemory):
         """Make the changes durable and visible.
 
         Raises:
-            WriteConflict: another transaction committed first what this one touched: run it again.
+            WriteConflict: a conflicting transaction committed first. Retry this one.
         """
         self._end(True)
 
     def rollback(self) -> None:
-        """Forget the changes; a second time is no error."""
+        """Discard the changes. Does nothing if the transaction has already ended."""
         if self._is_open:
             self._end(False)
 
@@ -77,10 +77,10 @@ class ClientTransaction(HasMemory):
 
 
 class Transactions(HasMemory):
-    """``transaction`` for whoever has ``begin``."""
+    """Mixin that implements ``transaction()`` on top of ``begin()``."""
 
     def begin(self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None) -> ClientTransaction:
-        """An explicit transaction, as ``Database.begin``; use it as a context manager."""
+        """Begin an explicit transaction, like ``Database.begin``. Use it as a context manager."""
         raise NotImplementedError
 
     @overload
@@ -104,10 +104,11 @@ class Transactions(HasMemory):
         timeout_ms: int | None = None,
         attempts: int = ATTEMPTS,
     ) -> ClientTransaction | T:
-        """``with client.transaction() as tx`` commits at the end of the block, and rolls back on an exception.
+        """Begin a transaction, or run ``work`` in one with retries.
 
-        ``client.transaction(work)`` runs ``work(tx)`` and commits, again after a random pause where it lost to another
-        transaction, ``attempts`` times at most.
+        ``with client.transaction() as tx`` commits at the end of the block and rolls back on an exception.
+        ``client.transaction(work)`` runs ``work(tx)`` and commits. After a conflict it pauses for a random time and
+        retries, for at most ``attempts`` attempts.
         """
 
         def begin() -> ClientTransaction:

@@ -1,4 +1,4 @@
-"""The client that speaks the wire protocol."""
+"""The wire protocol client."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
 
 class _Answer(NamedTuple):
-    """What a request was answered."""
+    """The complete response to one request."""
 
     number: int
     columns: tuple[str, ...]
@@ -57,15 +57,15 @@ class _Answer(NamedTuple):
 
 
 class WireTransaction(ClientTransaction):
-    """A transaction that can say who asks for it; ``origin`` may be set until the commit."""
+    """A transaction whose ``origin`` is sent with the commit, and may be set at any time before it."""
 
     origin: Origin | None = None
 
 
 class WireClient(Transactions):
-    """Statements over the wire protocol; one connection, made anew where the server has closed it between two calls.
+    """Runs statements over one wire connection, reconnecting if the server closed it between calls.
 
-    Threads may share it: they take turns.
+    Thread-safe; requests are serialised.
     """
 
     def __init__(
@@ -74,9 +74,9 @@ class WireClient(Transactions):
         token: str | None = None,
         watch: Callable[[], None] | None = None,
     ) -> None:
-        """``dial`` makes connections; ``watch`` is called whenever the connection's timeout passes without an answer.
+        """Connect using ``dial``.
 
-        Without ``watch`` that is the end of the connection.
+        ``watch`` is called each time the socket times out during a read. Without it, a timeout closes the connection.
         """
         self._dial = dial
         self._token = token
@@ -128,7 +128,7 @@ class WireClient(Transactions):
         origin: Origin | None = None,
         as_of: Any = None,
     ) -> Result:
-        """As ``execute``, with what is rarer: see ``memql.options.Options``."""
+        """Run a statement like ``execute``, with additional options; see ``memql.options.Options``."""
         check_text(query)
         given = sendable(parameters)
         then = to_wire(normalise(as_of, "as_of"))
@@ -139,9 +139,9 @@ class WireClient(Transactions):
         return Result(StatementResult(answer.columns, answer.values, answer.row_count, summary))
 
     def changes(self, after: int = 0, *, wait_ms: int = 0) -> Iterator[CommittedChanges]:
-        """What each transaction after a position of the log did, as ``Database.changes``.
+        """Yield the transactions after a log position, like ``Database.changes``.
 
-        Ends with the newest one; where ``wait_ms`` is given, when none came for so long.
+        Iteration stops at the newest transaction or, with ``wait_ms``, once none arrives within that time.
         """
         from memoradb.memql.changes import Change, CommittedChanges
 
@@ -153,11 +153,11 @@ class WireClient(Transactions):
             after = answer.summary["position"]
 
     def check_position(self, after: int) -> None:
-        """ArgumentError where ``changes`` could not begin after a position."""
+        """Raise ``ArgumentError`` if ``after`` is not a valid starting position for ``changes``."""
         self._ask(partial(Changes, after=after, limit=0))
 
     def outcome(self, request: str, since_us: int) -> Answered | None:
-        """What became of a write whose answer was lost with its connection; see ``Engine.answered``."""
+        """Look up whether a write committed after its response was lost; see ``Engine.answered``."""
         from memoradb.storage.history import Answered
 
         found = self._ask(partial(Outcome, request=request, since_us=since_us)).summary
@@ -166,7 +166,7 @@ class WireClient(Transactions):
     # --- transactions
 
     def begin(self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None) -> WireTransaction:
-        """An explicit transaction, as ``Database.begin``; use it as a context manager."""
+        """Begin an explicit transaction, like ``Database.begin``. Use it as a context manager."""
         number = self._ask(partial(Begin, isolation=isolation, timeout_ms=timeout_ms)).number
 
         def execute(query: str, parameters: Mapping[str, Any] | None, timeout_ms: int | None) -> Result:
@@ -182,12 +182,12 @@ class WireClient(Transactions):
     # --- requests and answers
 
     def _ask(self, request: Callable[[int], Request], query: str = "", transaction: int | None = None) -> _Answer:
-        """Send a request, made of its number, and collect its answer.
+        """Build a request with the next request number, send it and collect the response.
 
         Raises:
             TransactionLost: ``transaction`` belonged to an earlier connection.
-            ConnectionLost: the connection ended before the answer was there.
-            MemoraDBError: the server's answer.
+            ConnectionLost: the connection closed before the response was complete.
+            MemoraDBError: the server reported an error.
         """
         with self._lock:
             if self._is_closed:
@@ -216,7 +216,7 @@ class WireClient(Transactions):
                     self._socket.close()
                     raise remote_error(error)
                 case Rows(id=n) | Done(id=n) | Failure(id=n) if n != number:
-                    continue  # the rest of a statement that was given up
+                    continue  # left over from an interrupted statement
                 case Rows(count=more, columns=columns):
                     if not values:
                         values = [[] for _ in columns]
@@ -234,7 +234,7 @@ class WireClient(Transactions):
 
     @property
     def is_dropped(self) -> bool:
-        """Whether the server has closed the connection; while nobody asks anything."""
+        """Whether the server has closed the connection. Valid only while no request is in flight."""
         return is_dropped(self._socket)
 
     def _send(self, message: Message) -> None:
@@ -242,7 +242,7 @@ class WireClient(Transactions):
         try:
             self._socket.sendall(frame)
         except OSError as error:
-            # A server that refused us said why before it hung up.
+            # If the server rejected us, it sent the reason before closing the connection.
             try:
                 refusal = self._receive()
             except MemoraDBError:
@@ -275,7 +275,7 @@ class WireClient(Transactions):
         return self._waiting.pop(0)
 
     def close(self) -> None:
-        """End the connection; what it has open is rolled back."""
+        """Close the connection. The server rolls back its open transactions."""
         self._is_closed = True
         self._socket.close()
 

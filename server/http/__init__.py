@@ -1,1 +1,5 @@
-"""Tornado handlers."""
+"""The HTTP API, as Tornado handlers. The routes are listed in ``server.app``.
+
+Start with ``query``. The other endpoints are in ``transactions``, ``changes``, ``memory``, ``items`` and ``admin``. All
+derive from the handler in ``base``. ``values`` encodes results and ``errors`` encodes failures.
+"""

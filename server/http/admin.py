@@ -1,4 +1,4 @@
-"""Health, metrics, snapshots."""
+"""The health, metrics and snapshot endpoints."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ PROMETHEUS: Final = "text/plain; version=0.0.4; charset=utf-8"
 
 
 class HealthHandler(Handler):
-    """GET /api/v1/health: open to everybody, so that a load balancer needs no token."""
+    """GET /api/v1/health: unauthenticated, so that a load balancer needs no token."""
 
     def authenticate(self) -> None:
         return None
@@ -33,11 +33,11 @@ class HealthHandler(Handler):
 
 
 class MetricsHandler(Handler):
-    """GET /api/v1/metrics: JSON, or the text that Prometheus reads where it is asked for."""
+    """GET /api/v1/metrics: JSON, or Prometheus text if the ``Accept`` header requests it."""
 
     async def get(self) -> None:
         served, storage = self.core.served, self.core.database.storage
-        horizon = await self.core.call(lambda: storage.history.horizon)  # it looks at files
+        horizon = await self.core.call(lambda: storage.history.horizon)  # does file I/O
         numbers: dict[str, int | float] = {
             **storage.metrics(),
             **self.core.database.query_engine.metrics(),
@@ -56,7 +56,7 @@ class MetricsHandler(Handler):
 
 
 def prometheus_text(numbers: Mapping[str, int | float], by_protocol: Mapping[str, int]) -> bytes:
-    """Numbers in Prometheus' exposition format, version 0.0.4.
+    """Format metrics in the Prometheus exposition format, version 0.0.4.
 
     >>> print(prometheus_text({"nodes": 3}, {"http": 2}).decode(), end="")
     memoradb_nodes 3

@@ -1,4 +1,4 @@
-"""What all handlers share: bodies in, JSON out, who may come in, errors as problem documents."""
+"""The base handler: authentication, request bodies, JSON responses and problem documents."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from .errors import problem, status_of, title_of
 from .values import JSON, json_bytes
 
 DISCARD_BYTES_MAX: Final = 1 << 30
-"""A body that is too long is still read up to here, so that its sender can read the answer; beyond, we hang up."""
+"""Bytes of an oversized body that are drained so the client can read the error. Beyond this, we disconnect."""
 
 DIGITS_MAX: Final = 19
 """Digits of the largest 64-bit integer."""
@@ -34,7 +34,7 @@ class Handler(RequestHandler):
         self._pieces: list[bytes] = []
         self._body_bytes = 0
 
-    # --- who may come in
+    # --- access control
 
     def prepare(self) -> None:
         try:
@@ -49,18 +49,18 @@ class Handler(RequestHandler):
 
     @property
     def token(self) -> str | None:
-        """The token that the request carries."""
+        """The request's bearer token, if any."""
         header = self.request.headers.get("Authorization", "")
         return header[7:] if header[:7].lower() == "bearer " else None
 
     def authenticate(self) -> None:
-        """AuthenticationError where the server has a token and the request does not carry it."""
+        """Raise ``AuthenticationError`` unless the request has the server's token or none is required."""
         if not self.core.is_allowed(self.token):
             self.set_header("WWW-Authenticate", "Bearer")
             raise AuthenticationError("A valid token is needed.", hint="Send it as `Authorization: Bearer ...`.")
 
     def check_origin(self) -> None:
-        """Without a token, only this machine's own programs: never a web page that the user's browser has open."""
+        """If no token is configured, reject non-loopback ``Host`` and ``Origin`` headers to keep web pages out."""
         if self.core.config.token is not None:
             return
         names = [urlsplit(f"//{self.request.host}").hostname or ""]
@@ -96,24 +96,24 @@ class Handler(RequestHandler):
         )
 
     def body_bytes(self) -> bytes:
-        """The request's body.
+        """Return the request body.
 
         Raises:
-            LimitError: it is too long.
+            LimitError: the body is too long.
         """
         if self._body_bytes > self.core.config.body_bytes_max:
             raise self._too_long()
         return b"".join(self._pieces)
 
     def body(self) -> dict[str, Any]:
-        """The request's JSON object.
+        """Parse the request body as a JSON object.
 
         Raises:
-            RemoteProtocolError: the body is no JSON object.
+            RemoteProtocolError: the body is not a JSON object.
         """
         raw = self.body_bytes()
         try:
-            # Not orjson, which is no faster here and makes floats of integers beyond 64 bits without a word.
+            # orjson is no faster here, and silently converts integers beyond 64 bits to floats.
             found = msgspec.json.decode(raw)
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
             raise RemoteProtocolError(f"The body is not JSON: {error}.") from error
@@ -122,20 +122,20 @@ class Handler(RequestHandler):
         return found
 
     def count(self, name: str, default: int) -> int:
-        """A whole number from the query string; ArgumentError where it is none."""
+        """Return a non-negative integer from the query string, or raise ``ArgumentError``."""
         text = self.get_query_argument(name, str(default))
         if not (text.isascii() and text.isdigit() and len(text) <= DIGITS_MAX):
             raise ArgumentError(f"`{name}` must be a whole number.")
         return int(text)
 
-    # --- answers
+    # --- responses
 
     def answer(self, value: Any, status: int = 200) -> None:
         """Send JSON."""
         self.send_bytes(json_bytes(value), JSON, status)
 
     def send_bytes(self, body: bytes, media_type: str, status: int = 200) -> None:
-        """Send a finished body."""
+        """Send an already encoded body."""
         self.set_status(status)
         self.set_header("Content-Type", media_type)
         self.finish(body)
@@ -168,7 +168,7 @@ class Handler(RequestHandler):
             self.fail(MemoraDBError("The server failed; its log says why."), status_code)
 
     def log_exception(self, typ: Any, value: Any, tb: Any) -> None:
-        # A client's fault is its own news; ours goes to the log with its traceback.
+        # Database errors are reported to the client only. Anything else is logged with its traceback.
         if not isinstance(value, MemoraDBError):
             super().log_exception(typ, value, tb)
 

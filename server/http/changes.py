@@ -1,4 +1,4 @@
-"""GET /api/v1/changes: what transactions did, page by page; one that is at the end may wait for more."""
+"""GET /api/v1/changes: the paginated change feed, with optional long polling."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Errors as problem documents (RFC 9457), with the status that fits."""
+"""Map errors to HTTP statuses and problem documents (RFC 9457)."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from memoradb.core import errors
 from .values import json_bytes
 
 CLIENT_CLOSED_REQUEST: Final = 499
-"""Not in the standard, but what proxies call a request whose client went away or cancelled it."""
+"""The non-standard status that proxies use when the client disconnects or cancels."""
 
 _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
     (errors.AuthenticationError, 401),
@@ -34,7 +34,7 @@ _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
 
 
 def status_of(error: errors.MemoraDBError) -> int:
-    """The HTTP status of an error."""
+    """Return the HTTP status for an error."""
     if isinstance(error, errors.LimitError) and error.limit == "HTTP_BODY_BYTES_MAX":
         return 413
     for kind, status in _STATUS:
@@ -44,15 +44,15 @@ def status_of(error: errors.MemoraDBError) -> int:
 
 
 def title_of(status: int) -> str:
-    """The standard's words for a status."""
+    """Return the reason phrase of a status."""
     return "Client Closed Request" if status == CLIENT_CLOSED_REQUEST else HTTPStatus(status).phrase
 
 
 def problem(error: errors.MemoraDBError, status: int) -> bytes:
-    """The body: ``detail`` is the message, ``text`` the same with caret, hint and codes, as a terminal shows it."""
+    """Encode a problem document. ``detail`` is the message; ``text`` adds the caret, hint and codes."""
     fields: dict[str, Any] = error.to_dict()
     reason = fields.pop("detail")
     body = {"type": "about:blank", "title": title_of(status), "status": status, "detail": fields.pop("message")}
-    # The class's name is no URI, so it is not the document's type.
+    # ``type`` must be a URI, so the class name goes in ``error``.
     name = fields.pop("type")
     return json_bytes({**fields, **body, "error": name, "reason": reason, "text": str(error)})

@@ -11,7 +11,7 @@ from .base import DIGITS_MAX, Handler
 
 
 class ItemHandler(Handler):
-    """A handler with the simple API at hand."""
+    """Base class of the simple API's handlers."""
 
     items: Items
 
@@ -22,7 +22,7 @@ class ItemHandler(Handler):
 
 
 def identity_of(text: str) -> int:
-    """The id in a path; EntityNotFound where no node can have it."""
+    """Parse a node id from the path. Raise ``EntityNotFound`` if it is out of range."""
     if len(text) > DIGITS_MAX or int(text) > INTEGER_MAX:
         raise EntityNotFound(f"There is no node {text[: 2 * DIGITS_MAX]}.", detail="NodeNotFound")
     return int(text)

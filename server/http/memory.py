@@ -15,7 +15,7 @@ from .values import json_rows
 
 
 class MemoryHandler(Handler):
-    """Runs the operation that the address names."""
+    """Runs the memory operation named in the path."""
 
     async def post(self, name: str) -> None:
         operation = OPERATIONS.get(name)

@@ -1,4 +1,4 @@
-"""POST /query: one statement in, its rows out, as JSON or as MessagePack."""
+"""POST /query: run one statement and return its rows as JSON or MessagePack."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from .values import JSON, MSGPACK, json_result, msgpack_result
 
 
 class QueryHandler(Handler):
-    """``{"query": text, "parameters": {...}}`` in; ``{"columns", "rows", "summary"}`` out.
+    """Takes ``{"query": text, "parameters": {...}}`` and returns ``{"columns", "rows", "summary"}``.
 
-    Also taken: ``timeout_ms``, ``read_only`` to refuse a statement that writes, and ``transaction``, the id of one that
-    was begun, to run in it.
+    Optional fields are ``timeout_ms``, ``read_only`` (reject writes) and ``transaction`` (the id of an open transaction
+    to run in).
     """
 
     _cancellation: Cancellation | None = None
@@ -64,7 +64,7 @@ class QueryHandler(Handler):
         return found
 
     def on_connection_close(self) -> None:
-        # Nobody waits for the answer any more.
+        # The client has disconnected, so cancel its statement.
         super().on_connection_close()
         if self._cancellation is not None:
             self._cancellation.cancel()

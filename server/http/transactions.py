@@ -1,4 +1,4 @@
-"""Transactions of several statements over HTTP: begun here, named by ``/query``, ended here."""
+"""Endpoints that begin, commit and roll back explicit transactions. Their statements go to ``/query``."""
 
 from __future__ import annotations
 

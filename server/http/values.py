@@ -1,6 +1,6 @@
-"""Results in the two forms that HTTP offers: JSON for everybody, MessagePack for clients that keep types.
+"""Encode results for HTTP, as JSON or as MessagePack.
 
-JSON has fewer types than MemQL. What it lacks is sent like this; a client that must tell them apart asks for
+JSON has fewer types than MemQL. The table shows how the others are sent. Clients that need exact types request
 MessagePack (``Accept: application/vnd.memoradb+msgpack``), whose values are those of the wire protocol.
 
 ==================================  ==================================================================
@@ -11,7 +11,7 @@ bytes                               hexadecimal digits
 nodes                               ``{"id", "elementId", "labels", "properties"}``
 relationships                       ``{"id", "elementId", "type", "start", "end", "properties"}``
 paths                               ``{"nodes", "relationships"}``
-half a surrogate pair in a string   U+FFFD
+a lone surrogate in a string        U+FFFD
 ==================================  ==================================================================
 """
 
@@ -36,7 +36,7 @@ _AS_THEY_ARE: Final = frozenset((type(None), bool, int, str))
 
 
 def json_value(value: Value) -> Any:
-    """A value as JSON can hold it."""
+    """Convert a value to JSON-compatible types."""
     return plain(value, _json_scalar)
 
 
@@ -60,7 +60,7 @@ def _json_column(values: list[Value]) -> list[Any]:
 
 
 def json_bytes(value: Any) -> bytes:
-    """A tree of plain values as JSON text."""
+    """Serialise plain values as JSON, replacing lone surrogates with U+FFFD."""
     try:
         return orjson.dumps(value)
     except TypeError:
@@ -78,20 +78,20 @@ def _legible(value: Any) -> Any:
 
 
 def json_rows(result: StatementResult) -> list[dict[str, Any]]:
-    """All rows as objects by column name."""
+    """Return the rows as JSON objects keyed by column name."""
     columns = [_json_column(values) for values in result.values]
     return [dict(zip(result.columns, row, strict=True)) for row in zip(*columns, strict=True)]
 
 
 def json_result(result: StatementResult) -> bytes:
-    """``{"columns": [...], "rows": [[...]], "summary": {...}}``."""
+    """Encode a result as ``{"columns": [...], "rows": [[...]], "summary": {...}}``."""
     columns = [_json_column(values) for values in result.values]
     rows = list(zip(*columns, strict=True)) if result.columns else []
     return json_bytes({"columns": list(result.columns), "rows": rows, "summary": summary_value(result)})
 
 
 def msgpack_result(result: StatementResult) -> bytes:
-    """``columns`` (names), ``count`` (rows), ``values`` (a column each, as in the wire protocol) and ``summary``."""
+    """Encode a result as MessagePack: column names, row count, columns in wire format, and summary."""
     return encode_value(
         {
             "columns": list(result.columns),

@@ -1,8 +1,7 @@
-"""The MCP server of a database, by the official SDK: over streamable HTTP, and over any stream of bytes.
+"""Request handlers for the MCP SDK, and the streamable HTTP application.
 
-The SDK speaks the protocol; here is only what it calls. It takes a second to import, so only what serves MCP imports
-this module. What needs the database is imported when it is first asked for: a client that lists the tools need not wait
-until the database is open.
+The SDK takes a second to import, so only code that serves MCP imports this module. Modules that need the database are
+imported lazily, so that a client can list the tools before the database is open.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ Context = Any
 
 
 class Handlers:
-    """What the SDK calls when a client asks."""
+    """The SDK callbacks for client requests."""
 
     def __init__(self, core: Callable[[], Awaitable[SessionCore]], client: Client) -> None:
         self._core = core
@@ -43,11 +42,11 @@ class Handlers:
         self._tools = {tool.name: tool for tool in tools_of(client)}
 
     async def list_tools(self, context: Context, params: types.PaginatedRequestParams | None) -> types.ListToolsResult:
-        """``tools/list``."""
+        """Handle ``tools/list``."""
         return types.ListToolsResult(tools=[_tool(tool) for tool in self._tools.values()])
 
     async def call_tool(self, context: Context, params: types.CallToolRequestParams) -> types.CallToolResult:
-        """``tools/call``. An error is a result, too: the model reads it and may do better."""
+        """Handle ``tools/call``. Errors are returned as results, so that the model can correct its call."""
         core = await self._core()
         from .calls import call, find
         from .replies import both_forms, error_text
@@ -62,23 +61,23 @@ class Handlers:
         return types.CallToolResult(content=[types.TextContent(text=text)], structured_content=structured)
 
     def _origin(self, context: Context, params: types.CallToolRequestParams) -> Origin:
-        """The client's name and, behind a relay, a request id that every holder derives alike."""
+        """Return the client's name and, behind a relay, a request id that stays the same across failovers."""
         client = context.session.client_params
         principal = client.client_info.name[:ORIGIN_TEXT_MAX] if client else "mcp"
         if not self._session:
             return Origin(principal)
-        # The arguments count, too: a client may use an id again once it has the answer.
+        # Hash the arguments too, because a client may reuse an id once it has the response.
         call = key([self._session, context.request_id, params.name, params.arguments])
         return Origin(principal, request=blake2b(call.encode(), digest_size=12).hexdigest())
 
     async def list_prompts(
         self, context: Context, params: types.PaginatedRequestParams | None
     ) -> types.ListPromptsResult:
-        """``prompts/list``."""
+        """Handle ``prompts/list``."""
         return types.ListPromptsResult(prompts=[types.Prompt(**PROMPT)])
 
     async def get_prompt(self, context: Context, params: types.GetPromptRequestParams) -> types.GetPromptResult:
-        """``prompts/get``."""
+        """Handle ``prompts/get``."""
         if params.name != PROMPT["name"]:
             raise MCPError(types.INVALID_PARAMS, f"There is no prompt `{params.name}`.")
         core = await self._core()
@@ -95,21 +94,21 @@ class Handlers:
     async def list_resources(
         self, context: Context, params: types.PaginatedRequestParams | None
     ) -> types.ListResourcesResult:
-        """``resources/list``."""
+        """Handle ``resources/list``."""
         found = [types.Resource(uri=resource.uri, **_resource(resource)) for resource in RESOURCES]
         return types.ListResourcesResult(resources=found)
 
     async def list_templates(
         self, context: Context, params: types.PaginatedRequestParams | None
     ) -> types.ListResourceTemplatesResult:
-        """``resources/templates/list``."""
+        """Handle ``resources/templates/list``."""
         found = [types.ResourceTemplate(uri_template=resource.uri, **_resource(resource)) for resource in TEMPLATES]
         return types.ListResourceTemplatesResult(resource_templates=found)
 
     async def read_resource(
         self, context: Context, params: types.ReadResourceRequestParams
     ) -> types.ReadResourceResult:
-        """``resources/read``."""
+        """Handle ``resources/read``."""
         core = await self._core()
         from .replies import error_text
         from .resources import read_resource
@@ -146,7 +145,7 @@ def _resource(resource: Resource) -> dict[str, Any]:
 
 
 def make_server(core: Callable[[], Awaitable[SessionCore]], client: Client) -> Server[Any]:
-    """The MCP server of a database. ``core`` may take its time: the first answers do not need it."""
+    """Build the MCP server. ``core`` is awaited only by requests that need the database, so it may be slow."""
     handlers = Handlers(core, client)
     return Server(
         "memoradb",
@@ -167,7 +166,7 @@ def make_server(core: Callable[[], Awaitable[SessionCore]], client: Client) -> S
 
 
 class HttpApp:
-    """The ASGI application that serves MCP at ``/mcp``, behind the server's token where it has one."""
+    """The ASGI application that serves MCP at ``/mcp`` and checks the server's token, if any."""
 
     def __init__(self, core: SessionCore) -> None:
         self._core = core
@@ -182,7 +181,7 @@ class HttpApp:
 
     @asynccontextmanager
     async def open(self) -> AsyncIterator[None]:
-        """Answer requests; on leaving, end those that go on, such as the streams on which clients listen."""
+        """Accept requests within the block. On exit, end those still open, such as event streams."""
         async with self._sessions.run():
             self._is_open = True
             try:
@@ -208,9 +207,9 @@ async def _refuse(send: Any, status: int, why: bytes, *headers: tuple[bytes, byt
 
 
 def security(config: ServerConfig) -> TransportSecuritySettings:
-    """Without a token, only requests for this machine are answered, so that no web page reaches it through a browser.
+    """Return settings that, without a token, accept only loopback hosts and origins to keep web pages out.
 
-    Always said here: the SDK's own default protects three spellings of the address, and no others.
+    They are always explicit, because the SDK's default protects only three spellings of the loopback address.
     """
     if config.token is not None:
         return TransportSecuritySettings(enable_dns_rebinding_protection=False)

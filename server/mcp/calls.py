@@ -1,4 +1,4 @@
-"""What a call of a tool does: the statement that it runs, and the reply that is made of its result."""
+"""Translate tool calls into statements, and their results into replies."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from .replies import first_part, model_value, shortened
 
 
 class Work(NamedTuple):
-    """A statement, and what makes the reply of its result."""
+    """A statement and the function that builds the reply from its result."""
 
     text: str
     parameters: Mapping[str, Any] | None
@@ -38,7 +38,7 @@ async def call(
     ``first_sent_us`` marks a retry: a write that an earlier holder committed since then is answered from the log.
 
     Raises:
-        MemoraDBError: it could not be done. Nothing was changed then.
+        MemoraDBError: the call failed.
     """
     work = _operation(tool, arguments) if tool.operation else _query(arguments)
     is_retryable = tool.writes and origin.request is not None
@@ -57,17 +57,17 @@ async def call(
 
 
 def find(tools: Mapping[str, Tool], name: str) -> Tool:
-    """The tool of that name; ArgumentError where there is none."""
+    """Return the tool with this name, or raise ``ArgumentError``."""
     if name not in tools:
         raise ArgumentError(f"There is no tool `{name}`.", hint=did_you_mean(name, tools))
     return tools[name]
 
 
 def integer(arguments: Mapping[str, Any], name: str, default: int = 0, low: int = 0, high: int = 2**63 - 1) -> int:
-    """An argument that is a whole number.
+    """Return an integer argument.
 
     Raises:
-        ArgumentError, TypeMismatch: it is none, or out of its range.
+        ArgumentError, TypeMismatch: the value is out of range or not an integer.
     """
     given = arguments.get(name)
     number = default if given is None else read(int, given)
@@ -77,7 +77,7 @@ def integer(arguments: Mapping[str, Any], name: str, default: int = 0, low: int 
 
 
 def _parts(next_skip: int | None, cut: Iterable[str]) -> dict[str, Any]:
-    """The properties of ``catalogue.PARTS`` that a reply has."""
+    """Return the non-empty pagination fields of a reply; see ``catalogue.PARTS``."""
     found = {"next_skip": next_skip, "cut": list(cut)}
     return {name: value for name, value in found.items() if value not in (None, [])}
 
@@ -92,7 +92,7 @@ def _operation(tool: Tool, arguments: Mapping[str, Any]) -> Work:
     given, skipped = dict(arguments), 0
     if is_paged and all(parameter.name != SKIP for parameter in operation.parameters):
         given.pop(SKIP, None)
-        skipped = start  # the operation answers the same again, and this is where to go on
+        skipped = start  # the operation has no ``skip``, so drop the rows from its result
 
     def present(result: StatementResult) -> dict[str, Any]:
         rows = [dict(zip(result.columns, map(model_value, row), strict=True)) for row in result.rows()]
@@ -108,7 +108,7 @@ def _operation(tool: Tool, arguments: Mapping[str, Any]) -> Work:
 
 
 async def context_text(core: SessionCore, arguments: Mapping[str, str]) -> str:
-    """The text of the prompt ``memory_context``."""
+    """Return the text of the ``memory_context`` prompt."""
     if not arguments.get("topic"):
         raise ArgumentError("`memory_context` needs `topic`.")
     operation = OPERATIONS["context"]

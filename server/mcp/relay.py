@@ -1,9 +1,9 @@
-"""The protocol of a relay, without input or output: one client, and servers that take turns.
+"""Sans-IO state of a relay between one MCP client and a succession of servers.
 
-A relay passes messages on as they are. It remembers just enough that the client need not know when one server ends and
-another goes on: how the client greeted, and which requests have no answer yet.
+Messages are forwarded unchanged. The relay remembers the client's handshake and its unanswered requests, and replays
+them to the next server so that the client does not notice a failover.
 
-A message is one line of JSON, as MCP has them on standard input and output.
+Each message is one line of JSON, as in MCP's stdio transport.
 """
 
 from __future__ import annotations
@@ -13,49 +13,49 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, Self
 
 GREETING: Final = "initialize"
-"""The request that opens a conversation, up to protocol 2025-11-25; in later ones every request says who asks."""
+"""The handshake request up to protocol 2025-11-25. In later versions every request identifies the client."""
 
 GREETED: Final = "notifications/initialized"
 CANCELLED: Final = "notifications/cancelled"
 
 REPEATED: Final = "memoradb-relay"
-"""Id of a greeting that is repeated for the client, who has had the answer."""
+"""Request id of a replayed handshake, whose response is not forwarded to the client."""
 
 SERVERS_MAX: Final = 10
-"""Servers that may end with the same request before the relay takes the request for the cause."""
+"""Server exits during one request after which the relay fails the request as their likely cause."""
 
 
 class Client(NamedTuple):
-    """What a server must know of a client and MCP does not tell: the first line that a relay sends."""
+    """Client settings that MCP does not carry. The relay sends them as its first line."""
 
     tools: str = "core"
-    """Which tools it gets: ``core`` or ``all``."""
+    """The tool set to offer: ``core`` or ``all``."""
     read_only: bool = False
-    """Whether it gets only those that read."""
+    """Whether to offer only read-only tools."""
     session: str = ""
-    """Names the conversation, over all the servers that it has. Empty: it has one."""
+    """Identifies the session across failovers. Empty if there is no relay."""
     repeated: Mapping[str, int] = {}
-    """When requests that another server may have done were first sent, by ``key``: microseconds since 1970."""
+    """First send time, in microseconds since the epoch, of requests an earlier server may have run, by ``key``."""
 
     @property
     def line(self) -> bytes:
-        """As it is sent."""
+        """The settings encoded as one line of JSON."""
         return json.dumps(self._asdict()).encode() + b"\n"
 
     @classmethod
     def of(cls, line: bytes) -> Self:
-        """The inverse of ``line``; what another version has added is left out."""
+        """Decode ``line``, ignoring fields added by other versions."""
         message = _read(line)
         return cls(**{name: message[name] for name in cls._fields if name in message})
 
 
 def key(id: Any) -> str:
-    """A request's id as a key: 1 and "1" are two."""
+    """Return a dictionary key for a request id. The ids 1 and "1" are distinct."""
     return json.dumps(id)
 
 
 class _Request:
-    """A request without an answer."""
+    """An unanswered request."""
 
     __slots__ = ("line", "sent_us", "servers")
 
@@ -63,27 +63,27 @@ class _Request:
         self.line = line
         self.sent_us = sent_us
         self.servers = 0
-        """How many servers have ended with it."""
+        """Number of servers that exited while this request was pending."""
 
 
 class Relay:
-    """What one client has said, and still waits for."""
+    """Tracks one client's handshake and pending requests."""
 
     def __init__(self, client: Client) -> None:
         self._client = client
         self._unanswered: dict[str, _Request] = {}
-        """By id, oldest first."""
+        """Pending requests by id, oldest first."""
         self._greeting: bytes | None = None
-        """The client's own while it has no answer, then one to repeat."""
+        """The client's handshake request until it is answered, then the version to replay."""
         self._greeted: bytes | None = None
 
     @property
     def waits(self) -> bool:
-        """Whether a request has no answer yet."""
+        """Whether any request is pending."""
         return bool(self._unanswered)
 
     def from_client(self, line: bytes, now_us: int) -> None:
-        """Note a message. It may be sent to the server, or be left to ``to_new_server`` while there is none."""
+        """Record a client message. The caller forwards it or, without a server, relies on ``to_new_server``."""
         message = _read(line)
         method = message.get("method")
         if method == CANCELLED:
@@ -97,7 +97,7 @@ class Relay:
                 self._greeting, self._greeted = line, None
 
     def from_server(self, line: bytes) -> bool:
-        """Note a message; whether the client gets it."""
+        """Record a server message and return whether to forward it to the client."""
         message = _read(line)
         if "id" not in message or "method" in message:
             return True
@@ -109,7 +109,7 @@ class Relay:
         return True
 
     def server_ended(self) -> list[bytes]:
-        """Note it; answers for the client in place of those to requests with which too many servers have ended."""
+        """Record a server's exit. Return error responses for the requests that have reached ``SERVERS_MAX``."""
         refused: list[bytes] = []
         for id, request in list(self._unanswered.items()):
             request.servers += 1
@@ -119,7 +119,7 @@ class Relay:
         return refused
 
     def to_new_server(self) -> list[bytes]:
-        """What to send first to a server that has not heard of the client."""
+        """Return the lines to send to a new server: settings, handshake and pending requests."""
         repeated = {id: request.sent_us for id, request in self._unanswered.items() if request.servers}
         greeting = [line for line in (self._greeting, self._greeted) if line is not None]
         requests = [request.line for request in self._unanswered.values() if request.line is not self._greeting]
@@ -132,7 +132,7 @@ def _refusal(request: bytes) -> bytes:
 
 
 def _repeated(greeting: bytes, result: Any) -> bytes | None:
-    """The greeting for the next server, in the protocol that was agreed on; None where it was refused."""
+    """Return the handshake to replay, with the negotiated protocol version, or None if it was rejected."""
     if not isinstance(result, dict):
         return None
     message = _read(greeting)
@@ -141,7 +141,7 @@ def _repeated(greeting: bytes, result: Any) -> bytes | None:
 
 
 def _read(line: bytes) -> dict[str, Any]:
-    """A message; empty for what is none, which the server will answer."""
+    """Parse a message. Malformed input gives an empty dict, and is left for the server to reject."""
     try:
         message = json.loads(line)
     except (ValueError, RecursionError):

@@ -1,7 +1,7 @@
-"""Replies that a model can read at once: so many bytes, with what is left out told, and stored text kept apart.
+"""Format replies for a model: limit their size, report truncation and escape stored text.
 
-Clients hand on the text of a reply or its structured content, and some both. So the two say the same, and together they
-stay within the limit. Stored text only ever stands inside JSON strings, without line ends of its own.
+Clients pass the model a reply's text, its structured content or both. The two are therefore identical, and fit the
+limit together. Stored text appears only inside JSON strings, with line breaks escaped.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ from memoradb.result import plain
 from ..http.values import json_bytes, json_value
 
 ROOM: Final = MCP_REPLY_BYTES // 2 - 500
-"""Bytes for the results in a reply, which has them twice and says a little more."""
+"""Bytes available for results. A reply contains them twice, plus some metadata."""
 
 INTEGER_MAX: Final = 2**53 - 1
-"""JavaScript, in which many clients are written, reads larger integers as others than were sent."""
+"""The largest safe integer in JavaScript, in which many clients are written."""
 
 VECTOR_MIN: Final = 33
-"""Numbers from which on a property is told by its length where a whole node is shown: no model reads a vector."""
+"""Length from which a float list in a node or relationship is replaced by its length; models cannot use vectors."""
 
 _LINE_ENDS: Final = {ord(c): f"\\u{ord(c):04x}" for c in "\n\r\v\f\x1c\x1d\x1e\x85\u2028\u2029"}
 
 
 def one_line(text: str) -> str:
-    r"""Text with its line ends as JSON escapes.
+    r"""Replace line breaks with JSON escapes.
 
     >>> print(one_line("first\n\u2028second"))
     first\u000a\u2028second
@@ -41,18 +41,18 @@ def one_line(text: str) -> str:
 
 
 def json_text(value: Any) -> str:
-    """A value as JSON on one line."""
+    """Serialise a value as a single line of JSON."""
     return one_line(json_bytes(value).decode())
 
 
 def both_forms(answer: dict[str, Any]) -> tuple[str, dict[str, Any]]:
-    """An answer as text and as structured content: the same, also where a string cannot be sent as it is."""
+    """Return a reply as text and as structured content, identical even if invalid Unicode had to be replaced."""
     text = json_text(answer)
     return text, orjson.loads(text)
 
 
 def error_text(error: MemoraDBError) -> str:
-    """An error as text. Its message may quote what is stored."""
+    """Format an error, escaping line breaks because it may quote stored text."""
     error.message = one_line(error.message)
     return str(error)
 
@@ -61,7 +61,7 @@ def error_text(error: MemoraDBError) -> str:
 
 
 def model_value(value: Value) -> Any:
-    """A value as HTTP sends it in JSON, but large integers as text, and vectors in nodes by their length."""
+    """Convert a value to JSON as HTTP does, but with large integers as strings and vector properties abbreviated."""
     if isinstance(value, (list, tuple)):
         return [model_value(item) for item in value]
     if isinstance(value, dict):
@@ -86,9 +86,9 @@ def _brief(value: Any) -> Any:
 
 
 def first_part(rows: Sequence[Any], name: str, room: int = ROOM) -> tuple[list[Any], list[str]]:
-    """As many rows as there is room for, and what had to be cut of the first where even that is too long.
+    """Return the leading rows that fit in ``room`` bytes, and truncation notes if even the first is too long.
 
-    ``name`` is what the rows are called in the reply.
+    ``name`` is the key of the rows in the reply.
     """
     size = 0
     for number, row in enumerate(rows):
@@ -102,7 +102,7 @@ def first_part(rows: Sequence[Any], name: str, room: int = ROOM) -> tuple[list[A
 
 
 def shortened(value: Any, name: str, room: int = ROOM) -> tuple[Any, list[str]]:
-    """A JSON value that fits into ``room`` bytes, and what was cut of it, by place.
+    """Truncate a JSON value to fit ``room`` bytes. Return it with a note for each truncated path.
 
     >>> shortened({"a": "xyz" * 50, "b": 1}, "n", 100)
     ({'a': 'xyzxyzxyzxyzxyzxyzxyzxyzxyzxyzxyzxyzxyzxyzxyzxyzxy', 'b': 1}, ['n.a: 50 of 150 characters'])
@@ -117,7 +117,7 @@ def shortened(value: Any, name: str, room: int = ROOM) -> tuple[Any, list[str]]:
 
 
 def _cut(value: Any, most: int, place: str, cut: list[str]) -> Any:
-    """``value`` with strings of ``most`` characters, and with lists and maps of fewer items."""
+    """Truncate strings to ``most`` characters and collections to about ``most / 8`` items, noting each in ``cut``."""
     if isinstance(value, str):
         if len(value) > most:
             cut.append(f"{place}: {most} of {len(value)} characters")

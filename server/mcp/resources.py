@@ -1,4 +1,4 @@
-"""What a client may read without a tool: the graph's schema and counts, its elements by pages, one memory."""
+"""MCP resources: the schema, statistics, pages of graph elements, and single memories."""
 
 from __future__ import annotations
 
@@ -19,17 +19,17 @@ from .replies import first_part, json_text, model_value, shortened
 from .schema import schema_lines
 
 ROOM: Final = MCP_REPLY_BYTES - 500
-"""Bytes for what a page holds; it also says where the next one is."""
+"""Bytes available for a page's content, leaving space for the link to the next page."""
 
 PAGE_ROWS: Final = 100
 
 
 async def read_resource(core: SessionCore, uri: str) -> str:
-    """The text of a resource.
+    """Return the text of a resource.
 
     Raises:
-        EntityNotFound: there is none at ``uri``.
-        MemoraDBError: an argument in it is of no use.
+        EntityNotFound: there is no resource at ``uri``.
+        MemoraDBError: a query parameter is invalid.
     """
     address = urlsplit(uri)
     given = dict(parse_qsl(address.query))
@@ -59,7 +59,7 @@ async def read_resource(core: SessionCore, uri: str) -> str:
 
 
 async def _page(core: SessionCore, name: str, reading: str, given: Mapping[str, str], start: int) -> str:
-    """A page of the values that a statement reads."""
+    """Return one page of the results of the statement ``reading``."""
 
     def present(result: StatementResult) -> str:
         found = [model_value(value) for value in result.values[0]]
@@ -81,7 +81,7 @@ def _colon(name: str | None) -> str:
 
 
 def _vectors(index: IndexDefinition) -> str:
-    """What reads the vectors of an index."""
+    """Return the statement that reads the vectors covered by an index."""
     pattern = "(e:{})" if index.element is Element.NODE else "()-[e:{}]->()"
     vector = f"e.{print_property_key(index.keys[0])}"
     of = pattern.format(print_map_key(index.labels[0]))
@@ -89,7 +89,7 @@ def _vectors(index: IndexDefinition) -> str:
 
 
 def text_page(lines: Sequence[str], start: int) -> str:
-    """Lines from ``start`` on, as many as a reply holds."""
+    """Return as many schema lines from ``start`` as fit in a reply, with a link to the rest."""
     size, end = 0, start
     while end < len(lines) and (size == 0 or size + len(lines[end].encode()) < ROOM):
         size += len(lines[end].encode()) + 1
@@ -120,7 +120,7 @@ def _index(index: IndexDefinition) -> dict[str, Any]:
 
 
 async def _memory(core: SessionCore, id: str, start: int) -> str:
-    """A memory's properties; of a long content the part from ``start`` on."""
+    """Return a memory's properties, with as much of its content from offset ``start`` as fits."""
 
     def present(result: StatementResult) -> str:
         if not result.row_count:

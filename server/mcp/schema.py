@@ -1,4 +1,4 @@
-"""The resource ``memoradb://schema``: what a model must know of a graph to write queries for it."""
+"""The resource ``memoradb://schema``, which describes the graph so that a model can write queries."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from memoradb.storage.view import Statistics
 from .replies import one_line
 
 ENDS_MAX: Final = 12
-"""Pairs of labels listed for one relationship type."""
+"""Maximum label pairs listed per relationship type."""
 
 
 def schema_lines(database: Database) -> Iterator[str]:
-    """Labels with their properties, relationship types with their ends, indexes. A name never ends a line."""
+    """Yield lines that describe the labels, relationship types and indexes. Line breaks in names are escaped."""
     view = database.snapshot()
     yield "# Nodes"
     properties: dict[str, list[str]] = {}
@@ -45,7 +45,7 @@ def schema_lines(database: Database) -> Iterator[str]:
 
 
 def _ends(statistics: Statistics, type: str, labels: list[str]) -> Iterator[tuple[str, str]]:
-    """Labels between which relationships of ``type`` lead."""
+    """Yield the (source, target) label pairs connected by relationships of ``type``."""
     sources = [label for label in labels if statistics.relationships_between(label, type, None)]
     targets = [label for label in labels if statistics.relationships_between(None, type, label)]
     for source in sources:

@@ -1,6 +1,6 @@
-"""MCP over a connected socket, a message a line as over standard input and output.
+"""MCP over a connected socket, with one message per line as in the stdio transport.
 
-The other side is a relay, whose first line says for whom it speaks: a ``Client``.
+The peer is a relay. Its first line holds the ``Client`` settings.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ if TYPE_CHECKING:
     from ..session import SessionCore
 
 PIECE_BYTES: Final = 1 << 16
-"""Read at once."""
+"""Bytes per socket read."""
 
 
 async def serve(core: SessionCore, connection: socket) -> None:
-    """Serve the client of a process that joined until it leaves."""
+    """Serve the MCP client of a joined process until it disconnects."""
 
     async def ready() -> SessionCore:
         return core
@@ -32,7 +32,7 @@ async def serve(core: SessionCore, connection: socket) -> None:
 
 
 async def converse(core: Callable[[], Awaitable[SessionCore]], connection: socket) -> None:
-    """Serve the client at the other end of a non-blocking socket until it leaves; then stop what it still waits for."""
+    """Serve a relay on a non-blocking socket until it disconnects, then cancel its pending requests."""
     lines = _Lines(connection)
     try:
         client = Client.of((await anext(lines)).encode())
@@ -47,7 +47,7 @@ async def converse(core: Callable[[], Awaitable[SessionCore]], connection: socke
 
 
 class _Lines:
-    """A socket as the pair of text files that the SDK serves."""
+    """Adapts a socket to the stdin and stdout interfaces that the SDK expects."""
 
     def __init__(self, connection: socket) -> None:
         self._connection = connection
@@ -63,7 +63,7 @@ class _Lines:
             seen = len(self._read)
             piece = await self._loop.sock_recv(self._connection, PIECE_BYTES)
             if not piece:
-                raise StopAsyncIteration  # half a line is no message
+                raise StopAsyncIteration  # discard an incomplete last line
             self._read += piece
         line = self._read[: end + 1].decode("utf-8", "replace")
         del self._read[: end + 1]
@@ -73,4 +73,4 @@ class _Lines:
         await self._loop.sock_sendall(self._connection, text.encode("utf-8", "replace"))
 
     async def flush(self) -> None:
-        """Nothing waits."""
+        """Do nothing, since writes are unbuffered."""

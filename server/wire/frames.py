@@ -25,7 +25,7 @@ HEADER_BYTES = _HEADER.size
 
 
 class FrameType(IntEnum):
-    """What a frame carries."""
+    """The type of message in a frame."""
 
     HELLO = 1
     WELCOME = 2
@@ -43,17 +43,17 @@ class FrameType(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Frame:
-    """One frame."""
+    """A message type and its encoded payload."""
 
     type: FrameType
     payload: bytes
 
 
 def encode_frame(frame: Frame) -> bytes:
-    """The frame's bytes.
+    """Serialise a frame with its header and checksum.
 
     Raises:
-        LimitError: the payload is longer than a frame may be.
+        LimitError: the payload exceeds ``FRAME_BYTES_MAX``.
     """
     if len(frame.payload) > FRAME_BYTES_MAX:
         raise LimitError(
@@ -67,16 +67,16 @@ def encode_frame(frame: Frame) -> bytes:
 
 
 class FrameDecoder:
-    """Collects bytes and gives the frames that are complete."""
+    """Splits a byte stream into frames."""
 
     def __init__(self) -> None:
         self._buffer = bytearray()
 
     def receive(self, data: bytes) -> list[Frame]:
-        """Frames completed by ``data``.
+        """Buffer ``data`` and return the frames it completes.
 
         Raises:
-            RemoteProtocolError: another version, an unknown type, a frame that is too long or damaged.
+            RemoteProtocolError: a frame has an unsupported version or type, is too long, or fails its checksum.
         """
         self._buffer += data
         frames = []
@@ -98,6 +98,6 @@ class FrameDecoder:
         return frames
 
     def end(self) -> None:
-        """The peer closed: RemoteProtocolError where a frame was cut off."""
+        """Signal the end of the stream. Raise ``RemoteProtocolError`` if a frame is incomplete."""
         if self._buffer:
             raise RemoteProtocolError("The connection ended inside a frame.")

@@ -1,4 +1,4 @@
-"""The wire protocol on the event loop: short, since everything it decides is in ``frames`` and ``messages``."""
+"""Serve wire connections on the event loop. The encoding is in ``frames`` and ``messages``."""
 
 from __future__ import annotations
 
@@ -51,16 +51,16 @@ from .messages import (
 )
 
 ROWS_A_FRAME: Final = 8_192
-"""Rows of one frame, unless they are too large for it."""
+"""Maximum rows per frame. Large rows are split over more frames."""
 
 ONE_WRITE_BYTES_MAX: Final = 64 << 10
-"""Answers up to here go out in one piece: one system call, one packet."""
+"""Responses of up to this many bytes are sent in a single write, to save system calls and packets."""
 
 PIPELINED_MAX: Final = 1_000
-"""Requests of one connection that may wait for their turn."""
+"""Maximum queued requests per connection."""
 
 TRANSACTIONS_MAX: Final = 16
-"""Transactions that one connection may have open."""
+"""Maximum open transactions per connection."""
 
 
 COMMITTED: Final = ("position", "transaction", "time", "principal", "tool", "reason", "changes")
@@ -72,7 +72,7 @@ _log = logging.getLogger("memoradb.wire")
 
 
 def row_frames(number: int, columns: list[list[Value]], start: int, stop: int) -> Iterator[bytes]:
-    """Rows ``start`` to ``stop`` of statement ``number`` as frames, halved until each fits."""
+    """Encode rows ``start`` to ``stop`` of request ``number``, halving the range until each frame fits."""
     part = [values[start:stop] for values in columns]
     try:
         frame = encode_frame(to_frame(Rows(number, stop - start, encode_columns(part))))
@@ -87,7 +87,7 @@ def row_frames(number: int, columns: list[list[Value]], start: int, stop: int) -
 
 
 def answer_frames(number: int, result: StatementResult) -> list[bytes]:
-    """A whole answer: rows, then what the statement did."""
+    """Encode a complete response: the rows, then the summary."""
     frames: list[bytes] = []
     for start in range(0, result.row_count if result.columns else 0, ROWS_A_FRAME):
         frames.extend(row_frames(number, result.values, start, min(result.row_count, start + ROWS_A_FRAME)))
@@ -96,7 +96,7 @@ def answer_frames(number: int, result: StatementResult) -> list[bytes]:
 
 
 async def serve(core: SessionCore, connection: socket) -> None:
-    """Serve the client at the other end of a connected socket until it leaves."""
+    """Serve the client on a connected socket until it disconnects."""
     loop = asyncio.get_running_loop()
     _, client = await loop.connect_accepted_socket(lambda: WireConnection(core, set()), connection)
     try:
@@ -107,7 +107,7 @@ async def serve(core: SessionCore, connection: socket) -> None:
 
 
 class WireConnection(asyncio.Protocol):
-    """One client. Its requests run one at a time and in order; CANCEL overtakes them."""
+    """One client connection. Requests run one at a time in order, except that CANCEL takes effect immediately."""
 
     def __init__(self, core: SessionCore, connections: set[WireConnection]) -> None:
         self._core = core
@@ -124,7 +124,7 @@ class WireConnection(asyncio.Protocol):
         self._transactions: dict[int, Transaction] = {}
         self._worker: asyncio.Task[None] | None = None
 
-    # --- the loop's calls
+    # --- asyncio callbacks
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast("asyncio.Transport", transport)
@@ -308,17 +308,17 @@ class WireConnection(asyncio.Protocol):
         self._write(encode_frame(to_frame(message)))
 
     def _refuse(self, error: MemoraDBError) -> None:
-        """Say why, and hang up."""
+        """Send a connection-level error and close the connection."""
         if self._transport is not None and not self._transport.is_closing():
             self._send(Failure(-1, error.to_dict()))
             self._transport.close()
 
     def close(self) -> None:
-        """Hang up when what was written has gone out."""
+        """Close the connection after flushing buffered data."""
         if self._transport is not None:
             self._transport.close()
 
     def abort(self) -> None:
-        """Hang up at once."""
+        """Close the connection immediately."""
         if self._transport is not None:
             self._transport.abort()

@@ -1,9 +1,9 @@
-"""Messages of the wire protocol, and values in MessagePack.
+"""Messages of the wire protocol, and the MessagePack encoding of values.
 
-Values that MessagePack has no type for are extensions: 1 node, 2 relationship, 3 path (MessagePack inside), 4 anything
-else, as ``core.serde`` writes it, 5 a map with a key that is no valid Unicode, as pairs. Rows travel by column:
-integers and floats without nulls as raw little-endian arrays, everything else as a list. The HTTP protocol sends the
-same values where a client asks for MessagePack.
+Types that MessagePack lacks are extensions: 1 is a node, 2 a relationship and 3 a path, each as nested MessagePack; 4
+is any other value in ``core.serde`` format; 5 is a map whose keys include invalid Unicode, as pairs. Rows are sent by
+column: integers and floats without nulls as little-endian arrays, everything else as lists. HTTP uses the same encoding
+when a client requests MessagePack.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ from .frames import Frame, FrameType
 
 
 class Hello(msgspec.Struct, tag=True):
-    """Client to server, first."""
+    """The client's first message, which carries its token."""
 
     token: str | None = None
     agent: str = ""
 
 
 class Welcome(msgspec.Struct, tag=True):
-    """The server's answer."""
+    """The server's response to ``Hello``."""
 
     server: str
 
@@ -44,12 +44,12 @@ class Run(msgspec.Struct, tag=True):
     read_only: bool = False
     transaction: int | None = None
     origin: Origin | None = None
-    """Who asks, and why; ``request`` lets ``Outcome`` find the statement where its answer got lost."""
+    """The principal and reason. Its ``request`` id lets ``Outcome`` find the statement if the response is lost."""
     as_of: Any = None
 
 
 class Begin(msgspec.Struct, tag=True):
-    """Open transaction ``id``, to be named by ``Run``; answered by ``Done``. It ends with the connection at last."""
+    """Begin transaction ``id`` for use in ``Run``; answered by ``Done``. Disconnecting rolls it back."""
 
     id: int
     isolation: str = "serializable"
@@ -57,7 +57,7 @@ class Begin(msgspec.Struct, tag=True):
 
 
 class Commit(msgspec.Struct, tag=True):
-    """Make transaction ``transaction`` durable and visible; answered by ``Done`` or ``Failure``; over either way."""
+    """Commit a transaction; answered by ``Done`` or ``Failure``. The transaction ends either way."""
 
     id: int
     transaction: int
@@ -65,17 +65,17 @@ class Commit(msgspec.Struct, tag=True):
 
 
 class Rollback(msgspec.Struct, tag=True):
-    """Forget transaction ``transaction``; answered by ``Done``."""
+    """Roll back a transaction; answered by ``Done``."""
 
     id: int
     transaction: int
 
 
 class Outcome(msgspec.Struct, tag=True):
-    """Ask what became of a statement or commit that was sent with this ``Origin.request``, at that time or later.
+    """Ask whether the request with this ``Origin.request`` id committed at or after ``since_us``.
 
-    Answered by ``Done``, whose summary is empty where it never happened, and else has ``position``, ``transaction`` and
-    ``answer``: what it answered, as HTTP has it in MessagePack, or nil where that was too long to be kept.
+    Answered by ``Done``. The summary is empty if it did not commit. Otherwise it holds ``position``, ``transaction``
+    and ``answer``: the result in HTTP's MessagePack format, unless it was too large to store.
     """
 
     id: int
@@ -84,9 +84,9 @@ class Outcome(msgspec.Struct, tag=True):
 
 
 class Changes(msgspec.Struct, tag=True):
-    """Ask what transactions after a position did; answered by a row for each, and ``Done`` with the next position.
+    """Request up to ``limit`` transactions after a log position, waiting up to ``wait_ms`` if there are none.
 
-    Where there is none it waits for one, for ``wait_ms`` at most. ``limit`` is the most transactions to answer.
+    Answered by one row per transaction, then ``Done`` with the next position.
     """
 
     id: int
@@ -96,7 +96,7 @@ class Changes(msgspec.Struct, tag=True):
 
 
 class Rows(msgspec.Struct, tag=True):
-    """Some rows of statement ``id``: encoded columns."""
+    """A batch of result rows for request ``id``, as encoded columns."""
 
     id: int
     count: int
@@ -112,7 +112,7 @@ class Done(msgspec.Struct, tag=True):
 
 
 class Failure(msgspec.Struct, tag=True):
-    """A statement, or (id -1) the connection, failed."""
+    """Reports that request ``id`` failed, or the whole connection if ``id`` is -1."""
 
     id: int
     error: dict[str, Any]
@@ -148,15 +148,15 @@ _PLAIN = frozenset((type(None), bool, int, float, str, bytes))
 
 
 def to_wire(value: Value, *, any_text: bool = False) -> Any:
-    """A value as MessagePack with extensions can hold it.
+    """Convert a value to MessagePack types and extensions.
 
     Args:
-        value: any value that is handed out or taken as a parameter.
-        any_text: also take strings with half of a surrogate pair, which are no UTF-8; asked for only after a first try
-            failed on one, since every string must be looked at.
+        value: a result or parameter value.
+        any_text: also handle strings with lone surrogates, which UTF-8 cannot encode. This checks every string, so
+            callers set it only after a first attempt has failed.
 
     Raises:
-        TypeMismatch: no value of the language.
+        TypeMismatch: the value has no MemQL type.
     """
     kind = type(value)
     if kind is str and any_text and not _is_unicode(value):
@@ -215,11 +215,11 @@ _message_decoders: dict[type, Any] = {c: msgspec.msgpack.Decoder(c, ext_hook=_de
 
 
 def to_frame(message: Message) -> Frame:
-    """A message as a frame."""
+    """Encode a message as a frame."""
     try:
         payload = _encoder.encode(message)
     except UnicodeEncodeError:
-        # Names and messages are for people: half a surrogate pair in them becomes a question mark.
+        # Names and error messages are only displayed, so lone surrogates in them may become question marks.
         payload = _encoder.encode(_legible(msgspec.to_builtins(message, builtin_types=(bytes, msgspec.msgpack.Ext))))
     return Frame(_TYPES[type(message)], payload)
 
@@ -235,7 +235,7 @@ def _legible(value: Any) -> Any:
 
 
 def from_frame(frame: Frame) -> Message:
-    """The message in a frame; RemoteProtocolError where it is none."""
+    """Decode the message in a frame, or raise ``RemoteProtocolError``."""
     try:
         return _message_decoders[_CLASSES[frame.type]].decode(frame.payload)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
@@ -243,7 +243,7 @@ def from_frame(frame: Frame) -> Message:
 
 
 def encode_column(values: list[Value]) -> Any:
-    """A column for a ``Rows`` message."""
+    """Encode a column for a ``Rows`` message."""
     kinds = set(map(type, values))
     if kinds == {int}:
         return ["i", struct.pack(f"<{len(values)}q", *values)]
@@ -254,7 +254,7 @@ def encode_column(values: list[Value]) -> Any:
 
 
 def encode_columns(columns: list[list[Value]]) -> list[Any]:
-    """Columns for a ``Rows`` message, whatever their strings hold."""
+    """Encode the columns of a ``Rows`` message, including strings with lone surrogates."""
     try:
         return [encode_column(values) for values in columns]
     except UnicodeEncodeError:
@@ -262,7 +262,7 @@ def encode_columns(columns: list[list[Value]]) -> list[Any]:
 
 
 def decode_column(column: Any, count: int) -> list[Value]:
-    """The inverse of ``encode_column``."""
+    """Decode a column of ``count`` values written by ``encode_column``."""
     try:
         form, data = column
         if form == "v":
@@ -277,12 +277,12 @@ def decode_column(column: Any, count: int) -> list[Value]:
 
 
 def encode_value(value: Any) -> bytes:
-    """Any tree of plain values and extensions as MessagePack."""
+    """Serialise plain values and extensions as MessagePack."""
     return _encoder.encode(value)
 
 
 def decode_value(data: bytes) -> Any:
-    """The inverse of ``encode_value``; RemoteProtocolError for anything else."""
+    """Decode the output of ``encode_value``, or raise ``RemoteProtocolError``."""
     try:
         return _decoder.decode(data)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
