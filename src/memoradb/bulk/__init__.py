@@ -1,7 +1,13 @@
-"""Graphs in and out of files.
+"""Bulk import and export. Start with ``imports`` and ``exports``, which hold the public ``Database`` methods.
 
-In: ``loader`` takes columns and the tables of ``parquet`` and ``arrow``; ``graph_import`` takes whole graphs, from the
-sources in ``csv``, ``table_source``, ``jsonl`` and ``graphml``. Out: ``graph_export`` reads a view in batches, which
-``csv_export``, ``table_export``, ``jsonl_export`` and ``graphml_export`` write. ``header`` and ``text_values`` are the
-conventions that both directions share. ``imports`` and ``exports`` are the methods that a database has for it.
+Imports work in *parts*: columnar batches of rows, each committed as one transaction.
+
+- Single tables: ``loader`` loads Python ``columns`` or ``tables`` (``parquet``, ``arrow``), and resolves endpoints with
+  ``keys``.
+- Whole graphs: ``graph_import`` loads the parts (``rows``) produced by ``csv``, ``table_source``, ``jsonl`` or
+  ``graphml``. ``ids`` maps external ids to nodes, ``storable`` and ``bad_rows`` handle invalid rows, and ``identity``
+  fingerprints files for resuming.
+- Parsing: ``blocks`` reads text files, ``csv_arrow`` and ``records`` parse CSV, and ``assembly`` builds the parts.
+- Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules.
+- Conventions for both directions: ``header``, ``text_values``, ``typed_json`` and ``file_groups``.
 """

@@ -1,4 +1,4 @@
-"""Arrow tables in memory, and Arrow IPC files and streams; Feather (version 2) is the same as an IPC file."""
+"""Read in-memory Arrow tables and Arrow IPC files or streams. Feather version 2 is the IPC file format."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _FILE_MAGIC: Final = b"ARROW1"
 
 
 class ArrowParts(TableParts):
-    """A table, record batch or reader of the caller's, or the IPC file or stream at a path."""
+    """Reads an Arrow table, record batch or reader, or the IPC file or stream at a path."""
 
     def __init__(self, origin: Any) -> None:
         arrow = require_pyarrow("Reading Arrow")
@@ -61,7 +61,7 @@ class ArrowParts(TableParts):
         return reader
 
     def _batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
-        """The file's batches cut and joined to equal parts: where a part ends does not depend on who wrote it."""
+        """Rechunk the input into equal batches, so that part boundaries do not depend on how it was written."""
         import pyarrow
 
         waiting: list[Any] = []

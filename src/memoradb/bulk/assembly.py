@@ -1,4 +1,4 @@
-"""From the columns of a file to nodes or relationships, by what its header says of each."""
+"""Assemble a file's columns into node or relationship rows according to its header."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from .ids import Keys
 from .rows import Choice, Describe, NodeRows, RelationshipRows, without
 
 Choices = Mapping[int, tuple[Sequence[tuple[str, ...]], IntArray]]
-"""By column number: the labels (the type) that occur, and which each row has; empty where it has none."""
+"""By column number: the distinct label sets or types, and each row's code. An empty tuple means none."""
 
 INTEGER_IDS = frozenset(("integer", "int", "long"))
 
 
 class Assembly:
-    """Makes rows of one group of files."""
+    """Builds the parts for one group of files."""
 
     def __init__(
         self,
@@ -28,14 +28,14 @@ class Assembly:
         id_type: str = "string",
         id_property: str | None = None,
     ) -> None:
-        """For a group of files.
+        """Prepare for files with the given header.
 
         Args:
-            fields: the columns.
-            names: labels, or the type, that all rows have.
-            relationships: else they are nodes.
-            id_type: of ids that are kept, ``string`` or ``integer``, unless their column says it.
-            id_property: keep ids as this property where their column has no name.
+            fields: the parsed header.
+            names: the labels or the type common to all rows.
+            relationships: whether the rows are relationships rather than nodes.
+            id_type: ``string`` or ``integer``, for ids stored as properties. The id column's own option overrides it.
+            id_property: the property in which to store ids if their column is unnamed.
         """
         self._fields = fields
         self._names = names
@@ -54,7 +54,7 @@ class Assembly:
         bytes: int,
         bad: list[BadRow],
     ) -> NodeRows | RelationshipRows:
-        """One part, from its columns by number."""
+        """Build one part from columns keyed by their position in the header."""
         properties: dict[str, Column] = {}
         for i, column in columns.items():
             name = self._fields[i].name
@@ -89,7 +89,7 @@ class Assembly:
 
 
 def with_ids(rows: NodeRows, name: str, integers: bool) -> NodeRows:
-    """The rows with what files call them as a property; where that should be integers, the others are bad."""
+    """Add the external ids as property ``name``. With ``integers``, reject rows whose id is not an integer."""
     keys = rows.keys
     assert keys is not None
     if not integers:
@@ -105,7 +105,7 @@ def with_ids(rows: NodeRows, name: str, integers: bool) -> NodeRows:
 
 
 def merged(first: Column, second: Column) -> Column:
-    """One property from two columns of different types: each row has its value in one of them."""
+    """Coalesce two differently typed columns of the same property."""
     if first.nulls() is None:
         return first
     pairs = zip(first.values(), second.values(), strict=True)

@@ -1,4 +1,4 @@
-"""Rows that an import leaves out: counted, written to a file, and in the end too many."""
+"""Count and report the rows that an import skips, and abort when there are too many."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from memoradb.core.errors import ConfigurationError, TooManyBadRows
 
 _HEADER: Final = "file,line,reason,row\n"
 _REASON_MAX: Final = 500
-"""Characters of a reason."""
+"""Maximum characters of a reported reason."""
 _ROW_MAX: Final = 10_000
-"""Characters of a row that the file of bad rows keeps."""
+"""Maximum characters of a row copied to the report."""
 
 
 @dataclass(frozen=True, slots=True)
 class BadRow:
-    """One row that cannot be loaded. ``line`` counts from 1; a table's rows count from 1, too."""
+    """A row that cannot be loaded. ``line`` is the one-based line number, or row number in a table."""
 
     file: str
     line: int
@@ -27,7 +27,7 @@ class BadRow:
 
     @property
     def short_reason(self) -> str:
-        """The reason, of which a value may be a part that is as long as the record."""
+        """The reason, truncated because it may quote a very long value."""
         return self.reason if len(self.reason) <= _REASON_MAX else f"{self.reason[:_REASON_MAX]} ..."
 
     def __str__(self) -> str:
@@ -35,17 +35,17 @@ class BadRow:
 
 
 class BadRows:
-    """Takes what an import leaves out.
+    """Collects skipped rows and writes them to a CSV report.
 
-    The file is CSV. It is on disk before the part of which the rows were is committed, so that nothing is left out
-    unseen; what an interrupted import wrote beyond its last commit is cut off when it goes on.
+    The report is synced before the corresponding part commits, so no row is skipped silently. Resuming an import
+    truncates the report to its size at the last commit.
     """
 
     def __init__(self, path: str | os.PathLike[str] | None, tolerance: int, inputs: Sequence[str] = ()) -> None:
-        """Where rows are written, how many may be, and the files that are read.
+        """Set the report's path and the number of rows that may be skipped.
 
         Raises:
-            ConfigurationError: a negative number, or a path that is one of the inputs.
+            ConfigurationError: ``tolerance`` is negative, or ``path`` is one of the ``inputs``.
         """
         if tolerance < 0:
             raise ConfigurationError(f"The number of bad rows to tolerate is not negative, as {tolerance} is.")
@@ -57,10 +57,10 @@ class BadRows:
         self._file: IO[bytes] | None = None
         self.count = 0
         self.size = 0
-        """Bytes of the file so far."""
+        """Current size of the report in bytes."""
 
     def begin(self, count: int = 0, size: int = 0) -> None:
-        """Start a file, or go on after so many rows and bytes of one.
+        """Start a new report, or resume one after ``count`` rows and ``size`` bytes.
 
         Raises:
             ConfigurationError: the file cannot be written.
@@ -80,10 +80,10 @@ class BadRows:
             raise ConfigurationError(f"The file for bad rows, {self._path}, cannot be written: {error}.") from error
 
     def take(self, rows: Sequence[BadRow]) -> None:
-        """Leave rows out.
+        """Record skipped rows.
 
         Raises:
-            TooManyBadRows: beyond the tolerance; the file has them all the same.
+            TooManyBadRows: the tolerance is exceeded. The rows are still written to the report.
         """
         if not rows:
             return
@@ -96,7 +96,7 @@ class BadRows:
             self._file.flush()
             os.fsync(self._file.fileno())
         if self.count > self._tolerance:
-            # An earlier attempt may have had more tolerance: then all of these are too many.
+            # If an earlier attempt had a higher tolerance, even the first of these rows exceeds it.
             row = rows[-min(len(rows), self.count - self._tolerance)]
             allowed = f" Only {self._tolerance:,} bad rows are tolerated." if self._tolerance else ""
             raise TooManyBadRows(

@@ -1,4 +1,4 @@
-"""Large text files as blocks of whole lines or records, plain or compressed with gzip."""
+"""Read plain or gzipped text files in blocks of complete records."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError
 
 BLOCK_BYTES = 16 << 20
-"""Text taken at a time; each block is one transaction, so an import that resumes needs the same."""
+"""Bytes read per block. Each block is one transaction, so a resumed import must use the same size."""
 
 _GZIP_MAGIC: Final = b"\x1f\x8b"
 _BOM: Final = codecs.BOM_UTF8
@@ -22,31 +22,31 @@ _BOM: Final = codecs.BOM_UTF8
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """Whole records: UTF-8 as far as the file is good."""
+    """A run of complete records, as UTF-8 that has not been validated yet."""
 
     file: str
     data: bytes
     line: int
-    """Of the first record, from 1."""
+    """One-based line number of the first record."""
     bytes: int
-    """How far the file was read for it since the block before: for the share done."""
+    """File bytes consumed since the previous block, for progress reporting."""
 
 
 Cut = Callable[[bytes], int]
-"""Where the last whole record of some bytes ends; 0 where there is no whole one."""
+"""Returns the offset after the last complete record in a buffer, or 0 if there is none."""
 
 
 def after_last_line(data: bytes) -> int:
-    """The cut for records that are lines."""
+    """Return the offset after the last newline; the ``Cut`` for one record per line."""
     return data.rfind(b"\n") + 1
 
 
 def read_blocks(path: str, cut: Cut = after_last_line, encoding: str = "utf-8") -> Iterator[Block]:
-    """The blocks of a file.
+    """Yield the blocks of a file.
 
     Raises:
-        ArgumentError: no such file, not readable, damaged, or not in the encoding.
-        LimitError: a record of more than ``IMPORT_RECORD_BYTES_MAX`` bytes.
+        ArgumentError: the file is missing, unreadable, damaged or not in ``encoding``.
+        LimitError: a record exceeds ``IMPORT_RECORD_BYTES_MAX``.
     """
     with open_file(path) as raw:
         packed = raw.read(2) == _GZIP_MAGIC
@@ -81,14 +81,14 @@ def read_blocks(path: str, cut: Cut = after_last_line, encoding: str = "utf-8") 
 
 
 def _decoder(path: str, encoding: str) -> Callable[[bytes, bool], bytes]:
-    """What makes UTF-8 of the file's bytes, in pieces."""
+    """Return an incremental transcoder from ``encoding`` to UTF-8."""
     try:
-        "".encode(encoding)  # fails for Base64 and its like, too: codecs, but none of text
+        "".encode(encoding)  # also rejects non-text codecs such as Base64
         info = codecs.lookup(encoding)
     except (LookupError, ValueError):
         raise ArgumentError(f"There is no character encoding {encoding!r}.") from None
     if info.name == "utf-8":
-        return lambda data, final: data  # checked where the text is taken apart, row by row
+        return lambda data, final: data  # validated later, row by row
     decoder = info.incrementaldecoder()
 
     def decode(data: bytes, final: bool) -> bytes:
@@ -101,7 +101,7 @@ def _decoder(path: str, encoding: str) -> Callable[[bytes, bool], bytes]:
 
 
 def open_file(path: str) -> IO[bytes]:
-    """A file to be read; ArgumentError where there is none, or it cannot be."""
+    """Open a file for binary reading, or raise ``ArgumentError``."""
     try:
         return open(path, "rb")
     except FileNotFoundError:
@@ -111,7 +111,7 @@ def open_file(path: str) -> IO[bytes]:
 
 
 def size_of(path: str) -> int:
-    """A file's size; ArgumentError where there is no such file."""
+    """Return a file's size in bytes, or raise ``ArgumentError``."""
     try:
         return os.path.getsize(path)
     except OSError as error:

@@ -1,4 +1,4 @@
-"""Python sequences as columns, and the checks that every load begins with."""
+"""Convert Python sequences to columns, and validate the arguments of a load."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ Columns = Mapping[str, Column]
 
 
 def as_column(values: Sequence[Value], name: str) -> Column:
-    """A list or a numpy array as a column; ``name`` is for errors.
+    """Convert a list or NumPy array to a column. ``name`` is used in error messages.
 
     Raises:
-        TypeMismatch: a Python object that is no value.
+        TypeMismatch: an item has no MemQL type.
     """
     if isinstance(values, np.ndarray) and values.ndim == 1:
         if values.dtype.kind == "i":
@@ -32,7 +32,7 @@ def as_column(values: Sequence[Value], name: str) -> Column:
 
 
 def as_ids(ids: Sequence[int], which: str) -> IntArray:
-    """Ids of nodes as an array; TypeMismatch where they are no integers."""
+    """Convert node ids to an array. Raise ``TypeMismatch`` unless they are integers."""
     array = np.asarray(ids)
     if array.ndim != 1 or (len(array) and array.dtype.kind not in "iu"):
         raise TypeMismatch(f"The {which} ids are integers, one for each relationship.")
@@ -40,7 +40,7 @@ def as_ids(ids: Sequence[int], which: str) -> IntArray:
 
 
 def common_length(columns: Mapping[str, Sequence[Value]]) -> int:
-    """The length that all columns have; ArgumentError where they differ."""
+    """Return the length of the columns. Raise ``ArgumentError`` if their lengths differ."""
     lengths = {len(values) for values in columns.values()}
     if len(lengths) > 1:
         shown = ", ".join(f"`{name}` {len(values)}" for name, values in columns.items())
@@ -49,11 +49,11 @@ def common_length(columns: Mapping[str, Sequence[Value]]) -> int:
 
 
 def check_name(name: object, what: str) -> None:
-    """ArgumentError unless ``name`` can be a label or a type."""
+    """Raise ``ArgumentError`` unless ``name`` is a valid label or relationship type."""
     if not isinstance(name, str) or not name:
         raise ArgumentError(f"{what} is a string that is not empty, not {name!r}.")
 
 
 def named(names: Iterable[str] | Mapping[str, Any]) -> str:
-    """Names for a message."""
+    """Format a list of names for an error message."""
     return ", ".join(f"`{n}`" for n in names) or "none"

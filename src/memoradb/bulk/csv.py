@@ -1,8 +1,8 @@
-"""CSV files as parts of a graph: the columns of a block at once, by pyarrow where it is installed.
+"""Read CSV files as an import source, one part per block of records.
 
-A file is read in blocks of whole records, each a part. A block that pyarrow reads as RFC 4180 says, and whose values
-are all of their types, costs no Python object for a number and no call for a row. Every other one goes through
-``records``, which finds the same where there is nothing to object to, and else the line and column of what is bad.
+If pyarrow is installed, it parses blocks that follow RFC 4180 and contain only valid values, without per-row Python
+calls. All other blocks go through ``records``, which gives the same result for valid input and reports the line and
+column of each error.
 """
 
 from __future__ import annotations
@@ -36,9 +36,9 @@ ID_TYPES: Final = ("string", "integer")
 
 @dataclass(frozen=True, slots=True)
 class CsvOptions:
-    """How the files are written, and what is made of ids.
+    """The CSV dialect and the handling of ids.
 
-    ``id_type`` is that of ids kept as properties: ``string``, or ``integer`` (an id that is none is bad).
+    ``id_type`` applies to ids stored as properties: ``string``, or ``integer``, which rejects rows with other ids.
     """
 
     delimiter: str = ","
@@ -48,7 +48,7 @@ class CsvOptions:
     encoding: str = "utf-8"
     id_type: str = "string"
     id_property: str | None = None
-    """Keep the ids of nodes whose column has no name as this property."""
+    """The property in which to store node ids if their column is unnamed."""
 
     def __post_init__(self) -> None:
         marks = {"delimiter": self.delimiter, "quote": self.quote, "array_delimiter": self.array_delimiter}
@@ -64,15 +64,15 @@ class CsvOptions:
 
     @property
     def dialect(self) -> Dialect:
-        """What takes records apart."""
+        """The options that the record parser needs."""
         return Dialect(self.delimiter, self.quote, self.multiline)
 
 
 @dataclass(frozen=True)
 class CsvGroup:
-    """Files with the same columns: the first line of the first one names them.
+    """Files that share one header, which is the first line of the first file.
 
-    ``names`` are the labels or the type that all rows have, beside those that columns give.
+    ``names`` holds the labels or type common to all rows, in addition to those given in columns.
     """
 
     files: Sequence[str]
@@ -82,7 +82,7 @@ class CsvGroup:
 
     @cached_property
     def _header(self) -> tuple[list[str | None], str]:
-        """The column names, and the line that holds them."""
+        """The column names and the raw header line."""
         for block in read_blocks(self.files[0], self._cut, self.options.encoding):
             text = _decoded(block)
             for record in records(text, self.options.dialect):
@@ -93,7 +93,7 @@ class CsvGroup:
 
     @cached_property
     def fields(self) -> list[Field]:
-        """The columns."""
+        """The parsed header."""
         fields = parse_header(self._header[0], f"{self.files[0]}:1", self.relationships)
         if self.relationships and not self.names and not any(f.role is Role.TYPE for f in fields):
             raise ArgumentError(
@@ -106,7 +106,7 @@ class CsvGroup:
         return after_last_record(data, self.options.dialect)
 
     def blocks(self) -> Iterator[Block]:
-        """The data of all files, without headers: that of the first, and any repetition of it in the others."""
+        """Yield the blocks of all files, skipping the header and any copy of it at the start of a later file."""
         header = self._header[1]
         for number, path in enumerate(self.files):
             for block in read_blocks(path, self._cut, self.options.encoding):
@@ -115,7 +115,7 @@ class CsvGroup:
                 yield block
 
     def parts(self) -> Iterator[NodeRows | RelationshipRows]:
-        """The rows, block by block."""
+        """Yield one part per block."""
         reader = _BlockReader(self)
         for block in self.blocks():
             yield reader.part(block)
@@ -135,7 +135,7 @@ def _without_header(block: Block, header: str, dialect: Dialect, always: bool) -
 
 
 class _BlockReader:
-    """Makes parts of a group's blocks."""
+    """Parses the blocks of a group into parts."""
 
     def __init__(self, group: CsvGroup) -> None:
         self._group = group
@@ -151,7 +151,7 @@ class _BlockReader:
         self._arrow = arrow_blocks(self._fields, self._dialect, options.array_delimiter)
 
     def part(self, block: Block) -> NodeRows | RelationshipRows:
-        """The rows of one block."""
+        """Parse one block, with pyarrow if possible."""
         if self._arrow is not None and is_plain(block.data, self._dialect):
             found = self._arrow.columns(block.data)
             if found is not None:
@@ -161,14 +161,14 @@ class _BlockReader:
         return self._exactly(block)
 
     def _named(self, column: int, options: Sequence[str | None]) -> list[tuple[str, ...]]:
-        """The labels, or the type, that each text of a column means."""
+        """Parse each distinct value of a ``:LABEL`` or ``:TYPE`` column into a tuple of names."""
         if self._fields[column].role is Role.TYPE:
             return [(option,) if option else () for option in options]
         split = self._options.array_delimiter
         return [tuple(filter(None, option.split(split))) if option else () for option in options]
 
     def _exactly(self, block: Block) -> NodeRows | RelationshipRows:
-        """Record by record, with all that is wrong."""
+        """Parse a block record by record, collecting every bad row."""
         fields, width = self._fields, len(self._fields)
         table: list[list[Value]] = [[] for _ in fields]
         kept: list[Record] = []
@@ -214,7 +214,7 @@ class _BlockReader:
 
 
 def arrow_blocks(fields: Sequence[Field], dialect: Dialect, array_delimiter: str) -> ArrowBlocks | None:
-    """The fast reader of blocks; None where pyarrow is not installed."""
+    """Return the fast block reader, or None if pyarrow is not installed."""
     try:
         from .csv_arrow import ArrowBlocks
     except ImportError:
@@ -237,7 +237,7 @@ def _is_utf8(data: bytes) -> bool:
 
 
 class _Lines:
-    """Where the rows of a block stand: worked out when somebody asks, which is when one of them is bad."""
+    """Maps a block's rows to their lines. It re-parses the block lazily, when the first bad row is reported."""
 
     def __init__(self, block: Block, dialect: Dialect) -> None:
         self._block = block
@@ -252,7 +252,7 @@ class _Lines:
 
 
 class CsvSource:
-    """Groups of files."""
+    """The import ``Source`` for groups of CSV files."""
 
     what = "CSV"
 
@@ -262,7 +262,7 @@ class CsvSource:
         self.files = [file for group in (*nodes, *relationships) for file in group.files]
         self.bytes = sum(map(size_of, self.files))
         for group in (*nodes, *relationships):
-            _ = group.fields  # what is wrong with a header is said before anything is loaded
+            _ = group.fields  # validate all headers before loading anything
 
     def identity(self) -> list[object]:
         parts = [

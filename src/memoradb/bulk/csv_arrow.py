@@ -1,4 +1,4 @@
-"""A block of CSV through pyarrow's reader: whole columns, or None where anything in it is unusual."""
+"""The fast path for CSV: parse a block with pyarrow, and give up if anything in it is unusual."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from .records import Dialect
 from .text_values import INTEGER_BITS, Parser, default_zone
 
 compute: Any = pyarrow.compute
-"""Its functions are made when it is imported; no type checker knows them."""
+"""Typed as ``Any`` because its functions are generated at import time."""
 
 _TYPES: Final[dict[str, pyarrow.DataType]] = {
     "byte": pyarrow.int8(),
@@ -33,15 +33,15 @@ _TYPES: Final[dict[str, pyarrow.DataType]] = {
     "date": pyarrow.date32(),
     "localdatetime": pyarrow.timestamp("ns"),
 }
-"""Types whose text Arrow reads itself: less than ours do, and that the same way."""
+"""Types that Arrow parses itself. It accepts a subset of what our parsers accept, with equal results."""
 _ITEMS: Final = frozenset(("byte", "short", "int", "long", "float", "double"))
-"""Types of which lists are read by Arrow."""
+"""Item types of the lists that Arrow parses."""
 
 Found = tuple[dict[int, Column], dict[int, Keys], dict[int, tuple[list[str | None], IntArray]], int]
 
 
 class ArrowBlocks:
-    """Reads blocks with the columns of one group of files."""
+    """Parses the blocks of one group of files with pyarrow."""
 
     def __init__(self, fields: Sequence[Field], dialect: Dialect, array_delimiter: str) -> None:
         self._fields = fields
@@ -78,11 +78,11 @@ class ArrowBlocks:
         return "skip"
 
     def columns(self, data: bytes) -> Found | None:
-        """By column number: properties, ids, the options of labels or types with their codes; and the rows."""
+        """Return properties, ids and encoded labels or types by column number, and the row count; None to fall back."""
         if not data.strip():
             return None
         if not data.endswith(b"\n"):
-            data += b"\n"  # else pyarrow takes an empty last field for a quoted one if that before it is quoted
+            data += b"\n"  # otherwise pyarrow treats an empty last field after a quoted one as quoted
         self._skipped = False
         read = arrow_csv.ReadOptions(column_names=self._names, block_size=max(len(data) + 1, 1 << 12))
         try:
@@ -146,7 +146,7 @@ def _choice(array: Any) -> tuple[list[str | None], IntArray]:
 
 
 def _utc_moments(array: Any) -> Any:
-    """Moments that all end in ``Z``, as timestamps; None where some do not, or Arrow cannot hold them."""
+    """Cast datetime strings to UTC timestamps. Return None unless all end in ``Z`` and fit Arrow's type."""
     if not compute.all(compute.ends_with(array, "Z")).as_py():
         return None
     try:
@@ -156,12 +156,12 @@ def _utc_moments(array: Any) -> Any:
 
 
 def _may_be_wrapped(integers: Any, data: bytes) -> bool:
-    """Whether some may come of hexadecimal digits beyond their type, of which Arrow makes negative numbers."""
+    """Return whether Arrow may have wrapped an overflowing hexadecimal literal to a negative number."""
     return bool(compute.any(compute.less(integers, 0)).as_py()) and (b"0x" in data or b"0X" in data)
 
 
 def _parsed(array: Any, parser: Parser) -> Column | None:
-    """Value by value, where Arrow has no such type; None where one is bad."""
+    """Parse a column value by value, for types that Arrow lacks. Return None if any value is invalid."""
     try:
         return ListColumn([None if text is None else parser(text) for text in array.to_pylist()])
     except (MemoraDBError, ValueError):

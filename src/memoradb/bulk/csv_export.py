@@ -1,8 +1,8 @@
-"""The graph as CSV files with the headers of Neo4j's import tool.
+"""Export a graph as CSV files with the headers of Neo4j's import tool.
 
-A file for each combination of labels and for each type. Every column says its type; where values of one property are of
-several types it has several columns. Strings are always quoted, so that an empty one is told from a missing one. What
-no type of Neo4j holds exactly has a column of type ``json``.
+There is one file per label combination and per relationship type. Every column declares its type, so a property with
+mixed types gets several columns. Strings are always quoted to distinguish empty from missing. Values that no Neo4j type
+represents exactly go in a ``json`` column.
 """
 
 from __future__ import annotations
@@ -20,17 +20,17 @@ from .text_values import float_text, written
 
 
 class CsvExport:
-    """Writes one selection."""
+    """Writes a selection as CSV files."""
 
     def __init__(self, selection: Selection, report: Report) -> None:
         self._selection = selection
         self._progress = Progress(selection, report, passes=2)
 
     def write(self, directory: str | os.PathLike[str]) -> Exported:
-        """All files into an empty directory.
+        """Write all files into an empty directory.
 
         Raises:
-            ArgumentError: the directory is not empty, or something that UTF-8 or this form cannot hold.
+            ArgumentError: the directory is not empty, or a string or label cannot be represented.
         """
         return write_groups(self._selection, directory, ".csv", self._write)
 
@@ -74,7 +74,7 @@ def _quoted(text: str) -> str:
 
 
 def _types(column: Column) -> set[tuple[str, bool]]:
-    """The types of a column's values."""
+    """Return the (header type, is list) pairs that occur in a column."""
     if isinstance(column, TypedColumn):
         return {(COLUMN_TYPES[column.kind], False)}
     if isinstance(column, StringColumn):
@@ -83,7 +83,7 @@ def _types(column: Column) -> set[tuple[str, bool]]:
 
 
 def _cells(batch: Batch, slots: list[Slot], count: int) -> list[list[str]]:
-    """The texts of each column, empty where a row has nothing in it."""
+    """Format the cells of each output column, leaving missing values empty."""
     empty = [""] * count
     out: list[list[str]] = []
     texts: dict[str, list[tuple[str, bool, str] | None]] = {}

@@ -1,4 +1,4 @@
-"""The methods ``export_*`` of a database. What they need is imported when they are called."""
+"""The ``export_*`` methods of ``Database``. Each imports its implementation lazily."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ Report: TypeAlias = "Callable[[str, float], None] | None"
 
 
 class Exports:
-    """Graphs out of a database into files. ``Database`` is one."""
+    """Mixin that provides the export methods of ``Database``."""
 
     storage: Engine
 
@@ -46,20 +46,20 @@ class Exports:
         transaction: int | None = None,
         progress: Report = None,
     ) -> Exported:
-        """Write the graph as CSV files that ``import_csv`` and Neo4j's import tool read.
+        """Write the graph as CSV files that ``import_csv`` and Neo4j's import tool can read.
 
         Args:
-            directory: made where there is none; must be empty. It gets a file ``nodes-LABELS.csv`` for each
-                combination of labels and ``relationships-TYPE.csv`` for each type.
-            query: write only the nodes, relationships and paths that it returns, and the ends of the relationships.
-            parameters: of the query.
-            transaction: write the graph as of the end of this transaction.
-            progress: called with what is written and the share done.
+            directory: an empty or new directory. It receives ``nodes-LABELS.csv`` for each label combination and
+                ``relationships-TYPE.csv`` for each type.
+            query: export only the nodes, relationships and paths it returns, plus the relationships' endpoints.
+            parameters: the query's parameters.
+            transaction: export the graph as of the end of this transaction.
+            progress: called with the current phase and the fraction complete.
 
         Raises:
-            ArgumentError: the directory is not empty or cannot be made, or text that UTF-8 cannot hold.
-            ForeignDirectory: it lies in the database's own.
-            HistoryUnavailable: the transaction is no longer kept.
+            ArgumentError: the directory is not empty or cannot be created, or a string is not valid Unicode.
+            ForeignDirectory: the directory is inside the database directory.
+            HistoryUnavailable: the transaction is no longer retained.
 
         >>> import memoradb, tempfile
         >>> db, copy = memoradb.open(None), memoradb.open(None)
@@ -142,7 +142,7 @@ class Exports:
         return export_graphml(self._selection(query, parameters, transaction), self._outside(path), progress)
 
     def _outside(self, target: PathLike) -> str:
-        """Where to write, which is no place in the database's own directory."""
+        """Return the target path after checking that it is outside the database directory."""
         from memoradb.storage.opening.directory import refuse_inside
 
         if self.storage.path is not None:
@@ -150,7 +150,7 @@ class Exports:
         return os.fspath(target)
 
     def _selection(self, query: str | None, parameters: Mapping[str, Any] | None, transaction: int | None) -> Selection:
-        """What to write."""
+        """Return the elements to export: the current graph, a past state or a query's results."""
         from .graph_export import Selection, selected
 
         if query is None:

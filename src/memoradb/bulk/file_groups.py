@@ -1,4 +1,4 @@
-"""Which files belong together: what a caller may write, and what an exported directory holds."""
+"""Resolve an import's file arguments, or an exported directory, into groups of files."""
 
 from __future__ import annotations
 
@@ -9,18 +9,18 @@ from typing import Any, Final
 from memoradb.core.errors import ArgumentError, ConfigurationError
 
 FileGroups = Mapping[str, Any] | Sequence[Any] | str | os.PathLike[str] | None
-"""Files: one; or several groups of one; or, by label or type, the files of a group."""
+"""One path, a sequence of groups, or a mapping from labels or type to the files of a group."""
 
 NODES: Final = "nodes-"
 RELATIONSHIPS: Final = "relationships-"
-"""What the names of an exported directory's files begin with."""
+"""File name prefixes in an exported directory."""
 
 
 def file_groups(given: FileGroups) -> list[tuple[tuple[str, ...], list[str]]]:
-    """(labels or type, files) of each group.
+    """Return (labels or type, files) for each group.
 
     Raises:
-        ConfigurationError: no path, and nothing that holds paths.
+        ConfigurationError: a group is neither a path nor a list of paths.
 
     >>> file_groups({"Person:Actor": ["a.csv", "b.csv"]}), file_groups(["c.csv", "d.csv"])
     ([(('Person', 'Actor'), ['a.csv', 'b.csv'])], [((), ['c.csv']), ((), ['d.csv'])])
@@ -41,7 +41,7 @@ def file_groups(given: FileGroups) -> list[tuple[tuple[str, ...], list[str]]]:
 
 
 def paths_of(given: object) -> list[str]:
-    """One path or several as texts; ConfigurationError for anything else, and for none."""
+    """Convert a path or a non-empty sequence of paths to a list of strings, or raise ``ConfigurationError``."""
     if isinstance(given, (str, os.PathLike)):
         return [os.fspath(given)]
     if isinstance(given, Sequence) and given and all(isinstance(p, (str, os.PathLike)) for p in given):
@@ -52,11 +52,11 @@ def paths_of(given: object) -> list[str]:
 def groups_in(
     directory: str | os.PathLike[str], endings: Sequence[str], nodes: FileGroups, relationships: FileGroups
 ) -> tuple[list[str], list[str]]:
-    """The files of nodes and of relationships in a directory that an export wrote.
+    """Return the node files and the relationship files in an exported directory.
 
     Raises:
-        ArgumentError: no such directory, or nothing in it.
-        ConfigurationError: files are given, too.
+        ArgumentError: the directory is unreadable or has no matching files.
+        ConfigurationError: ``nodes`` or ``relationships`` is given as well.
     """
     if nodes is not None or relationships is not None:
         raise ConfigurationError("Give a directory, or files of nodes and relationships, not both.")

@@ -1,4 +1,4 @@
-"""A state of the graph in batches of columns, for whatever writes it."""
+"""Read a snapshot in columnar batches, and manage output files, for all export formats."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from memoradb.storage.view import Element, GraphView
 from .file_groups import NODES, RELATIONSHIPS
 
 BATCH_ROWS: Final = 50_000
-"""Elements whose properties are gathered together."""
+"""Nodes or relationships per batch."""
 
 Report = Callable[[str, float], None] | None
 
 
 @dataclass(frozen=True, slots=True)
 class Exported:
-    """What an export wrote."""
+    """The element counts and files of a finished export."""
 
     nodes: int
     relationships: int
@@ -45,28 +45,28 @@ class Batch:
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """Elements that are written together, by slot."""
+    """The slots of the elements that share a label combination or relationship type."""
 
     names: tuple[str, ...]
     slots: IntArray
 
 
 class Selection:
-    """A view, whole or cut down to some of its elements."""
+    """The elements of a view that are to be exported."""
 
     def __init__(self, view: GraphView, nodes: IntArray | None = None, relationships: IntArray | None = None) -> None:
-        """Slots of ``nodes`` and ``relationships``, ascending; None: all of them."""
+        """``nodes`` and ``relationships`` are ascending slots, or None to select all."""
         self._view = view
         self.nodes = np.asarray(view.nodes().to_array(), np.int64) if nodes is None else nodes
         self.relationships = view.relationships() if relationships is None else relationships
 
     @property
     def elements(self) -> int:
-        """How many there are."""
+        """The total number of selected nodes and relationships."""
         return len(self.nodes) + len(self.relationships)
 
     def node_groups(self) -> list[Group]:
-        """The nodes by their labels, in the order of the first of each."""
+        """Group the nodes by label combination, in order of first occurrence."""
         slots, view = self.nodes, self._view
         codes = np.zeros(len(slots), np.int64)
         for label in view.labels():
@@ -76,7 +76,7 @@ class Selection:
         return [Group(view.node_labels(int(slots[rows[0]])), slots.take(rows)) for rows in _rows_by_code(codes)]
 
     def relationship_groups(self) -> list[Group]:
-        """The relationships by type, in the order of the first of each."""
+        """Group the relationships by type, in order of first occurrence."""
         view, slots = self._view, self.relationships
         groups = []
         for type in view.relationship_types():
@@ -86,7 +86,7 @@ class Selection:
         return sorted(groups, key=lambda group: int(group.slots[0]))
 
     def batches(self, element: Element, group: Group) -> Iterator[Batch]:
-        """The elements of a group with their properties; keys that none of a batch has are left out."""
+        """Yield a group's elements with their properties, omitting columns that are all null in a batch."""
         view = self._view
         for first in range(0, len(group.slots), BATCH_ROWS):
             slots = group.slots[first : first + BATCH_ROWS]
@@ -114,10 +114,10 @@ def _all_null(column: Column) -> bool:
 
 
 def selected(view: GraphView, values: Iterable[Value]) -> Selection:
-    """The nodes, relationships and paths among ``values``, also inside lists and maps, and what the relationships join.
+    """Select the nodes, relationships and paths nested anywhere in ``values``, plus the relationships' endpoints.
 
     Raises:
-        EntityNotFound: one of them is not in the view.
+        EntityNotFound: an element is not in the view.
     """
     nodes: set[int] = set()
     relationships: set[int] = set()
@@ -149,10 +149,10 @@ def selected(view: GraphView, values: Iterable[Value]) -> Selection:
 
 @contextmanager
 def writing(path: str) -> Iterator[IO[bytes]]:
-    """A file that gets its name when it is complete.
+    """Write to a temporary file and rename it to ``path`` on success.
 
     Raises:
-        ArgumentError: it cannot be written.
+        ArgumentError: the file cannot be written.
     """
     partial = f"{path}.part"
     try:
@@ -168,7 +168,7 @@ def writing(path: str) -> Iterator[IO[bytes]]:
 
 
 def empty_directory(path: str | os.PathLike[str]) -> str:
-    """The directory, made where there is none; ArgumentError where it holds anything."""
+    """Create a directory if necessary and return its path. Raise ``ArgumentError`` if it is not empty."""
     place = os.fspath(path)
     try:
         os.makedirs(place, exist_ok=True)
@@ -181,12 +181,12 @@ def empty_directory(path: str | os.PathLike[str]) -> str:
 
 
 def half_a_pair(error: UnicodeEncodeError) -> ArgumentError:
-    """What is said of a text that UTF-8 cannot hold."""
+    """Return the error for a string with a lone surrogate."""
     return ArgumentError(f"A text holds half a surrogate pair, {error.object[error.start]!r}, which UTF-8 cannot.")
 
 
 def file_name(kind: str, names: Sequence[str], ending: str, taken: set[str]) -> str:
-    """A name for a group's file: its labels or type as far as a file name may hold them, unlike any other.
+    """Return a unique, safe file name for a group's labels or type, and add it to ``taken``.
 
     >>> taken = set()
     >>> file_name("nodes-", ("A", "b c"), ".csv", taken), file_name("nodes-", ("A", "b/c"), ".csv", taken)
@@ -209,10 +209,10 @@ def write_groups(
     ending: str,
     write: Callable[[IO[bytes], Element, Group], None],
 ) -> Exported:
-    """A file for each group of a selection, filled by ``write``, in an empty directory; all of them or none.
+    """Call ``write`` to fill one file per group in an empty directory. On any failure, remove them all.
 
     Raises:
-        ArgumentError: the directory is not empty, or a file cannot be written; and what ``write`` raises.
+        ArgumentError: the directory is not empty, or a file cannot be written.
     """
     made = not os.path.exists(directory)
     place = empty_directory(directory)
@@ -229,7 +229,7 @@ def write_groups(
                     write(file, element, group)
                 files.append(name)
     except BaseException:
-        with suppress(OSError):  # what failed first is the error
+        with suppress(OSError):  # do not mask the original error
             for name in files:
                 os.remove(os.path.join(place, name))
             if made:
@@ -239,7 +239,7 @@ def write_groups(
 
 
 class Progress:
-    """Tells how much of a selection is written."""
+    """Reports the fraction of an export that is complete."""
 
     def __init__(self, selection: Selection, report: Report, passes: int = 1) -> None:
         self._total = max(1, selection.elements * passes)
@@ -247,7 +247,7 @@ class Progress:
         self._done = 0
 
     def tell(self, what: str, count: int) -> None:
-        """So many more elements."""
+        """Report that ``count`` more elements have been processed."""
         self._done += count
         if self._report is not None:
             self._report(what, min(1.0, self._done / self._total))

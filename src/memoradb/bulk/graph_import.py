@@ -1,10 +1,9 @@
-"""Whole graphs from files: parts as transactions, bad rows left out, and an import that was interrupted taken up.
+"""Import a whole graph from a source: commit part by part, skip bad rows, and resume after an interruption.
 
-How far an import has come is a *note* of the graph (``storage.store.GraphStore.notes``), written by the same
-transaction as the part itself: after any crash a part is in with its mark, or neither is. The note's name is a hash of
-the files and options; it says for each part of nodes which ids they got, so that taking up an import reads the files
-of nodes again and knows what they are called, without making them twice. A finished import leaves a small note, so that
-resuming it once more does nothing.
+Progress is stored in a graph *note* (``GraphStore.notes``) by the same transaction as each part, so the two agree after
+any crash. The note is named by a hash of the files and options, and records the node ids assigned to each part. A
+resumed import re-reads the node files to rebuild its id mapping without creating the nodes again. A finished import
+leaves a small note, so resuming it does nothing.
 """
 
 from __future__ import annotations
@@ -29,15 +28,15 @@ from .rows import NodeRows, RelationshipRows, Source, without
 from .storable import storable
 
 NOTE: Final = "import:"
-"""What the names of notes about imports begin with."""
+"""Prefix of the names of import notes."""
 
 Report = Callable[[str, float], None] | None
-"""Takes what is being done, and the share done."""
+"""A progress callback that takes the current phase and the fraction complete."""
 
 
 @dataclass(frozen=True, slots=True)
 class Imported:
-    """What an import did; ``resumed`` counts the parts that an earlier attempt had loaded."""
+    """The counts of a finished import. ``resumed`` is the number of parts loaded by an earlier attempt."""
 
     nodes: int
     relationships: int
@@ -47,10 +46,10 @@ class Imported:
 
 @dataclass(slots=True)
 class _Done:
-    """How far an import is: as its note says."""
+    """The progress of an import, as stored in its note."""
 
     parts: list[list[list[int]]] = field(default_factory=list)
-    """Of nodes, in order: the (first id, count) of each run of consecutive ids that the part's nodes got."""
+    """For each node part in order, the (first id, count) runs of the node ids it was assigned."""
     relationship_parts: int = 0
     nodes: int = 0
     relationships: int = 0
@@ -59,7 +58,7 @@ class _Done:
     finished: bool = False
 
     def note(self) -> list[Any]:
-        """As a value for the graph's notes."""
+        """Encode the progress as the value of a graph note."""
         parts = [] if self.finished else [list(part) for part in self.parts]
         return [
             parts,
@@ -73,12 +72,12 @@ class _Done:
 
     @staticmethod
     def of(note: Any) -> _Done:
-        """The inverse."""
+        """Decode the value returned by ``note``."""
         return _Done(*note)
 
 
 class GraphImport:
-    """One import. ``run`` it once."""
+    """One import job. Call ``run`` only once."""
 
     def __init__(
         self,
@@ -90,15 +89,15 @@ class GraphImport:
         match: Mapping[str, tuple[str, str]] | None = None,
         report: Report = None,
     ) -> None:
-        """An import into ``engine``.
+        """Prepare an import, and look up the progress of any earlier attempt.
 
         Args:
-            engine: where to.
-            source: the files.
-            bad_rows: takes what cannot be loaded.
-            resume: go on where an earlier attempt stopped; False begins anew all the same, None refuses to.
-            match: by space the (label, property) of nodes that are there already.
-            report: told how far it is.
+            engine: the target database.
+            source: the input files.
+            bad_rows: collects the rows that cannot be loaded.
+            resume: after an interrupted attempt, True continues, False starts over and None raises an error.
+            match: for each id space, the (label, property) that identifies existing nodes.
+            report: the progress callback.
         """
         self._engine = engine
         self._source = source
@@ -126,12 +125,12 @@ class GraphImport:
             )
 
     def run(self) -> Imported:
-        """Load everything.
+        """Load all nodes, then all relationships.
 
         Raises:
-            TooManyBadRows: more than are tolerated; the parts before are loaded.
-            ConstraintError: a row breaks a constraint of the graph.
-            ArgumentError, LimitError: a file is damaged or not what it should be.
+            TooManyBadRows: the tolerance is exceeded. Earlier parts stay loaded.
+            ConstraintError: a row violates a constraint.
+            ArgumentError, LimitError: a file is damaged or malformed.
         """
         done = self._done
         resumed = len(done.parts) + done.relationship_parts
@@ -164,7 +163,7 @@ class GraphImport:
     # --- nodes
 
     def _nodes(self, rows: NodeRows, runs: list[list[int]] | None) -> None:
-        """One part; ``runs`` are the ids of one that an earlier attempt loaded."""
+        """Load a node part. If an earlier attempt loaded it, only map its external ids to the node ids in ``runs``."""
         rows = storable(rows)
         space = self._space(rows.space) if rows.keys is not None else None
         if space is not None and rows.keys is not None:
@@ -195,7 +194,7 @@ class GraphImport:
                 ids = view.ids(Element.NODE, slots)
                 found.append(ids)
                 if runs and sum(runs[-1]) == int(ids[0]):
-                    runs[-1][1] += len(ids)  # nobody else took ids meanwhile: mostly a part has one run
+                    runs[-1][1] += len(ids)  # the ids are contiguous, so most parts have a single run
                 else:
                     runs.append([int(ids[0]), len(ids)])
             done.parts.append(runs)
@@ -244,10 +243,10 @@ class GraphImport:
                 return f"there is no node {_shown(keys, row)}{where} for the {what}"
         return "the type is missing"
 
-    # --- both
+    # --- id spaces and bad rows
 
     def _space(self, name: str) -> IdMap:
-        """The nodes of one space; at first those that are there already, where the caller said which."""
+        """Return the id map of a space, seeding it on first use with the existing nodes selected by ``match``."""
         found = self._spaces.get(name)
         if found is None:
             found = self._spaces[name] = IdMap()
@@ -263,7 +262,7 @@ class GraphImport:
                 ids = view.ids(Element.NODE, slots)
                 own = np.zeros(len(ids), np.bool_)
                 for first, count in chain.from_iterable(self._done.parts):
-                    own |= (ids >= first) & (ids < first + count)  # those come with the files once more
+                    own |= (ids >= first) & (ids < first + count)  # re-added when the files are read
                 others = np.flatnonzero(~own)
                 keys, ids = Keys.of_column(values.take(others)), ids.take(others)
                 again = found.repeated(keys)
@@ -282,7 +281,7 @@ class GraphImport:
 
 
 def _of_rows(columns: Mapping[str, Column], at: IntArray | None) -> Mapping[str, Column]:
-    """The columns of some rows, without those that none of them has anything in."""
+    """Take rows ``at`` (None for all) from each column, dropping columns that become all null."""
     if at is None:
         return columns
     found: dict[str, Column] = {}
@@ -295,7 +294,7 @@ def _of_rows(columns: Mapping[str, Column], at: IntArray | None) -> Mapping[str,
 
 
 class _Located:
-    """What breaks a constraint says in which part of which file that was."""
+    """Adds the part's file and first line to a ``ConstraintError`` raised in the block."""
 
     def __init__(self, rows: NodeRows | RelationshipRows) -> None:
         self._rows = rows
@@ -318,5 +317,5 @@ def _shown(keys: Keys, row: int) -> str:
 
 
 def _plain(tree: Any) -> Any:
-    """Nested sequences as lists, which can be encoded."""
+    """Convert nested tuples to lists, so that they can be encoded."""
     return [_plain(item) for item in tree] if isinstance(tree, (list, tuple)) else tree

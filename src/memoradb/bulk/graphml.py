@@ -1,16 +1,17 @@
-"""GraphML as a graph: read as a stream, with typed keys, and labels and types as Neo4j and APOC write them.
+"""Stream GraphML files as an import source, following the conventions of Neo4j and APOC.
 
     <key id="name" for="node" attr.name="name" attr.type="string"/>
     <node id="n0" labels=":Person"><data key="labels">:Person</data><data key="name">Ana</data></node>
     <edge id="e0" source="n0" target="n1" label="KNOWS"><data key="label">KNOWS</data></edge>
 
-Labels are the data of the key ``labels`` (or ``labelV``) or else the attribute; types that of ``label`` (``labelE``) or
-the attribute, and ``RELATED`` where there is none. Types of keys are GraphML's; lists have APOC's ``attr.list``, a JSON
-array as text; ``attr.memql`` names a type that GraphML has not, as ``text_values`` has them. A key's default is the
-value of elements that give none. Undirected edges become relationships from source to target; nested graphs are part of
-the one around them; hyperedges are bad.
+Labels come from the data key ``labels`` or ``labelV``, or else the ``labels`` attribute. Types come from the key
+``label`` or ``labelE``, or else the ``label`` attribute, and default to ``RELATED``.
 
-A file that declares entities is refused: nothing is ever expanded. The files are read twice, first for nodes.
+Keys use GraphML's types. APOC's ``attr.list`` marks a JSON array, and ``attr.memql`` names any other type from
+``text_values``. A key's default applies to elements without a value. Undirected edges point from source to target,
+nested graphs are flattened, and hyperedges are bad rows.
+
+Files that declare XML entities are rejected, so nothing is ever expanded. Each file is read twice, first for nodes.
 """
 
 from __future__ import annotations
@@ -38,9 +39,9 @@ from .text_values import Parser, parser_of
 from .typed_json import from_json, loads
 
 PART_ELEMENTS = 50_000
-"""Nodes or relationships of one transaction."""
+"""Nodes or relationships per transaction."""
 RELATED: Final = "RELATED"
-"""The type of edges that name none, as APOC has it."""
+"""The default relationship type, as in APOC."""
 
 _CHUNK_BYTES: Final = 1 << 20
 _LABEL_KEYS: Final = frozenset(("labels", "labelV"))
@@ -58,21 +59,21 @@ class _Key:
 
 @dataclass(slots=True)
 class _Element:
-    """A node or an edge while its data is read."""
+    """A node or edge being parsed."""
 
     kind: str
     line: int
     attributes: dict[str, str]
     properties: dict[str, Value] = field(default_factory=dict)
     names: str | None = None
-    """Labels or type, from data."""
+    """The labels or type, if given in a ``<data>`` element."""
     labels: tuple[str, ...] = ()
     error: str | None = None
     characters: int = 0
 
 
 class GraphmlFiles:
-    """Files, each with ids of its own."""
+    """The import ``Source`` for GraphML. Each file has its own id space."""
 
     what = "GraphML"
 
@@ -130,14 +131,14 @@ def _shown(element: _Element) -> str:
 
 
 def _sorted(path: str, elements: list[_Element]) -> tuple[list[_Element], list[BadRow]]:
-    """The good ones, and the bad."""
+    """Split elements into valid ones and bad rows."""
     bad = [BadRow(path, e.line, e.error, _shown(e)) for e in elements if e.error is not None]
     return [e for e in elements if e.error is None] if bad else elements, bad
 
 
 def _labels(element: _Element) -> tuple[str, ...]:
     text = element.names if element.names is not None else element.attributes.get("labels", "")
-    if text.startswith("["):  # labels that hold colons
+    if text.startswith("["):  # a JSON array, used when labels contain colons
         labels = loads(text)
         if type(labels) is not list or not all(type(label) is str for label in labels):
             raise ValueError("not a JSON array of strings")
@@ -155,7 +156,7 @@ def _columns(elements: list[_Element]) -> dict[str, Any]:
 
 
 def _parts(path: str, kind: str) -> Iterator[tuple[list[_Element], int]]:
-    """The elements of one kind, some at a time, and how far the file was read for them."""
+    """Yield batches of nodes or edges, each with the number of file bytes consumed."""
     with open_file(path) as raw:
         packed = raw.read(2) == b"\x1f\x8b"
         raw.seek(0)
@@ -178,7 +179,7 @@ def _parts(path: str, kind: str) -> Iterator[tuple[list[_Element], int]]:
 
 
 class _Reader:
-    """Gathers the elements of one kind; text comes in pieces of any size."""
+    """An incremental parser that collects either nodes or edges."""
 
     def __init__(self, path: str, kind: str) -> None:
         self._path = path
@@ -186,7 +187,7 @@ class _Reader:
         self.found: list[_Element] = []
         self._keys: dict[str, _Key] = {}
         self._open: list[_Element] = []
-        """Nodes and edges that are open: a node may hold a graph."""
+        """Stack of open nodes and edges. They nest, because a node may contain a graph."""
         self._data: str | None = None
         """The key whose text is being read."""
         self._key: dict[str, str] | None = None
@@ -203,7 +204,7 @@ class _Reader:
         self._parser = parser
 
     def feed(self, chunk: bytes) -> None:
-        """The next piece of the file; none at its end."""
+        """Parse the next chunk. An empty chunk marks the end of the file."""
         try:
             self._parser.Parse(chunk, not chunk)
         except expat.ExpatError as error:
@@ -325,7 +326,7 @@ def _reason(error: Exception) -> str:
 
 
 def _parser(attributes: dict[str, str]) -> Parser | None:
-    """What reads the values of a key; None where its type is unknown."""
+    """Return the value parser for a key, or None if its type is unknown."""
     ours = attributes.get("attr.memql")
     items = attributes.get("attr.list")
     if items is not None:
@@ -342,7 +343,7 @@ def _parser(attributes: dict[str, str]) -> Parser | None:
 
 
 def _list_parser(items: str) -> Parser | None:
-    """Lists as JSON arrays; whole numbers in a list of floats are floats."""
+    """Return a parser for JSON arrays. It converts integers to floats if the item type is floating-point."""
     if items not in _TYPES and items != "string":
         return None
     floats = _TYPES.get(items) == "double"

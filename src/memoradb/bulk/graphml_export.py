@@ -1,6 +1,6 @@
-"""The graph as GraphML, as Neo4j's APOC writes it with types, and with an attribute of ours for the types it has not.
+"""Export a graph as typed GraphML like Neo4j's APOC, using ``attr.memql`` for types that GraphML lacks.
 
-A property whose values are of several types has a key for each of them.
+A property with mixed types gets one key per type.
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ _ITEMS: Final = {bool: "boolean", int: "long", float: "double", str: "string"}
 _OWN: Final = frozenset(("boolean", "long", "double", "string"))
 
 Kind = tuple[str, str]
-"""How the values of a key are written: type, and that of a list's items or an empty text."""
+"""A key's type, and its item type if it is a list or else an empty string."""
 
 
 def export_graphml(selection: Selection, path: str, report: Report) -> Exported:
-    """One file of a selection: first the keys, then nodes, then relationships.
+    """Write a selection to one file: keys, then nodes, then relationships.
 
     Raises:
-        ArgumentError: text with characters that XML has no form for; the file cannot be written.
+        ArgumentError: a string contains characters that XML forbids, or the file cannot be written.
     """
     progress = Progress(selection, report, passes=2)
     sides = ((Element.NODE, selection.node_groups()), (Element.RELATIONSHIP, selection.relationship_groups()))
@@ -79,7 +79,7 @@ def _put(file: IO[bytes], text: str) -> None:
 
 
 def _attribute(text: str) -> str:
-    """A quoted attribute; XML would turn line ends and tabs in one into spaces."""
+    """Quote an attribute, escaping the line breaks and tabs that XML would normalise to spaces."""
     return quoteattr(text, {"\n": "&#10;", "\r": "&#13;", "\t": "&#9;"})
 
 
@@ -126,7 +126,7 @@ def _elements(element: Element, batch: Batch, keys: dict[tuple[Element, str, Kin
 
 
 def _labels(names: tuple[str, ...]) -> str:
-    """Labels as ``:A:B``, or as a JSON array where one of them holds a colon."""
+    """Format labels as ``:A:B``, or as a JSON array if one contains a colon."""
     if any(":" in name for name in names):
         return dumps(list(names)).decode()
     return "".join(f":{name}" for name in names)

@@ -1,20 +1,20 @@
-"""The header conventions of Neo4j's import tool, for the columns of CSV files and of tables.
+"""The header conventions of Neo4j's import tool, applied to CSV files and tables.
 
 =====================================  ==============================================================================
 Column name                            Meaning
 =====================================  ==============================================================================
-``name``, ``name:type``                a property; without a type a string (in CSV), or what the column holds
-``name:type[]``                        a list; in CSV its items are parted by the array delimiter
-``:ID``, ``:ID(Space)``                what relationships call the node by, unique within the space
-``name:ID(Space)``                     likewise, and kept as the property ``name``
-``:LABEL``                             labels of the node, parted by the array delimiter
-``:START_ID(Space)``, ``:END_ID(..)``  the ends of a relationship
-``:TYPE``                              its type
-``:IGNORE``, ``name:IGNORE``           nothing
-``name:type{key:value, ...}``          options: ``timezone`` of times, ``crs`` of points, ``id-type`` of ids
+``name``, ``name:type``                a property; the default type is string in CSV, and the column's in a table
+``name:type[]``                        a list; in CSV its items are separated by the array delimiter
+``:ID``, ``:ID(Space)``                the id by which relationships refer to the node, unique within the space
+``name:ID(Space)``                     an id that is also stored as the property ``name``
+``:LABEL``                             the node's labels, separated by the array delimiter
+``:START_ID(Space)``, ``:END_ID(..)``  the endpoints of a relationship
+``:TYPE``                              the type of a relationship
+``:IGNORE``, ``name:IGNORE``           a column to skip
+``name:type{key:value, ...}``          options: ``timezone`` for times, ``crs`` for points, ``id-type`` for ids
 =====================================  ==============================================================================
 
-Several columns may have the same property name and different types: a row has its value in one of them.
+Several columns may share a property name if their types differ. Each row then fills one of them.
 """
 
 from __future__ import annotations
@@ -32,11 +32,11 @@ from .storable import key_fault
 from .text_values import BLANK_TYPES, TYPES, Parser, list_parser, parser_of
 
 ARRAY_DELIMITER: Final = ";"
-"""Between the items of lists, and between labels, where nobody says another."""
+"""The default separator of list items and labels."""
 
 
 class Role(Enum):
-    """What a column is for."""
+    """The role of a column in an import."""
 
     PROPERTY = "property"
     ID = "ID"
@@ -49,7 +49,7 @@ class Role(Enum):
 
 _ROLES: Final = {role.value: role for role in Role if role is not Role.PROPERTY}
 _KEPT: Final = frozenset((Role.PROPERTY, Role.ID))
-"""Whose names are keys of properties."""
+"""Roles whose column names become property keys."""
 _OF_NODES: Final = frozenset((Role.ID, Role.LABEL))
 _OF_RELATIONSHIPS: Final = frozenset((Role.START_ID, Role.END_ID, Role.TYPE))
 _FIELD: Final = re.compile(
@@ -60,22 +60,22 @@ _FIELD: Final = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """One column: its role, and for what becomes a property the name and type."""
+    """A parsed column header: its role and, for a property, its name and type."""
 
     name: str
     role: Role = Role.PROPERTY
     type: str | None = None
-    """One of ``text_values.TYPES``; None where the header names none."""
+    """One of ``text_values.TYPES``, or None if the header declares no type."""
     array: bool = False
     space: str = ""
     options: Mapping[str, str] = field(default_factory=dict)
 
 
 def parse_field(text: str, where: str) -> Field:
-    """One column name; ``where`` begins the message of an error.
+    """Parse one column header. ``where`` prefixes error messages.
 
     Raises:
-        ArgumentError: an unknown type, or one that makes no sense where it stands.
+        ArgumentError: the type is unknown or the header is malformed.
 
     >>> parse_field(":ID(Person)", "f").space, parse_field("a:b:double[]", "f").name
     ('Person', 'a:b')
@@ -121,10 +121,10 @@ def _options(text: str, where: str, known: Sequence[str]) -> dict[str, str]:
 
 
 def parse_header(names: Sequence[str | None], where: str, relationships: bool) -> list[Field]:
-    """The columns of a file of nodes, or of relationships.
+    """Parse and validate the header of a node or relationship file.
 
     Raises:
-        ArgumentError: an unknown type, a column that has no place in such a file, or one missing or twice.
+        ArgumentError: a column has an unknown type, or is missing, duplicated or not allowed in this kind of file.
     """
     fields = [parse_field(name or "", f"{where}, column {i}") for i, name in enumerate(names, 1)]
     wrong = _OF_NODES if relationships else _OF_RELATIONSHIPS
@@ -154,7 +154,7 @@ def parse_header(names: Sequence[str | None], where: str, relationships: bool) -
 
 
 def reader_of(field: Field, array_delimiter: str) -> Parser:
-    """What reads the texts of a column; blank ones are missing values, but for strings and lists.
+    """Return the parser for a column's cells. Blank cells are null, except in string, bytes and list columns.
 
     >>> reader_of(Field("age", type="int"), ";")(" "), reader_of(Field("ages", type="int", array=True), ";")("1;2")
     (None, [1, 2])
@@ -170,14 +170,14 @@ def reader_of(field: Field, array_delimiter: str) -> Parser:
 # --- writing -----------------------------------------------------------------
 
 Slot: TypeAlias = tuple[str, str, bool]
-"""A column that an export writes: property, type, whether it is a list."""
+"""An exported column: (property key, type, is list)."""
 
 COLUMN_TYPES: Final = {Kind.INTEGER: "long", Kind.FLOAT: "double", Kind.BOOLEAN: "boolean"}
-"""What the values of a typed column are called."""
+"""The header type for each kind of ``TypedColumn``."""
 
 
 def slot_name(slot: Slot) -> str:
-    """The column's name.
+    """Return the header of an exported column.
 
     >>> slot_name(("born", "date", False)), slot_name(("tags", "string", True))
     ('born:date', 'tags:string[]')

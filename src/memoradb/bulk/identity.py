@@ -1,4 +1,4 @@
-"""How an import knows its files again."""
+"""Fingerprint input files, so that a resumed import can recognise them."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ _SAMPLE_BYTES: Final = 1 << 14
 
 
 def file_identity(path: str) -> list[object]:
-    """Name, size, and a hash of 64 places of a file, both ends among them: enough to notice another file.
+    """Return a file's name, its size and a hash of 64 evenly spaced samples, including both ends.
 
-    The time of its last change is no part of it: a copy of a file is the same file.
+    The modification time is excluded, so a copy has the same identity.
 
     Raises:
         ArgumentError: the file cannot be read.

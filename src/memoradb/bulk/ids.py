@@ -1,8 +1,8 @@
-"""What files call nodes by, and which nodes those are.
+"""Map the external ids used in files to node ids.
 
-Two ids are the same if their texts are: ``7`` in a column of integers and ``"7"``, but not ``"007"``. The text of any
-other value is that in a CSV file, and of a whole number one without a point: ``7.0`` is ``7``, too. Nearly all ids are
-decimal integers as one writes them, so those are kept as numbers: a table where they are dense, else one map for all.
+External ids are compared as text: the integer ``7`` equals ``"7"`` but not ``"007"``. Other values use their CSV form,
+and whole numbers drop the fraction, so ``7.0`` is ``7`` too. Most ids are canonical decimal integers and are kept as
+numbers. Dense integer ids are looked up in an array; otherwise all ids go into one dictionary.
 """
 
 from __future__ import annotations
@@ -26,13 +26,13 @@ if TYPE_CHECKING:
 Key: TypeAlias = int | str
 
 TABLE_SPREAD: Final = 8
-"""A table by key pays while it has at most so many places for each key."""
+"""Maximum array entries per key before switching to a dictionary."""
 TABLE_PLACES_MIN: Final = 1 << 16
-"""A table of so many places is always small enough."""
+"""An array of up to this many entries is used however sparse it is."""
 
 
 class Keys:
-    """The ids of one part's rows: all of them numbers, or anything; None is a row without one."""
+    """The external ids of a part: an integer array, or a mixed list with None for missing ids."""
 
     __slots__ = ("items", "numbers")
 
@@ -44,44 +44,44 @@ class Keys:
         return len(self.items if self.numbers is None else self.numbers)  # pyright: ignore[reportArgumentType]
 
     def key(self, row: int) -> Key | None:
-        """One id."""
+        """Return the id of one row."""
         if self.numbers is not None:
             return int(self.numbers[row])
         assert self.items is not None
         return self.items[row]
 
     def listed(self) -> list[Key | None]:
-        """All of them."""
+        """Return all ids as a list."""
         if self.items is None:
             assert self.numbers is not None
             return self.numbers.tolist()
         return self.items
 
     def take(self, rows: IntArray) -> Keys:
-        """Those of some rows."""
+        """Return the ids of the given rows."""
         if self.numbers is not None:
             return Keys(self.numbers.take(rows))
         items = self.listed()
         return Keys(None, [items[i] for i in rows.tolist()])
 
     def texts(self) -> list[str | None]:
-        """As the files write them."""
+        """Return all ids as strings."""
         return [None if key is None else str(key) for key in self.listed()]
 
     @staticmethod
     def of_texts(texts: Sequence[str | None]) -> Keys:
-        """Ids as texts."""
+        """Build keys from strings, as an integer array if all are canonical integers."""
         try:
             numbers = list(map(int, texts))  # pyright: ignore[reportArgumentType]
             if list(map(str, numbers)) == list(texts):
                 return Keys(np.array(numbers, np.int64))
         except (TypeError, ValueError, OverflowError):
-            pass  # some id is no integer: below each is looked at
+            pass  # not all are integers; convert them one by one
         return Keys(None, [None if text is None else _key(text) for text in texts])
 
     @staticmethod
     def of_column(column: Column) -> Keys:
-        """Ids as values."""
+        """Build keys from a column of values."""
         if isinstance(column, TypedColumn) and column.mask is None:
             if column.kind == Kind.INTEGER:
                 return Keys(column.data)
@@ -91,10 +91,10 @@ class Keys:
 
     @staticmethod
     def of_arrow(array: pyarrow.Array[Any]) -> Keys:
-        """Ids as an Arrow array.
+        """Build keys from an Arrow array.
 
         Raises:
-            MemoraDBError: of a type, or with a value, that MemQL has not.
+            MemoraDBError: MemQL cannot represent the type or one of the values.
         """
         import pyarrow
 
@@ -107,17 +107,17 @@ class Keys:
             return Keys(numbers)
         if is_text:
             return Keys.of_texts(array.to_pylist())
-        if types.is_integer(array.type) or types.is_decimal(array.type):  # as columns they have fewer digits
+        if types.is_integer(array.type) or types.is_decimal(array.type):  # a column would lose digits
             return Keys.of_texts([None if value is None else _text(value) for value in array.to_pylist()])
         return Keys.of_column(column_of(array, "id"))
 
 
 def _integers(array: Any) -> IntArray | None:
-    """Integers, or texts that are those of integers; None where there is anything else among them."""
+    """Convert integers or canonical integer strings to int64. Return None if any value is something else."""
     import pyarrow
     import pyarrow.compute
 
-    compute: Any = pyarrow.compute  # its functions are made when it is imported; no type checker knows them
+    compute: Any = pyarrow.compute  # its functions are generated at import time, unknown to type checkers
     if array.null_count or not len(array):
         return None
     try:
@@ -131,7 +131,7 @@ def _integers(array: Any) -> IntArray | None:
 
 
 def _are_integers(numbers: FloatArray) -> bool:
-    """Whether all are whole numbers of 64 bits."""
+    """Return whether all values are whole numbers that fit in 64 bits."""
     return bool(((np.abs(numbers) < 2.0**63) & (np.trunc(numbers) == numbers)).all())
 
 
@@ -155,12 +155,12 @@ def _key(text: str) -> Key:
 
 
 class IdMap:
-    """Node ids by what files call the nodes, within one space."""
+    """Maps external ids to node ids within one id space."""
 
     def __init__(self) -> None:
         self._low = 0
         self._table: IntArray | None = np.zeros(0, np.int64)
-        """By key less ``_low``, -1 where there is none; None once there is a map."""
+        """Node ids indexed by ``key - _low``, with -1 for gaps. None after switching to ``_map``."""
         self._map: dict[Key, int] = {}
         self._count = 0
 
@@ -168,12 +168,12 @@ class IdMap:
         return self._count
 
     def find(self, keys: Keys) -> IntArray:
-        """The node's id for each key, -1 for a key that no node has."""
+        """Return the node id for each key, or -1 if the key is unknown."""
         table = self._table
         if table is not None:
             if keys.numbers is not None:
                 return self._look_up(table, keys.numbers)
-            items = keys.listed()  # the table has numbers only
+            items = keys.listed()  # only the integer keys can be in the array
             found = np.full(len(items), -1, np.int64)
             rows = [row for row, key in enumerate(items) if type(key) is int]
             found[rows] = self._look_up(table, np.array([items[row] for row in rows], np.int64))
@@ -190,14 +190,14 @@ class IdMap:
         return np.where(inside, table.take(np.where(inside, numbers - self._low, 0)), -1)
 
     def repeated(self, keys: Keys) -> IntArray:
-        """Rows whose key a node has already, or an earlier row."""
+        """Return the rows whose key is already mapped or occurs in an earlier row."""
         numbers = keys.numbers
         if numbers is None or not self._fits(numbers):
             self._to_map()
         if self._table is not None and numbers is not None and len(numbers):
             places = np.arange(len(numbers))
             scratch = np.empty(len(self._table), np.int64)
-            # Backwards, so that the first row with a key is the one that stays.
+            # Assign in reverse, so that the first row with each key wins.
             scratch[numbers[::-1] - self._low] = places[::-1]
             again = scratch.take(numbers - self._low) != places
             return np.flatnonzero(again | (self._look_up(self._table, numbers) >= 0))
@@ -215,7 +215,7 @@ class IdMap:
         return np.array(found, np.int64)
 
     def add(self, keys: Keys, ids: IntArray) -> None:
-        """New nodes, by keys that were not there; ``repeated`` was asked about them before."""
+        """Map new keys to node ids. The caller must have removed duplicates using ``repeated``."""
         self._count += len(keys)
         if self._table is not None and keys.numbers is not None and self._fits(keys.numbers):
             if len(keys):
@@ -226,7 +226,7 @@ class IdMap:
         self._map.pop(None, None)  # pyright: ignore[reportArgumentType, reportCallIssue]
 
     def _fits(self, numbers: IntArray) -> bool:
-        """Whether the table holds these keys, made larger if need be and if that pays."""
+        """Grow the array to cover these keys. Return False if it would become too sparse or is no longer in use."""
         table = self._table
         if table is None:
             return False
@@ -240,7 +240,7 @@ class IdMap:
         places = high - low + 1
         if places > max(TABLE_PLACES_MIN, TABLE_SPREAD * (self._count + len(numbers))):
             return False
-        # Half as much again beyond the end, so that ascending keys do not move the table with every part.
+        # Overallocate by half, so that ascending keys do not force a copy for every part.
         room = places + (places // 2 if len(table) else 0)
         larger = np.full(room, -1, np.int64)
         larger[self._low - low : self._low - low + len(table)] = table

@@ -1,4 +1,4 @@
-"""The methods ``import_*`` of a database. What they need is imported when they are called."""
+"""The ``import_*`` methods of ``Database``. Each imports its implementation lazily."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ Report: TypeAlias = "Callable[[str, float], None] | None"
 
 
 class Imports:
-    """Graphs out of files and columns into a database. ``Database`` is one."""
+    """Mixin that provides the import methods of ``Database``."""
 
     storage: Engine
 
@@ -33,7 +33,7 @@ class Imports:
         raise NotImplementedError
 
     def _check_import(self) -> None:
-        """Raise what stands against an import now."""
+        """Raise an error if the database cannot run an import now."""
         raise NotImplementedError
 
     # --- one table
@@ -49,31 +49,29 @@ class Imports:
         target: tuple[str, str, str] | None = None,
         progress: Callable[[int, int], None] | None = None,
     ) -> int:
-        """Load nodes or relationships from a Parquet file; returns how many.
+        """Load nodes or relationships from a Parquet file and return their number.
 
-        Nodes: ``label`` and every column as a property; ``key`` names the one that identifies them: a uniqueness
-        constraint is made on it if there is none. Relationships: ``type``, and for each end ``(label, key, column)``:
-        the column holds the key of the node with that label; the other columns become properties.
+        For nodes, pass ``label``; every column becomes a property. For relationships, pass ``type``, ``source`` and
+        ``target``; all columns except the two endpoint columns become properties.
 
         Args:
             path: the file.
-            label: label of the nodes.
-            key: identifying property of the nodes.
-            type: type of the relationships.
-            source: (label, key, column) of the start nodes.
-            target: (label, key, column) of the end nodes.
-            progress: called with (rows done, rows in all) after each part.
+            label: the label of the nodes.
+            key: the property that identifies the nodes. A uniqueness constraint is created if none exists.
+            type: the type of the relationships.
+            source: (label, key, column), where the column holds the ``key`` property of each start node.
+            target: (label, key, column) for the end nodes.
+            progress: called with (rows done, total rows) after each part.
 
-        Rows go in parts of 250,000 nodes or a million relationships, each one transaction: what fails keeps the parts
-        before it, and nothing of its own. Errors name the row, counted from 0. What each Arrow type becomes:
-        ``memoradb.storage.arrow``.
+        Each part of 250,000 nodes or a million relationships is one transaction. A failure rolls back its own part and
+        keeps the earlier ones. Errors give the zero-based row. See ``memoradb.storage.arrow`` for the type mapping.
 
         Raises:
             MissingExtra: pyarrow is not installed.
-            ArgumentError: no such file or column, or a key that is null or stands for several nodes.
-            EntityNotFound: a row names a node that does not exist.
-            UniqueViolation: a key that is there already.
-            TypeMismatch: a value that no property can hold.
+            ArgumentError: the file or a column is missing, or a key is null or ambiguous.
+            EntityNotFound: a row refers to a node that does not exist.
+            UniqueViolation: a key already exists.
+            TypeMismatch: a value cannot be stored as a property.
         """
         self._check_import()
         from .parquet import ParquetParts
@@ -91,17 +89,11 @@ class Imports:
         target: tuple[str, str, str] | None = None,
         progress: Callable[[int, int], None] | None = None,
     ) -> int:
-        """Load nodes or relationships from Arrow data, as ``import_parquet`` does.
+        """Load nodes or relationships from Arrow data and return their number.
 
-        Args:
-            table: a table, record batch or reader (of pyarrow, or of any library that speaks Arrow's C stream), or
-                the path of an Arrow IPC file or stream, or a Feather file.
-            label: as in ``import_parquet``, and so are the others.
-            key: likewise.
-            type: likewise.
-            source: likewise.
-            target: likewise.
-            progress: likewise; 0 rows in all where nobody knows before the end.
+        ``table`` is a table, record batch or reader from pyarrow or any library that implements the Arrow C stream
+        interface, or the path of an IPC file, IPC stream or Feather file. The other arguments are those of
+        ``import_parquet``. ``progress`` receives a total of 0 if the row count is not known in advance.
         """
         self._check_import()
         from .arrow import ArrowParts
@@ -132,9 +124,9 @@ class Imports:
     def import_nodes(
         self, label: str | Sequence[str], columns: Mapping[str, Sequence[Value]], *, key: str | None = None
     ) -> list[int]:
-        """Load nodes from columns of equal length; returns their ids. The bulk path: no statement for each row.
+        """Bulk-load nodes from columns of equal length and return their ids.
 
-        Values may be lists or numpy arrays; None leaves a property out. ``key`` as in ``import_parquet``.
+        Columns may be lists or NumPy arrays. None omits a property. See ``import_parquet`` for ``key``.
 
         >>> import memoradb
         >>> db = memoradb.open(None)
@@ -154,7 +146,7 @@ class Imports:
         end_ids: Sequence[int],
         columns: Mapping[str, Sequence[Value]] | None = None,
     ) -> int:
-        """Load relationships between nodes given by id; returns how many."""
+        """Bulk-load relationships between nodes given by id, and return their number."""
         self._check_import()
         from .loader import BulkLoader
 
@@ -184,32 +176,31 @@ class Imports:
         """Load a graph from CSV files with the headers of Neo4j's import tool (``memoradb.bulk.header``).
 
         Args:
-            directory: one that ``export_csv`` wrote; or else give files:
-            nodes: files of nodes: one path, a list of paths, or a mapping from labels (``"Person:Actor"``) to paths.
-                Several paths under one label are one table: the first line of the first names the columns, which may
-                be all that this file holds.
-            relationships: likewise, by type.
-            delimiter: between fields.
-            quote: around fields; None where none are.
-            array_delimiter: between the items of lists, and between labels.
-            multiline_fields: whether quoted fields may hold line ends.
-            encoding: of the files; those compressed with gzip are recognised.
-            id_type: what ids kept as properties become: ``string`` or ``integer``.
-            id_property: keep the ids of nodes as this property; without it only those of columns with a name are.
-            match: by space of ids ``(label, property)`` of nodes that are there already, for relationships to them.
-            bad_rows: a file for the rows that are left out, with file, line and reason.
-            bad_tolerance: how many may be; the first one more ends the import.
-            resume: True goes on where an import of the same files stopped, or does nothing if it was finished; None
-                refuses to begin where one was interrupted; False begins anew beside what is there.
-            progress: called with what is loaded and the share done.
+            directory: a directory written by ``export_csv``, instead of ``nodes`` and ``relationships``.
+            nodes: a path, a list of paths, or a mapping from labels (``"Person:Actor"``) to paths. Paths under one
+                label form one table. Its header is the first line of the first file, which may contain nothing else.
+            relationships: files in the same forms, keyed by type.
+            delimiter: the field separator.
+            quote: the quote character, or None to disable quoting.
+            array_delimiter: the separator of list items and labels.
+            multiline_fields: whether quoted fields may contain line breaks.
+            encoding: the character encoding. Gzip compression is detected automatically.
+            id_type: the type of ids stored as properties: ``string`` or ``integer``.
+            id_property: the property in which to store node ids. By default only named id columns are stored.
+            match: for each id space, the ``(label, property)`` by which relationships refer to existing nodes.
+            bad_rows: a file in which to report skipped rows, with file, line and reason.
+            bad_tolerance: how many rows may be skipped before the import fails.
+            resume: True continues an interrupted import of the same files, and does nothing if it had finished. False
+                starts over, keeping what was loaded. None raises an error if an import was interrupted.
+            progress: called with the current phase and the fraction complete.
 
-        Every block of 16 MiB is one transaction; how far the import has come is part of it.
+        Each 16 MiB block is one transaction, which also records the import's progress.
 
         Raises:
-            TooManyBadRows: an ``ArgumentError`` with file, line, column and reason.
-            ArgumentError: no such file, a header that makes no sense.
-            ConstraintError: a row breaks a constraint of the graph.
-            LimitError: a record of more than 64 MiB.
+            TooManyBadRows: an ``ArgumentError`` with the file, line, column and reason.
+            ArgumentError: a file is missing or a header is invalid.
+            ConstraintError: a row violates a constraint.
+            LimitError: a record exceeds 64 MiB.
         """
         self._check_import()
         from .csv import CsvGroup, CsvOptions, CsvSource
@@ -238,14 +229,14 @@ class Imports:
         resume: bool | None = None,
         progress: Report = None,
     ) -> Imported:
-        """Load a graph from Parquet, Arrow IPC or Feather files whose columns are named as those of ``import_csv``.
+        """Load a graph from Parquet, Arrow IPC or Feather files, with the headers and arguments of ``import_csv``.
 
-        A column without a type, ``name``, becomes what its Arrow type says; with one, ``born:date``, its texts are
-        read as in CSV files. The arguments are those of ``import_csv``.
+        An untyped column such as ``name`` follows its Arrow type. Strings in a typed column such as ``born:date`` are
+        parsed as in CSV.
 
         Raises:
             MissingExtra: pyarrow is not installed.
-            ArgumentError, TooManyBadRows, ConstraintError: as ``import_csv``.
+            ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
         """
         self._check_import()
         from .file_groups import file_groups, groups_in
@@ -270,19 +261,13 @@ class Imports:
         resume: bool | None = None,
         progress: Report = None,
     ) -> Imported:
-        """Load a graph from JSON lines: an object each, a node or a relationship, as Neo4j's APOC exports them.
+        """Load a graph from JSON lines with one node or relationship per line, as exported by Neo4j's APOC.
 
-        Args:
-            path: one file or several; those compressed with gzip are recognised.
-            label: then every object is a node with this label, its entries are the properties.
-            id_property: keep the ids of nodes as this property.
-            bad_rows: as in ``import_csv``, and so are the others.
-            bad_tolerance: likewise.
-            resume: likewise.
-            progress: likewise.
+        ``path`` is one or more files, optionally gzipped. With ``label``, every object is instead a node with that
+        label, and its members are the properties. The other arguments are those of ``import_csv``.
 
         Raises:
-            ArgumentError, TooManyBadRows, ConstraintError: as ``import_csv``.
+            ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
         """
         self._check_import()
         from .file_groups import paths_of
@@ -302,18 +287,12 @@ class Imports:
         resume: bool | None = None,
         progress: Report = None,
     ) -> Imported:
-        """Load a graph from GraphML: typed keys, labels and types as Neo4j and APOC write them.
+        """Load a graph from GraphML, with typed keys, labels and types as Neo4j and APOC write them.
 
-        Args:
-            path: one file or several, each with ids of its own.
-            id_property: keep the ids of nodes as this property.
-            bad_rows: as in ``import_csv``, and so are the others.
-            bad_tolerance: likewise.
-            resume: likewise.
-            progress: likewise.
+        ``path`` is one or more files, each with its own id space. The other arguments are those of ``import_csv``.
 
         Raises:
-            ArgumentError: not XML, not GraphML, or with entities of its own; and as ``import_csv``.
+            ArgumentError: a file is not GraphML or declares XML entities. See also ``import_csv``.
         """
         self._check_import()
         from .file_groups import paths_of

@@ -1,10 +1,10 @@
-"""JSON lines as a graph: an object each, as Neo4j's APOC exports nodes and relationships, or plain ones as nodes.
+"""Read JSON lines as an import source: nodes and relationships in APOC's format, or plain objects as nodes.
 
     {"type":"node","id":"0","labels":["Person"],"properties":{"name":"Ana"}}
     {"type":"relationship","id":"0","label":"KNOWS","properties":{"since":2020},"start":{"id":"0"},"end":{"id":"1"}}
 
-The lines come in any order: the files are read twice, first for nodes, then for relationships. What values are:
-``typed_json``. Dates in APOC's own exports are plain strings, and stay so.
+Lines may come in any order, so the files are read twice: for nodes, then for relationships. ``typed_json`` decodes the
+values. APOC exports dates as plain strings, and they are imported as strings.
 """
 
 from __future__ import annotations
@@ -27,27 +27,27 @@ from .rows import Choice, NodeRows, RelationshipRows, choice_of
 from .typed_json import from_json, has_long_number, loads
 
 CELLS_MAX: Final = 20_000_000
-"""Rows times keys of a part: objects with hardly a key in common are taken fewer at a time."""
+"""Maximum rows times distinct keys per part. Objects with few keys in common are split into smaller parts."""
 
 _SCALARS: Final = frozenset((bool, int, float, str))
 
 
 class _Bad(Exception):
-    """Why a line is no node or relationship."""
+    """A line is not a valid node or relationship."""
 
 
 class JsonLines:
-    """Files of JSON lines."""
+    """The import ``Source`` for JSON lines."""
 
     what = "JSON lines"
 
     def __init__(self, paths: Sequence[str], labels: tuple[str, ...] = (), id_property: str | None = None) -> None:
-        """Files, and what to make of them.
+        """Prepare to read the files.
 
         Args:
-            paths: the files; ids are the same in all of them.
-            labels: where not empty, every object is a node with these labels.
-            id_property: keep the ids of nodes as this property.
+            paths: the files, which share one id space.
+            labels: if not empty, every object is a node with these labels.
+            id_property: the property in which to store node ids.
         """
         for label in labels:
             check_name(label, "A label")
@@ -106,7 +106,7 @@ class JsonLines:
         bad: list[BadRow] = []
         for line, raw, tree in _objects(block, _mentions_relationship):
             if isinstance(tree, _Bad) or tree.get("type") != "relationship":
-                continue  # the first pass had something to say about it
+                continue  # already loaded or reported by the node pass
             try:
                 start, end = (_end(tree.get(which)) for which in ("start", "end"))
                 (type,) = _names([tree.get("label") or ""])
@@ -126,7 +126,7 @@ class JsonLines:
 
 
 class _Place:
-    """Where the rows of a part stand in their block."""
+    """Maps the rows of a part to their lines for error reports."""
 
     def __init__(self, block: Block, lines: list[int]) -> None:
         self._block = block
@@ -142,12 +142,12 @@ def _text(raw: bytes) -> str:
 
 
 def _mentions_relationship(raw: bytes) -> bool:
-    """False for lines that cannot be a relationship, which need no look; a word may be spelt with escapes."""
+    """Cheaply rule out lines that cannot be relationships. Lines with Unicode escapes must still be parsed."""
     return b"relationship" in raw or b"\\u" in raw
 
 
 def _objects(block: Block, wanted: Callable[[bytes], object] = bytes.strip) -> Iterator[tuple[int, bytes, Any]]:
-    """Line number, text, and the object of each line that is wanted, or why it is none."""
+    """Yield (line number, raw line, parsed object or ``_Bad``) for each wanted line."""
     large = has_long_number(block.data)
     for number, raw in enumerate(block.data.split(b"\n"), block.line):
         if not wanted(raw):
@@ -205,9 +205,9 @@ def _properties(tree: dict[str, Any]) -> dict[str, Value]:
 
 
 def _tables(rows: Sequence[dict[str, Value]]) -> Iterator[tuple[int, int, dict[str, Column]]]:
-    """Objects as columns, in runs of which no one has too many cells: (first, stop, columns).
+    """Convert objects to columns, yielding (first, stop, columns) runs that respect ``CELLS_MAX``.
 
-    There is one run at least, for what else is to be said about the block.
+    There is always at least one run, to carry the block's bad rows and progress.
     """
     yield from _runs(rows, 0, len(rows))
 

@@ -1,4 +1,4 @@
-"""The graph as JSON lines, in the shape of Neo4j's APOC exports: nodes first, then relationships."""
+"""Export a graph as JSON lines in the format of Neo4j's APOC: nodes first, then relationships."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from .typed_json import dumps, to_json
 
 
 def export_jsonl(selection: Selection, path: str, report: Report) -> Exported:
-    """One line for each node and relationship of a selection.
+    """Write one line per node and relationship of a selection.
 
     Raises:
         ArgumentError: the file cannot be written.
@@ -51,7 +51,7 @@ def export_jsonl(selection: Selection, path: str, report: Report) -> Exported:
 
 
 def _properties(batch: Batch) -> list[dict[str, Any]]:
-    """The properties of each row."""
+    """Return each row's non-null properties as typed JSON."""
     rows: list[dict[str, Value]] = [{} for _ in range(len(batch.ids))]
     for key, column in batch.columns.items():
         for row, value in zip(rows, column.values(), strict=True):

@@ -1,4 +1,4 @@
-"""The ends of relationships by the value of a property of theirs."""
+"""Resolve relationship endpoints by the value of a key property."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from memoradb.core.semantics import equivalence_key
 from memoradb.storage.view import Element, GraphView
 
 TABLE_SPREAD: Final = 8
-"""A table of ids by key pays while it has at most so many places for each key."""
+"""Maximum array entries per key for direct lookup. Sparser integer keys use binary search."""
 
 
 class KeyLookup:
-    """Node ids by the value of one property under one label."""
+    """Maps the values of one property to node ids, for the nodes with one label."""
 
     def __init__(self, view: GraphView, label: str, key: str) -> None:
         self._what = f"(:{label} {{{key}}})"
@@ -24,9 +24,9 @@ class KeyLookup:
         values = view.property(Element.NODE, slots, key)
         ids = view.ids(Element.NODE, slots)
         self._numbers: IntArray | None = None
-        """Sorted keys, with ``_ids`` in the same order, where all are integers."""
+        """The sorted keys, parallel to ``_ids``, if all keys are integers."""
         self._table: IntArray | None = None
-        """Ids by key less ``_low``, -1 where there is none, where the keys are dense."""
+        """Node ids indexed by ``key - _low``, with -1 for gaps, if the keys are dense."""
         self._low = 0
         self._by_value: dict[Any, int] | None = None
         nulls = values.nulls()
@@ -61,7 +61,7 @@ class KeyLookup:
         return self._by_value
 
     def ids(self, keys: Column, name: str, first_row: int) -> IntArray:
-        """The node id for each key; an error names the first row whose key is null or has no node."""
+        """Return the node id for each key. Errors name the first row whose key is null or unknown."""
         nulls = keys.nulls()
         if nulls is not None:
             raise ArgumentError(f"Row {first_row + int(np.argmax(nulls))}: `{name}` is null.")

@@ -1,9 +1,8 @@
-"""Columns into the graph without a statement or a Python object for each row.
+"""Load columns into the graph without a statement or Python object per row.
 
-Rows go in parts, each one transaction (``tables.PART_ROWS``): memory stays bounded, and a load that fails keeps the
-parts before the one at fault and nothing of that one. Errors name the row, counted from 0. Keys of relationship ends
-are looked up among all nodes of the label: in a table where the keys are dense integers, else by binary search or in
-a map.
+Each part (``tables.PART_ROWS``) is one transaction, which bounds memory. A failure rolls back its own part and keeps
+the earlier ones. Errors give the zero-based row. Endpoint keys are resolved against all nodes with the label: through
+an array for dense integers, otherwise by binary search or a dictionary.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ Progress = Callable[[int, int], None] | None
 
 
 class BulkLoader:
-    """Loads columns through the storage engine's own writer."""
+    """Writes columns directly through the storage engine."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -39,7 +38,7 @@ class BulkLoader:
     # --- nodes
 
     def nodes(self, tables: TableParts, label: str, key: str | None, progress: Progress) -> int:
-        """Nodes with ``label`` from a file; each column is a property."""
+        """Load nodes from a table, with each column as a property, and return their number."""
         check_name(label, "A label")
         if key is not None:
             tables.require(key)
@@ -56,7 +55,7 @@ class BulkLoader:
     def node_columns(
         self, label: str | Sequence[str], columns: Mapping[str, Sequence[Value]], key: str | None
     ) -> list[int]:
-        """Nodes from Python sequences; returns their ids in order."""
+        """Load nodes from Python sequences and return their ids in order."""
         labels = (label,) if isinstance(label, str) else tuple(label)
         for name in labels:
             check_name(name, "A label")
@@ -79,7 +78,7 @@ class BulkLoader:
     def _create_nodes(
         self, labels: Sequence[str], columns: Columns, rows: int, key: str | None, first_row: int
     ) -> IntArray:
-        """One part, in one transaction; the nodes' ids."""
+        """Commit one part of nodes and return their ids."""
         if key is not None:
             nulls = columns[key].nulls()
             if nulls is not None:
@@ -97,7 +96,7 @@ class BulkLoader:
     def _located(
         self, error: UniqueViolation, labels: Sequence[str], columns: Columns, first_row: int
     ) -> UniqueViolation:
-        """The violation, with the first row at fault: a value that an earlier row or an existing node has."""
+        """Return a violation that names the first row duplicating an earlier row or an existing node."""
         view = self._engine.snapshot()
         for index in view.indexes():
             if not index.kind.is_unique or index.element is not Element.NODE or len(index.keys) != 1:
@@ -145,7 +144,7 @@ class BulkLoader:
         target: tuple[str, str, str],
         progress: Progress,
     ) -> int:
-        """Relationships from a file; the ends are found by (label, key, column)."""
+        """Load relationships from a table, resolving endpoints by (label, key, column), and return their number."""
         check_name(type, "A relationship type")
         for end in (source, target):
             tables.require(end[2])
@@ -171,7 +170,7 @@ class BulkLoader:
         end_ids: Sequence[int],
         columns: Mapping[str, Sequence[Value]],
     ) -> int:
-        """Relationships between nodes given by id."""
+        """Load relationships between nodes given by id, and return their number."""
         check_name(type, "A relationship type")
         if len(start_ids) != len(end_ids):
             raise ArgumentError(f"{len(start_ids)} start ids but {len(end_ids)} end ids.")
@@ -189,7 +188,7 @@ class BulkLoader:
     def _create_relationships(
         self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns, first_row: int
     ) -> None:
-        """One part, in one transaction."""
+        """Commit one part of relationships."""
         with self._engine.begin(exclusive=True) as transaction:
             sources = _slots(transaction, from_ids, first_row)
             targets = _slots(transaction, to_ids, first_row)
@@ -208,7 +207,7 @@ def _slots(transaction: Transaction, ids: IntArray, first_row: int) -> IntArray:
 
 @contextmanager
 def _rows_in_errors(columns: Columns, first_row: int) -> Iterator[None]:
-    """A TypeMismatch raised inside says which row and column it is about."""
+    """Add the row and column to a ``TypeMismatch`` raised in the block."""
     try:
         yield
     except TypeMismatch as error:

@@ -1,4 +1,4 @@
-"""Parquet files."""
+"""Read Parquet files in batches."""
 
 from __future__ import annotations
 

@@ -1,14 +1,14 @@
-r"""CSV text as records, exactly: RFC 4180 with line numbers, and what breaks its rules told record by record.
+r"""A strict RFC 4180 parser that tracks line numbers and reports errors per record.
 
-The slow and plain twin of pyarrow's reader: ``csv`` uses it where pyarrow is not installed, and for every block in
-which anything is unusual. The rules:
+It is the slow, simple counterpart of pyarrow's reader. ``csv`` uses it when pyarrow is missing or a block contains
+anything unusual. The rules are:
 
-- a record is a line; ``\r\n`` and ``\n`` end one; empty lines are skipped;
-- a field that begins with a quote ends with one, and inside it two stand for one; behind the closing quote comes the
-  delimiter or the end of the record;
-- a quote inside a field that does not begin with one stands for itself;
-- line ends inside quotes belong to the field if ``multiline``, else the record is bad;
-- a field that is empty is missing, ``""`` is the empty string.
+- A record ends with ``\r\n`` or ``\n``. Empty lines are skipped.
+- A field that starts with a quote must end with one, followed by the delimiter or the end of the record. Inside it, a
+  doubled quote means one quote.
+- A quote inside an unquoted field is literal.
+- A line break inside quotes is part of the field if ``multiline`` is set, and an error otherwise.
+- An empty field is null, whereas ``""`` is the empty string.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ import numpy as np
 
 @dataclass(frozen=True, slots=True)
 class Dialect:
-    """How a file is written. ``quote`` None: no field is quoted."""
+    """The syntax of a CSV file. A ``quote`` of None disables quoting."""
 
     delimiter: str = ","
     quote: str | None = '"'
@@ -30,7 +30,7 @@ class Dialect:
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """One record: its fields, or why it is bad. ``end`` is the place in the text after it."""
+    """A record's fields or its error. ``end`` is the offset just after it in the text."""
 
     line: int
     end: int
@@ -40,7 +40,7 @@ class Record:
 
 
 def records(text: str, dialect: Dialect, line: int = 1) -> Iterator[Record]:
-    """The records of ``text``, which begins with line number ``line``."""
+    """Yield the records of ``text``, numbering its lines from ``line``."""
     delimiter, quote = dialect.delimiter, dialect.quote
     position, length = 0, len(text)
     while position < length:
@@ -70,7 +70,7 @@ def records(text: str, dialect: Dialect, line: int = 1) -> Iterator[Record]:
 
 
 def _quoted_record(text: str, position: int, dialect: Dialect) -> tuple[list[str | None], int] | str:
-    """The fields of a record with quotes and where it ends, or what is wrong with it."""
+    """Parse a record that contains quotes. Return its fields and end offset, or an error message."""
     delimiter, quote = dialect.delimiter, dialect.quote
     assert quote is not None
     fields: list[str | None] = []
@@ -112,9 +112,9 @@ def _quoted_record(text: str, position: int, dialect: Dialect) -> tuple[list[str
 
 
 def is_plain(data: bytes, dialect: Dialect) -> bool:
-    """Whether every quote of ``data`` opens a field, closes one or stands doubled in one, and no record is bad for it.
+    """Return whether all quotes and line breaks in ``data`` are well formed for the dialect.
 
-    Then any reader of RFC 4180 finds the same records. What is no whole record at the end is not plain.
+    If so, every RFC 4180 reader finds the same records. Data that ends inside a quoted field is not plain.
     """
     if b"\r" in data and data.count(b"\r") != data.count(b"\r\n"):
         return False
@@ -139,7 +139,7 @@ def is_plain(data: bytes, dialect: Dialect) -> bool:
 
 
 def after_last_record(data: bytes, dialect: Dialect) -> int:
-    """Where the last whole record of ``data`` ends, 0 where there is none."""
+    """Return the offset after the last complete record, or 0 if there is none."""
     if not dialect.multiline or dialect.quote is None or dialect.quote.encode() not in data:
         return data.rfind(b"\n") + 1
     raw = np.frombuffer(data, np.uint8)
@@ -150,7 +150,7 @@ def after_last_record(data: bytes, dialect: Dialect) -> int:
         end = int(outside[-1]) + 1
         if is_plain(data[:end], dialect):
             return end
-    # Quotes where they do not belong: look at the records one by one. The last one may go on in what is still to come.
+    # Stray quotes require parsing record by record. The last record may continue in the next block.
     text = data.decode("utf-8", "surrogateescape")
     last = 0
     for record in records(text, dialect):

@@ -1,4 +1,4 @@
-"""What every source gives: parts of nodes or of relationships, as columns, and where each row stands in its file."""
+"""The ``Source`` protocol, and the columnar parts of nodes and relationships that sources produce."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from .bad_rows import BadRow
 from .ids import Keys
 
 Describe = Callable[[int, str], BadRow]
-"""The bad row that a row of the part is, for a reason."""
+"""Builds a ``BadRow`` from a row's position in the part and a reason."""
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """One of few things for each row: labels, a type. ``codes`` None: all rows have the first."""
+    """A dictionary-encoded column of label sets or types. If ``codes`` is None, all rows have the first option."""
 
     options: Sequence[tuple[str, ...]]
     codes: IntArray | None = None
 
     def take(self, rows: IntArray) -> Choice:
-        """Those of some rows."""
+        """Return the column restricted to the given rows."""
         return self if self.codes is None else replace(self, codes=self.codes.take(rows))
 
     def groups(self, count: int) -> Iterator[tuple[tuple[str, ...], IntArray | None]]:
-        """Each option that occurs with its rows; None for all rows."""
+        """Yield each option that occurs, with its rows or None if it covers them all."""
         if self.codes is None:
             if count:
                 yield self.options[0], None
@@ -40,7 +40,7 @@ class Choice:
 
 
 def choice_of(names: Sequence[tuple[str, ...]]) -> Choice:
-    """The choice that each row names."""
+    """Dictionary-encode the labels or type of each row."""
     codes: dict[tuple[str, ...], int] = {}
     found = np.fromiter((codes.setdefault(name, len(codes)) for name in names), np.int64, len(names))
     return Choice(list(codes), found)
@@ -55,15 +55,15 @@ class NodeRows:
     columns: dict[str, Column]
     space: str
     keys: Keys | None
-    """What relationships call them by; None where nothing does."""
+    """The nodes' external ids, or None if the input has none."""
     describe: Describe
     bytes: int = 0
-    """How far the input was read for the part."""
+    """Input bytes consumed for this part."""
     bad: list[BadRow] = field(default_factory=list)
-    """Rows that are no part of it."""
+    """The rows rejected from this part."""
 
     def take(self, rows: IntArray) -> NodeRows:
-        """Some of the rows."""
+        """Return the part restricted to the given rows."""
         columns = {name: column.take(rows) for name, column in self.columns.items()}
         keys = None if self.keys is None else self.keys.take(rows)
         labels, describe = self.labels.take(rows), _described(self.describe, rows)
@@ -72,7 +72,7 @@ class NodeRows:
 
 @dataclass(slots=True)
 class RelationshipRows:
-    """Relationships of one part; ``starts`` and ``ends`` are (space, keys of nodes)."""
+    """Relationships of one part. ``starts`` and ``ends`` are (id space, external node ids)."""
 
     count: int
     types: Choice
@@ -84,7 +84,7 @@ class RelationshipRows:
     bad: list[BadRow] = field(default_factory=list)
 
     def take(self, rows: IntArray) -> RelationshipRows:
-        """Some of the rows."""
+        """Return the part restricted to the given rows."""
         columns = {name: column.take(rows) for name, column in self.columns.items()}
         starts, ends = ((space, keys.take(rows)) for space, keys in (self.starts, self.ends))
         return replace(
@@ -102,12 +102,12 @@ R = TypeVar("R", NodeRows, RelationshipRows)
 
 
 def _described(describe: Describe, rows: IntArray) -> Describe:
-    """What describes some of the rows, which have new numbers."""
+    """Adapt ``describe`` to the row numbering of a subset."""
     return lambda row, reason: describe(int(rows[row]), reason)
 
 
 def without(rows: R, wrong: Mapping[int, str]) -> R:
-    """The rows but for some, which are bad for a reason."""
+    """Return the part with the rows in ``wrong`` moved to ``bad``, each with its reason."""
     if not wrong:
         return rows
     good = np.setdiff1d(np.arange(rows.count), np.fromiter(wrong, np.int64, len(wrong)))
@@ -117,16 +117,16 @@ def without(rows: R, wrong: Mapping[int, str]) -> R:
 
 
 class Source(Protocol):
-    """Files of one form. The same files give the same parts, however often they are read."""
+    """Input files of one format. Reading the same files must always produce the same parts."""
 
     @property
     def what(self) -> str:
-        """What is being loaded, for progress."""
+        """The name of the format."""
         ...
 
     @property
     def bytes(self) -> int:
-        """The size of the input: what the parts' ``bytes`` add up to."""
+        """The size of the input, equal to the sum of the parts' ``bytes``."""
         ...
 
     @property
@@ -135,13 +135,13 @@ class Source(Protocol):
         ...
 
     def identity(self) -> list[object]:
-        """What makes it this import and no other: files, their contents, options."""
+        """Return the file fingerprints and options that identify this import for resuming."""
         ...
 
     def nodes(self) -> Iterator[NodeRows]:
-        """The nodes, part by part."""
+        """Yield the node parts."""
         ...
 
     def relationships(self) -> Iterator[RelationshipRows]:
-        """The relationships, part by part."""
+        """Yield the relationship parts."""
         ...

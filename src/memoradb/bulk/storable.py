@@ -1,6 +1,6 @@
-"""What of a part the graph cannot hold: keys and labels that cannot be, and lists that are no property.
+"""Reject rows that the graph cannot store: invalid property keys or values, and empty labels.
 
-The sources say what a file means, and this module for all of them what is a bad row all the same.
+Sources only parse their formats. These checks apply to all of them.
 """
 
 from __future__ import annotations
@@ -19,16 +19,16 @@ from memoradb.core.values import Value
 from .rows import NodeRows, R, without
 
 _TEXTS: Final = frozenset((str, type(None)))
-"""What most columns hold that are no arrays."""
+"""The value types of most list-backed columns, which need no per-value check."""
 
 
 def key_fault(key: str) -> str | None:
-    """Why a property cannot be called so; None where it can."""
+    """Return why a property key is invalid, or None if it is valid."""
     return None if is_property_key(key) else f"a property key has 1 to {PROPERTY_KEY_MAX:,} bytes"
 
 
 def storable(rows: R) -> R:
-    """The rows that can be in a graph; the others are bad."""
+    """Return the part with its unstorable rows moved to ``bad``."""
     wrong: dict[int, str] = {}
     columns: dict[str, Column] = {}
     for key, column in rows.columns.items():
@@ -38,7 +38,7 @@ def storable(rows: R) -> R:
             wrong |= dict.fromkeys(range(rows.count) if nulls is None else np.flatnonzero(~nulls).tolist(), fault)
             continue
         columns[key] = column
-        if isinstance(column, ListColumn):  # the other forms hold nothing but scalars
+        if isinstance(column, ListColumn):  # other column classes hold only scalars
             wrong |= {row: f"`{key}`: {reason}" for row, reason in _no_properties(column.items)}
     if isinstance(rows, NodeRows):
         codes = rows.labels.codes

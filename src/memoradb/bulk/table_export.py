@@ -1,8 +1,7 @@
-"""The graph as Parquet or Arrow IPC files, one for each combination of labels and for each type.
+"""Export a graph as Parquet or Arrow IPC files, one per label combination and per relationship type.
 
-Columns are named as those of CSV files. Numbers, booleans, strings, bytes, dates, local times and local datetimes, and
-lists of the simple ones, are Arrow's own as far as Arrow holds them; all else is text of the type that the column's
-name says.
+Columns are named as in CSV. Numbers, booleans, strings, bytes, dates, local times, local datetimes and simple lists use
+Arrow types if they fit. Other values are written as text, in the type that the column name declares.
 """
 
 from __future__ import annotations
@@ -37,10 +36,10 @@ class TableExport:
         self._progress = Progress(selection, report, passes=2)
 
     def write(self, directory: str | os.PathLike[str]) -> Exported:
-        """All files into an empty directory.
+        """Write all files into an empty directory.
 
         Raises:
-            ArgumentError: the directory is not empty, or a text that UTF-8 cannot hold.
+            ArgumentError: the directory is not empty, or a string is not valid Unicode.
         """
         return write_groups(self._selection, directory, f".{self._form}", self._write)
 
@@ -116,7 +115,7 @@ def _types(column: Column) -> set[tuple[str, bool]]:
 
 
 def _type_of(value: Value) -> tuple[str, bool]:
-    """The type that a column for the value says, and whether that is a list."""
+    """Return the (header type, is list) pair of the column that a value belongs in."""
     kind = type(value)
     if kind in _ITEMS:
         return _ITEMS[kind], False
@@ -130,12 +129,12 @@ def _type_of(value: Value) -> tuple[str, bool]:
     if _native(value) is not None:
         return {Date: "date", LocalTime: "localtime", LocalDateTime: "localdatetime"}[kind], False
     name, is_list, _ = written(value, ";")
-    # Text, so of a type that is not one of those that Arrow has: the reader takes such a column as it is.
+    # Columns of these types are native Arrow columns, so values out of Arrow's range go in a JSON column.
     return ("json", False) if name in ("date", "localtime", "localdatetime") else (name, is_list)
 
 
 def _native(value: Value) -> int | None:
-    """The integer that Arrow keeps for a temporal value; None where it cannot."""
+    """Return Arrow's integer representation of a temporal value, or None if it has none."""
     match value:
         case Date(days) if abs(days) <= _DATE_MAX:
             return days

@@ -1,4 +1,4 @@
-"""Parquet, Arrow IPC and Feather files as parts of a graph: their columns are named as those of CSV files."""
+"""Read Parquet, Arrow IPC and Feather files as an import source. Columns are named as in CSV."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _PARQUET_MAGIC: Final = b"PAR1"
 
 
 def table_at(path: str) -> TableParts:
-    """The table in a file, whichever of the forms it has."""
+    """Open a file as Parquet or Arrow, according to its magic number."""
     with open_file(path) as file:
         magic = file.read(len(_PARQUET_MAGIC))
     return ParquetParts(path) if magic == _PARQUET_MAGIC else ArrowParts(path)
@@ -42,7 +42,7 @@ def table_at(path: str) -> TableParts:
 
 @dataclass(frozen=True)
 class TableGroup:
-    """Files of nodes, or of relationships. ``names`` are the labels or the type that all rows have."""
+    """A group of node or relationship files. ``names`` holds the labels or type common to all rows."""
 
     files: Sequence[str]
     names: tuple[str, ...]
@@ -50,7 +50,7 @@ class TableGroup:
     id_property: str | None
 
     def tables(self) -> Iterator[tuple[TableParts, list[Field]]]:
-        """Each file with its columns."""
+        """Yield each file's table with its validated header."""
         for path in self.files:
             table = table_at(path)
             fields = parse_header(table.names, path, self.relationships)
@@ -65,7 +65,7 @@ class TableGroup:
             yield table, fields
 
     def parts(self) -> Iterator[NodeRows | RelationshipRows]:
-        """The rows."""
+        """Yield the parts of all files."""
         for table, fields in self.tables():
             assembly = Assembly(fields, self.names, self.relationships, "string", self.id_property)
             done, sent = 0, 0
@@ -79,7 +79,7 @@ class TableGroup:
 
 
 def _check_type(column: pyarrow.Field, path: str) -> None:
-    """ArgumentError unless a property can be of the column's type."""
+    """Raise ``ArgumentError`` if the column's Arrow type cannot be stored as a property."""
     import pyarrow
 
     try:
@@ -128,7 +128,7 @@ def _part(
 
 
 def _property(field: Field, array: Any, wrong: dict[int, str]) -> Column:
-    """A column's values; where its name says a type, texts are read as in CSV files."""
+    """Convert a property column. If its header declares a type, parse strings as in CSV."""
     column = _readable(lambda part: column_of(part, field.name), array, field, wrong)
     if not isinstance(column, ListColumn) or field.type is None or (field.type == "string" and not field.array):
         return column
@@ -148,7 +148,7 @@ def _property(field: Field, array: Any, wrong: dict[int, str]) -> Column:
 
 
 def _readable(read: Callable[[Any], T], array: Any, field: Field, wrong: dict[int, str]) -> T:
-    """What ``read`` makes of an array, with nulls where a value is beyond those of MemQL: such rows are wrong."""
+    """Apply ``read`` to an array. Values that MemQL cannot represent become null and are added to ``wrong``."""
     try:
         return read(array)
     except MemoraDBError:
@@ -162,12 +162,12 @@ def _readable(read: Callable[[Any], T], array: Any, field: Field, wrong: dict[in
 
 
 def _shown(array: Any, row: int) -> str:
-    """A value as Arrow writes it, which it does for all; Python has no times of nanoseconds."""
+    """Format a value with Arrow, since converting it to Python fails for nanosecond times."""
     return array.slice(row, 1).to_string(skip_new_lines=True)[1:-1]
 
 
 def _unreadable(read: Callable[[Any], object], array: Any, first: int = 0) -> Iterator[int]:
-    """The rows at which ``read`` fails, found by halving."""
+    """Find the rows on which ``read`` fails, by bisection."""
     try:
         read(array)
     except MemoraDBError:
@@ -180,7 +180,7 @@ def _unreadable(read: Callable[[Any], object], array: Any, first: int = 0) -> It
 
 
 def _choice(array: Any, role: Role) -> tuple[list[tuple[str, ...]], IntArray]:
-    """Labels as lists, or as texts with semicolons between; a type as text."""
+    """Dictionary-encode a column of types, or of labels given as lists or semicolon-separated strings."""
     choice = choice_of([_names(value, role) for value in array.to_pylist()])
     assert choice.codes is not None
     return list(choice.options), choice.codes
@@ -195,7 +195,7 @@ def _names(value: Any, role: Role) -> tuple[str, ...]:
 
 
 class TableSource:
-    """Groups of files."""
+    """The import ``Source`` for groups of Parquet and Arrow files."""
 
     what = "tables"
 
@@ -203,7 +203,7 @@ class TableSource:
         require_pyarrow("Reading Parquet and Arrow")
         self._nodes = nodes
         self._relationships = relationships
-        # Looks at every header: what is wrong with one is said before anything is loaded.
+        # Summing the sizes also validates every header before anything is loaded.
         self.files = [file for group in (*nodes, *relationships) for file in group.files]
         self.bytes = sum(t.bytes for g in (*nodes, *relationships) for t, _ in g.tables())
 

@@ -1,4 +1,4 @@
-"""Arrow tables of any origin, read part by part: Parquet files, Arrow IPC files and streams, tables in memory."""
+"""The base class for reading Parquet files, Arrow IPC data and in-memory tables in parts."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ if TYPE_CHECKING:
     import pyarrow
 
 PART_ROWS: Final = 250_000
-"""Nodes a transaction: large enough that the log's and the indexes' cost per commit vanishes."""
+"""Nodes per transaction; enough to make the per-commit cost of the log and indexes negligible."""
 
 RELATIONSHIP_PART_ROWS: Final = 1_000_000
-"""Relationships a transaction: adjacency is sorted anew with each, so that larger parts make fewer sorts."""
+"""Relationships per transaction. Each commit re-sorts the adjacency lists, so larger parts mean fewer sorts."""
 
 
 def require_pyarrow(what: str) -> Any:
-    """The module; MissingExtra with the command that installs it where it is not there."""
+    """Import and return pyarrow, or raise ``MissingExtra`` with the install command."""
     try:
         import pyarrow
     except ImportError as error:
@@ -32,31 +32,31 @@ def require_pyarrow(what: str) -> Any:
 
 
 class TableParts(ABC):
-    """A table read in parts of so many rows at most."""
+    """A table that is read in batches of bounded size."""
 
     def __init__(self, where: str, schema: pyarrow.Schema, rows: int, bytes: int) -> None:
         self.where = where
-        """What errors call it: the path of a file."""
+        """The table's name in error messages, usually a file path."""
         self.schema = schema
         self.names = names = list(schema.names)
         self.rows = rows
         self.bytes = bytes
-        """Its size, for the share of a whole import that it is."""
+        """The table's size in bytes, for progress reporting."""
         doubled = sorted({n for n in names if names.count(n) > 1})
         if doubled:
             raise ArgumentError(f"{where} has several columns `{doubled[0]}`.")
 
     def require(self, name: str) -> None:
-        """ArgumentError unless there is a column of that name."""
+        """Raise ``ArgumentError`` if the table has no column with this name."""
         if name not in self.names:
             raise ArgumentError(f"{self.where} has no column `{name}`; it has {named(self.names)}.")
 
     @abstractmethod
     def _batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
-        """The rows in order, ``rows`` at a time except for the last."""
+        """Yield batches of ``rows`` rows in order. The last may be shorter."""
 
     def batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
-        """The rows in order, as Arrow has them; ArgumentError where the file is damaged."""
+        """Yield Arrow record batches in order. Raise ``ArgumentError`` if the file is damaged."""
         import pyarrow
 
         batches = self._batches(rows)
@@ -70,7 +70,7 @@ class TableParts(ABC):
             yield batch
 
     def parts(self, rows: int) -> Iterator[tuple[dict[str, Column], int]]:
-        """Columns by name and their length, ``rows`` at most."""
+        """Yield (columns by name, row count) for batches of at most ``rows`` rows."""
         from memoradb.storage.arrow import column_of
 
         for batch in self.batches(rows):
@@ -79,7 +79,7 @@ class TableParts(ABC):
 
 @contextmanager
 def opening(path: str, form: str) -> Iterator[None]:
-    """What goes wrong when a file is opened, as ArgumentError."""
+    """Translate errors from opening a file into ``ArgumentError``."""
     import pyarrow
 
     try:

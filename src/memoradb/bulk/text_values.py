@@ -1,20 +1,20 @@
-"""Values as text by a column's declared type, as the headers of Neo4j's import tool name it; and back.
+"""Parse and format values according to the header types of Neo4j's import tool.
 
 ==========================================  =====================================================================
-``int long short byte``                     INTEGER, within the bits that the name says
-``float double``                            FLOAT, also ``NaN``, ``Infinity``, ``-Infinity``
+``int long short byte``                     INTEGER of 32, 64, 16 or 8 bits
+``float double``                            FLOAT, including ``NaN``, ``Infinity`` and ``-Infinity``
 ``boolean``                                 ``true`` or ``false``
 ``string char``                             STRING; a char is one character
-``date localtime time localdatetime``       ISO 8601, as MemQL's functions read it
+``date localtime time localdatetime``       ISO 8601, as parsed by MemQL's temporal functions
 ``datetime duration``
 ``point``                                   ``{x: 1.5, y: 2}``, ``{longitude: 12.9, latitude: 55.6, crs: WGS-84}``
-``bytes``                                   Base64; not Neo4j's
-``json``                                    any value, as ``typed_json`` writes it: not Neo4j's, and only written
-                                            for what no other type holds
+``bytes``                                   Base64; a MemoraDB extension
+``json``                                    any value in ``typed_json`` format; a MemoraDB extension, exported
+                                            only when no other type fits
 ==========================================  =====================================================================
 
-Space around what is no string is no part of it. An empty text is a missing value, but for strings and lists, where
-``""`` is the empty string or list.
+Whitespace around values other than strings is ignored. Empty text is null, except that ``""`` is the empty string or
+list in columns of those types.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ TYPES: Final = (
     *("point", "date", "localtime", "time", "localdatetime", "datetime", "duration", "bytes", "json"),
 )
 BLANK_TYPES: Final = frozenset((None, "string", "char", "bytes"))
-"""Types of which an empty text in quotes is a value."""
+"""Types for which a quoted empty field is a value rather than null."""
 INTEGER_BITS: Final = {"int": 32, "long": 64, "short": 16, "byte": 8}
 _BOOLEANS: Final = {"true": True, "false": False}
 _INTEGER: Final = re.compile(r"[+-]?(?:[0-9]+|0[xX][0-9a-fA-F]+)")
@@ -55,7 +55,7 @@ _ENTRY: Final = re.compile(r"\s*['\"]?(\w+)['\"]?\s*:\s*(?:'([^']*)'|\"([^\"]*)\
 
 
 def parser_of(type: str, options: Mapping[str, str]) -> Parser:
-    """What reads one value of a type; it raises MemoraDBError or ValueError, whose text is the reason."""
+    """Return the parser for a type. On bad input it raises ``MemoraDBError`` or ``ValueError`` with the reason."""
     match type:
         case "int" | "long" | "short" | "byte":
             bits = INTEGER_BITS[type]
@@ -94,25 +94,25 @@ def parser_of(type: str, options: Mapping[str, str]) -> Parser:
 
 
 def default_zone(options: Mapping[str, str]) -> Zone:
-    """The zone of times that name none: the header's, else UTC."""
+    """Return the zone for times without one: the header's ``timezone`` option, or UTC."""
     text = options.get("timezone")
     zone = parse_zone(text) if text else None
     return 0 if zone is None else zone
 
 
 def list_parser(item: Parser, delimiter: str) -> Parser:
-    """What reads a list whose items are parted by ``delimiter``."""
+    """Return a parser for lists whose items are separated by ``delimiter``."""
     return lambda text: [item(part) for part in text.split(delimiter)] if text else []
 
 
 def parse_integer(text: str, bits: int) -> int:
-    """An integer of so many bits; ValueError for anything else.
+    """Parse a signed integer that fits in ``bits`` bits, or raise ``ValueError``.
 
     >>> parse_integer(" +12 ", 8), parse_integer("0x1F", 32)
     (12, 31)
     """
     stripped = text
-    if text.isascii() and text.isdigit() and len(text) < 20:  # nearly every integer there is
+    if text.isascii() and text.isdigit() and len(text) < 20:  # fast path for the common case
         value = int(text)
     else:
         stripped = text.strip(" \t")
@@ -147,7 +147,7 @@ def _parse_char(text: str) -> str:
 
 
 def _with_t(text: str) -> str:
-    """A moment with ``T`` before its time, which may be written with a space."""
+    """Replace a space between date and time with ``T``."""
     stripped = text.strip()
     return stripped[:10] + "T" + stripped[11:] if stripped[10:11] == " " else stripped
 
@@ -211,7 +211,7 @@ _NAMES: Final[dict[type, str]] = {
 
 
 def written(value: Value, array_delimiter: str) -> tuple[str, bool, str]:
-    """A value as (type, whether it is a list, text) such that the reader gives it back exactly.
+    """Format a value as (type, is list, text), choosing a type that round-trips exactly.
 
     >>> written(True, ";"), written([1, 2], ";"), written(["a;b"], ";")
     (('boolean', False, 'true'), ('long', True, '1;2'), ('json', False, '["a;b"]'))
@@ -236,7 +236,7 @@ def _written_list(items: list[Value], array_delimiter: str) -> tuple[str, bool, 
         if name is not None:
             texts = list(map(text_of, items))
             text = array_delimiter.join(texts)
-            # An item with the delimiter in it, and the list of one empty string, would come back as something else.
+            # Items that contain the delimiter would not round-trip, nor would a list of one empty string.
             whole = bool(text) and not any(array_delimiter in t for t in texts)
             if whole and (name in _SURE or all(_gives_back(name, t, v) for t, v in zip(texts, items, strict=True))):
                 return name, True, text
@@ -244,7 +244,7 @@ def _written_list(items: list[Value], array_delimiter: str) -> tuple[str, bool, 
 
 
 def text_of(value: Value) -> str:
-    """A scalar's text."""
+    """Format a scalar as text."""
     kind = type(value)
     if kind is str:
         return value
@@ -262,7 +262,7 @@ def text_of(value: Value) -> str:
 
 
 def float_text(value: float) -> str:
-    """A float as Java and XML write it, too: ``NaN``, ``Infinity``."""
+    """Format a float, spelling ``NaN`` and ``Infinity`` as Java does."""
     text = repr(value)
     return _NOT_FINITE.get(text, text)
 

@@ -1,11 +1,11 @@
-"""Values as JSON and back, without loss.
+"""Lossless conversion between property values and JSON.
 
-What JSON has is written as it is. The rest is an object with two keys, as Neo4j's Query API writes typed JSON:
-``{"$type": "Date", "_value": "2024-02-29"}``. Types are Float (for what is not finite), Base64 (bytes), Date, Time,
-LocalTime, LocalDateTime, OffsetDateTime, ZonedDateTime, Duration, Point (as text, ``SRID=7203;POINT (1.0 2.0)``),
-Vector, and Encoded (the storage's own form in Base64, for a value that its text would not give back exactly).
+Native JSON values are written unchanged. Others are tagged as in Neo4j's Query API: ``{"$type": "Date", "_value":
+"2024-02-29"}``. The tags are Float (non-finite values), Base64 (bytes), Date, Time, LocalTime, LocalDateTime,
+OffsetDateTime, ZonedDateTime, Duration, Point (``SRID=7203;POINT (1.0 2.0)``), Vector, and Encoded (the storage
+encoding in Base64, for values whose text would not round-trip).
 
-Read are also the points of Neo4j's APOC exports, objects with ``crs``.
+The reader also accepts points as APOC exports them: objects with a ``crs`` member.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _POINT: Final = re.compile(r"\s*SRID\s*=\s*(\d+)\s*;\s*POINT\s*(?:Z\s*)?\(([^()]
 
 
 def to_json(value: Value) -> Any:
-    """What ``json`` and ``orjson`` can write."""
+    """Convert a value to a JSON-serialisable form, tagging the types that JSON lacks."""
     kind = type(value)
     if kind in _AS_THEY_ARE:
         return value
@@ -85,7 +85,7 @@ def _scalar(value: Value) -> Any:
 
 
 def _exact(type: str, text: str, value: Value) -> Any:
-    """The text where it gives the value back, else the storage's bytes."""
+    """Tag the text if it round-trips, and otherwise fall back to the storage encoding."""
     try:
         same = _PARSERS[type](text) == value
     except MemoraDBError:
@@ -98,10 +98,10 @@ def _encoded(value: Value) -> Any:
 
 
 def from_json(value: Any) -> Value:
-    """The value that parsed JSON stands for.
+    """Convert parsed JSON to a property value.
 
     Raises:
-        ArgumentError: an object that is no value of ours, text that its type does not read, an integer beyond 64 bits.
+        ArgumentError: an object is unrecognised, a tagged value is malformed, or an integer exceeds 64 bits.
     """
     kind = type(value)
     if kind is int:
@@ -133,7 +133,7 @@ def _from_tagged(type: str, value: Any) -> Value:
 
 
 def _parse_point(given: str | dict[str, Value]) -> Point:
-    """A point as text, or as the object that APOC makes of one."""
+    """Parse a point from its text form or from an APOC object."""
     if isinstance(given, dict):
         parts = {key: part for key, part in given.items() if part is not None}
     else:
@@ -173,7 +173,7 @@ _PARSERS: Final[dict[str, Callable[[Any], Value]]] = {
 
 
 def dumps(tree: Any) -> bytes:
-    """JSON in UTF-8; a string with half a surrogate pair is written with escapes."""
+    """Serialise as UTF-8 JSON, escaping any lone surrogates."""
     try:
         return orjson.dumps(tree)
     except (TypeError, orjson.JSONEncodeError):
@@ -181,17 +181,17 @@ def dumps(tree: Any) -> bytes:
 
 
 def loads(data: bytes | str, large: bool = True) -> Any:
-    """The tree that JSON text is; ``large`` False where it is known to have no number of 18 digits or more.
+    """Parse JSON, keeping large integers exact. Pass ``large=False`` if no number has 18 or more digits.
 
     Raises:
-        ValueError: it is none, or holds a number too large for a float, or half of a surrogate pair.
+        ValueError: the text is not JSON, a number overflows a float, or a string has a lone surrogate.
     """
     try:
         tree = orjson.loads(data)
         if not large or not _has_large_float(tree):
             return tree
     except (orjson.JSONDecodeError, RecursionError):
-        pass  # the standard library says better what is wrong
+        pass  # the standard library gives a better error message
     try:
         tree = json.loads(data, parse_constant=_no_constant, parse_float=_finite)
         json.dumps(tree, ensure_ascii=False).encode()
@@ -203,14 +203,14 @@ def loads(data: bytes | str, large: bool = True) -> Any:
 
 
 def has_long_number(data: bytes) -> bool:
-    """Whether 18 digits or more stand together somewhere."""
+    """Return whether the data contains a run of 18 or more digits."""
     raw = np.frombuffer(data, np.uint8)
     others = np.flatnonzero((raw < 48) | (raw > 57))
     return bool(np.diff(others, prepend=-1, append=len(raw)).max() > 18)
 
 
 def _has_large_float(tree: Any) -> bool:
-    """Whether a float is beyond 64 bits: orjson makes one of an integer that does not fit, and only the text knows."""
+    """Return whether any float is outside the int64 range, and so may be an integer that orjson rounded."""
     for item in tree.values() if type(tree) is dict else tree if type(tree) is list else (tree,):
         kind = type(item)
         if kind is float:

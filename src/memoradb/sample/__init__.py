@@ -1,1 +1,5 @@
-"""Sample graphs built from real input that every machine has."""
+"""The sample graph, built from Python's standard library because every installation has one.
+
+Start with ``python_library``, which documents the schema and loads the graph. ``python_source`` parses source files,
+``python_compiled`` inspects compiled modules, and ``python_names`` resolves names across them.
+"""

@@ -1,7 +1,7 @@
-"""The part of the standard library that has no source: built-in and compiled modules, by looking at them.
+"""Describe the standard library's built-in and compiled modules by introspection.
 
-Their functions and classes are read from the loaded modules, so that ``raise ValueError``, ``len(x)``, ``time.time()``
-or ``", ".join(x)`` have something to point at. They have documentation but no lines and no parameters.
+This gives ``raise ValueError``, ``len(x)``, ``time.time()`` and ``", ".join(x)`` a target in the graph. These functions
+and classes have docstrings, but no line numbers or parameters.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ EXTENSIONS = (
     *("_socket", "_sqlite3", "_ssl", "_statistics", "_struct", "_zoneinfo", "array", "binascii", "cmath", "fcntl"),
     *("grp", "math", "mmap", "pyexpat", "resource", "select", "syslog", "termios", "unicodedata", "zlib"),
 )
-"""Extension modules worth reading where this Python has them: loading them does nothing else."""
+"""Extension modules to include if available. Importing them has no side effects."""
 
 _FUNCTIONS = (
     types.BuiltinFunctionType,
@@ -31,11 +31,11 @@ _FUNCTIONS = (
     classmethod,
 )
 _SPECIAL = frozenset(("__init__", "__new__", "__call__", "__enter__", "__exit__", "__init_subclass__", "__setattr__"))
-"""Special methods that code calls by name, mostly through ``super()``; the others only operators call."""
+"""Special methods that code calls by name, mostly through ``super()``. The rest are called only by operators."""
 
 
 def compiled_modules() -> list[ModuleSource]:
-    """``builtins`` first, then the others by name."""
+    """Return ``builtins``, followed by the other compiled modules in name order."""
     names = {n for n in sys.builtin_module_names if not n.startswith("xx")} | set(EXTENSIONS)
     owners: dict[int, str] = {}
     found = [_read("builtins", owners)]
@@ -47,7 +47,7 @@ def compiled_modules() -> list[ModuleSource]:
 
 
 def _read(name: str, owners: dict[int, str]) -> ModuleSource | None:
-    """One module; ``owners`` says under which name a class or function was read first, by its identity."""
+    """Inspect a module, if available. ``owners`` maps each object's ``id`` to its first qualified name."""
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
@@ -57,7 +57,7 @@ def _read(name: str, owners: dict[int, str]) -> ModuleSource | None:
     module = ModuleSource(name, "(compiled)", False, 0, inspect.getdoc(loaded), is_builtin=True)
     for attribute, value in sorted(vars(loaded).items()):
         if isinstance(value, type):
-            # Its own name where the module has it under that, not an alias such as IOError.
+            # Prefer the class's own name to an alias such as IOError.
             own = value.__name__ if vars(loaded).get(value.__name__) is value else attribute
             qualified = owners.setdefault(id(value), f"{name}.{own}")
             if qualified == f"{name}.{attribute}":

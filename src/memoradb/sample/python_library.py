@@ -12,12 +12,12 @@ Nodes:
 
 Relationships:
 
-* ``CONTAINS``: a package its modules, a module or class or function what is defined in its body, a function its
-  parameters. So every node but the top modules has one owner.
+* ``CONTAINS``: from a package to its modules, from a module, class or function to the definitions in its body, and
+  from a function to its parameters. Every node except top-level modules has one owner.
 * ``(:Module)-[:IMPORTS]->(:Module)``: anywhere in its code, inside functions too.
 * ``(:Class)-[:INHERITS]->(:Class)``: the bases as written.
-* ``(:Module|Class|Function)-[:CALLS]->(:Function|Class)``: a call in that body (decorators are called by the body
-  around); making an instance calls the class. Only what is certain: see ``python_names``.
+* ``(:Module|Class|Function)-[:CALLS]->(:Function|Class)``: a call in that body (decorators count for the enclosing
+  body). Instantiation calls the class. Only statically resolved calls are included; see ``python_names``.
 * ``(:Module|Class|Function)-[:RAISES]->(:Class)``: a ``raise`` in that body.
 
 Absent properties are null. Docstrings have vectors by the built-in embedder, which is lexical. Everything goes in
@@ -55,7 +55,7 @@ SCHEMA = (
 
 @dataclass(slots=True)
 class Loaded:
-    """What the sample holds, for the closing line."""
+    """Counts of loaded elements and skipped files."""
 
     nodes: int = 0
     relationships: int = 0
@@ -206,24 +206,24 @@ class _Loader:
 
 
 def _functions(modules: list[ModuleSource]) -> dict[str, FunctionSource]:
-    """By qualified name; one defined twice (under ``if`` and ``else``) keeps its last definition, or the class."""
+    """Index functions by qualified name. The last definition wins, unless a class has the same name."""
     classes = {c.qualified_name for m in modules for c in m.classes}
     return {f.qualified_name: f for m in modules for f in m.functions if f.qualified_name not in classes}
 
 
 def _embeddings(docs: list[str | None]) -> list[Value]:
-    """Vectors of the docstrings, None where there is none."""
+    """Embed each docstring, giving None for missing ones."""
     texts = [d for d in docs if d]
     vectors = iter(embed_many(texts).tolist()) if texts else iter(())
     return [next(vectors) if d else None for d in docs]
 
 
 def load(database: Database, tests: bool = False, progress: Progress = lambda _what, _share: None) -> Loaded:
-    """Read this Python's standard library into ``database``.
+    """Load this interpreter's standard library into ``database``.
 
     Args:
-        database: any database; nothing in it is changed but for the sample's own nodes and indexes.
-        tests: take the test packages too.
-        progress: called with what is being done and the share done, 0 to 1.
+        database: the target. Existing data is left unchanged.
+        tests: whether to include the test packages.
+        progress: called with the current phase and the fraction complete.
     """
     return _Loader(database, progress).run(tests)

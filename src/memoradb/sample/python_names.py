@@ -1,14 +1,12 @@
-"""What the names in Python code mean, as far as that is certain without running anything.
+"""Conservative static name resolution for Python code.
 
-A name is looked up as Python does it: the function's own names, those of the functions around it, the module's, the
-built-in ones. An attribute is looked up in a module (its names, those of its ``import *``, its submodules), in a class
-along its method resolution order, or in an instance: its class, then what methods assign to ``self``. Known instances
-are ``self``, what a class is called for, literals, annotated parameters and caught exceptions.
+Names follow Python's scoping: local, enclosing, module, built-in. Attributes are looked up in a module (its names, star
+imports and submodules), in a class (along its method resolution order) or in an instance (its class, then assignments
+to ``self``). The known instances are ``self``, constructor calls, literals, annotated parameters and caught exceptions.
 
-Left out rather than guessed: whatever is bound to two things that differ, comes from a call of a function, or stands
-behind a base class that is unknown. Two liberties remain: ``self.method()`` means the method that an instance of this
-very class has, although a subclass may have another; and of definitions and imports in the branches of an ``if`` or
-``try`` the first that is known counts, which is the one that this interpreter prefers.
+A name stays unresolved if it has conflicting bindings, comes from a function call, or lies behind an unknown base
+class. There are two approximations. ``self.method()`` ignores overrides in subclasses. Among definitions and imports in
+the branches of an ``if`` or ``try``, the first that resolves wins, as it normally does in this interpreter.
 """
 
 from __future__ import annotations
@@ -23,7 +21,7 @@ _DEFINING = frozenset(("import", "from", "class", "function"))
 
 
 class Meaning(NamedTuple):
-    """``kind``: module, class, function, or instance (of the class ``name``)."""
+    """A resolved name. ``kind`` is module, class, function or instance; for an instance, ``name`` is its class."""
 
     kind: str
     name: str
@@ -39,10 +37,10 @@ class Names:
         self._names: dict[tuple[int, str], Meaning | None] = {}
         self._orders: dict[str, tuple[list[str], bool]] = {}
 
-    # --- questions
+    # --- queries
 
     def imported_modules(self, module: ModuleSource) -> set[str]:
-        """The modules that ``module`` imports, submodules named by ``from package import module`` included."""
+        """Return the modules that ``module`` imports, including submodules in ``from package import module``."""
         found = {name for name in module.imports if name in self.modules}
         scopes = [module.scope, *(f.scope for f in module.functions), *(c.scope for c in module.classes)]
         for scope in scopes:
@@ -54,11 +52,11 @@ class Names:
         return found
 
     def bases(self, source: ClassSource) -> list[str]:
-        """The known base classes, in order."""
+        """Return the resolvable base classes in order."""
         return list(dict.fromkeys(b for b in self._bases(source) if b is not None))
 
     def called(self, scope: Scope) -> Iterable[str]:
-        """The functions and classes that a body calls, each once: creating an instance calls the class."""
+        """Return the distinct functions and classes that a body calls. Instantiation counts as calling the class."""
         found: dict[str, None] = {}
         for known in scope.calls:
             meaning = self.meaning(known, scope)
@@ -73,7 +71,7 @@ class Names:
         return found
 
     def raised(self, scope: Scope) -> Iterable[str]:
-        """The classes whose instances a body raises."""
+        """Return the exception classes that a body raises."""
         found: dict[str, None] = {}
         for known in scope.raises:
             meaning = self.meaning(known, scope)
@@ -84,7 +82,7 @@ class Names:
     # --- expressions
 
     def meaning(self, known: Known, scope: Scope, depth: int = 0) -> Meaning | None:
-        """What an expression in a body means."""
+        """Resolve an expression in a scope, or return None if it is uncertain."""
         if known is None or depth > _DEPTH_MAX:
             return None
         if isinstance(known, str):
@@ -136,13 +134,13 @@ class Names:
         key = (id(scope), name)
         if key in self._names:
             return self._names[key]
-        self._names[key] = None  # a name that is bound through itself says nothing
+        self._names[key] = None  # a circular binding resolves to None
         found = self._agreed([(known, scope) for known in scope.bindings[name]], depth)
         self._names[key] = found
         return found
 
     def _agreed(self, bindings: Sequence[tuple[Known, Scope]], depth: int) -> Meaning | None:
-        """What all bindings mean together."""
+        """Return the meaning that all bindings share or, if all are definitions or imports, the first resolvable."""
         telling = [(k, s) for k, s in bindings if k != ("none",)]
         if not telling:
             return None
@@ -207,7 +205,7 @@ class Names:
         return found
 
     def _beyond(self, scope: Scope, name: str, depth: int) -> Meaning | None:
-        """``super().name`` in a method's body, or in a function inside one."""
+        """Resolve ``super().name`` in a method or a function nested in one."""
         place: Scope | None = scope
         while place is not None and place.method_of is None:
             place = place.parent
@@ -227,13 +225,13 @@ class Names:
         return found
 
     def resolution_order(self, name: str) -> tuple[list[str], bool]:
-        """The class and its ancestors in the order in which Python asks them (C3), and whether that is all.
+        """Return a class's method resolution order (C3), and whether it is complete.
 
-        The list ends before the first ancestor that is unknown.
+        The list stops before the first unknown ancestor.
         """
         if name in self._orders:
             return self._orders[name]
-        self._orders[name] = ([name], False)  # for a class that inherits from itself through a name bound twice
+        self._orders[name] = ([name], False)  # stops the recursion if a rebound name makes a class its own base
         bases = self._bases(self.classes[name])
         if not bases and name != "builtins.object" and "builtins.object" in self.classes:
             bases = ["builtins.object"]
@@ -251,20 +249,20 @@ class Names:
         if whole:
             order = [name, *_merged([*sequences, known])]
         else:
-            # The first base comes next, with its ancestors; but what is unknown may stand before `object`.
+            # Only the first base and its ancestors are certain. Unknown classes may precede `object`.
             order = [name, *(c for s in sequences[:1] for c in s if c != "builtins.object")]
         self._orders[name] = (order, whole)
         return self._orders[name]
 
 
 def _merged(sequences: list[list[str]]) -> list[str]:
-    """C3's merge: the first head that is in no other list's tail, again and again."""
+    """Run the C3 merge: repeatedly take the first head that is in no list's tail."""
     out: list[str] = []
     rest = [s for s in sequences if s]
     while rest:
         head = next((s[0] for s in rest if not any(s[0] in t[1:] for t in rest)), None)
         if head is None:
-            return out  # no such order: Python would refuse the class
+            return out  # no consistent order; Python would reject the class
         out.append(head)
         rest = [s for s in ([x for x in s if x != head] for s in rest) if s]
     return out

@@ -1,9 +1,8 @@
-"""The standard library's source, read through ``ast`` into definitions and the names that they use.
+"""Parse the standard library's source with ``ast`` into definitions and the names they use.
 
-``read`` walks each file once and notes what it defines, and in a compact form (``Known``) what each name is bound to,
-what is called and what is raised. What those mean is ``python_names``' business: it needs all modules. Code belongs
-to the definition in whose body it stands: a decorator or a default is run by the body around the function, a nested
-function's calls are its own.
+``read`` walks each file once. It records definitions, and records bindings, calls and raises in the compact form
+``Known``. ``python_names`` resolves them once all modules are read. Code is attributed to the body that executes it:
+decorators and defaults belong to the enclosing body, and a nested function owns its calls.
 """
 
 from __future__ import annotations
@@ -23,12 +22,15 @@ SKIPPED_DIRECTORIES = frozenset(
 TEST_DIRECTORIES = frozenset(("test", "tests", "idle_test", "lib2to3", "turtledemo"))
 
 Known: TypeAlias = "str | tuple[object, ...] | None"
-"""An expression, as far as it may say what it means; None where it cannot.
+"""The compact form of an expression, or None if it cannot be resolved statically.
 
-``"a.b.c"`` is a dotted name; ``("call", k)`` what calling k gives; ``("attribute", k, name)``; ``("super",)``;
-``("literal", "str")`` an instance of a built-in class; ``("instance", k)`` an instance of the class k (annotations,
-caught exceptions); ``("import", module)``; ``("from", module, name)``; ``("class", name)`` and ``("function", name)``
-definitions by qualified name; ``("none",)`` the constant, which says nothing beside other bindings.
+- ``"a.b.c"``: a dotted name.
+- ``("call", k)``, ``("attribute", k, name)``, ``("super",)``: a call result, an attribute, ``super()``.
+- ``("literal", "str")``: an instance of a built-in class.
+- ``("instance", k)``: an instance of class k, from an annotation or a caught exception.
+- ``("import", module)``, ``("from", module, name)``: imports.
+- ``("class", name)``, ``("function", name)``: definitions, by qualified name.
+- ``("none",)``: the constant None, which is ignored if the name has other bindings.
 """
 
 
@@ -45,19 +47,19 @@ class ParameterSource:
 
 @dataclass(slots=True)
 class Scope:
-    """The names of one body: to what each is bound there, all of it. ``parent`` is where other names are looked up."""
+    """The bindings, calls and raises of one body. Other names are looked up in ``parent``."""
 
     parent: Scope | None
     bindings: dict[str, list[Known]] = field(default_factory=dict)
     calls: list[Known] = field(default_factory=list)
     raises: list[Known] = field(default_factory=list)
     method_of: str | None = None
-    """For the body of a method: its class."""
+    """The qualified name of the class, if this is a method body."""
     stars: list[str] = field(default_factory=list)
     """Modules of ``from module import *``."""
 
     def bind(self, name: str, to: Known) -> None:
-        """Note one binding."""
+        """Record a binding of ``name``."""
         self.bindings.setdefault(name, []).append(to)
 
 
@@ -95,7 +97,7 @@ class ClassSource:
 
 @dataclass(slots=True)
 class ModuleSource:
-    """A module and all that is defined in it, nested definitions too."""
+    """A module and all its definitions, including nested ones."""
 
     name: str
     path: str
@@ -110,12 +112,12 @@ class ModuleSource:
 
 
 def standard_library() -> Path:
-    """Where this Python keeps its library."""
+    """Return the directory of this interpreter's standard library."""
     return Path(sysconfig.get_paths()["stdlib"])
 
 
 def source_files(root: Path, tests: bool) -> list[tuple[str, Path]]:
-    """(module name, file) of every module below ``root``, sorted by name; test packages only where asked."""
+    """Return the sorted (module name, file) pairs below ``root``, including test packages only if requested."""
     found = []
     for directory, folders, files in os.walk(root):
         inside = Path(directory).relative_to(root).parts
@@ -134,11 +136,11 @@ def source_files(root: Path, tests: bool) -> list[tuple[str, Path]]:
 
 
 def read(name: str, path: Path, root: Path) -> ModuleSource | None:
-    """One module, or None where the file is not Python that this interpreter parses (the library's bad examples)."""
+    """Parse a module. Return None if it is invalid, as some of the library's test files are on purpose."""
     try:
         text = path.read_text("utf-8")
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # the library's own invalid escapes are not our user's concern
+            warnings.simplefilter("ignore")  # hide warnings about invalid escapes in the library
             tree = ast.parse(text)
     except (SyntaxError, UnicodeDecodeError, ValueError):
         return None
@@ -156,16 +158,16 @@ def read(name: str, path: Path, root: Path) -> ModuleSource | None:
 
 
 class _Reader:
-    """Walks one module; ``_scope`` is the body it is in."""
+    """Walks the syntax tree of one module. ``_scope`` is the current body."""
 
     def __init__(self, module: ModuleSource) -> None:
         self._module = module
         self._scope = module.scope
         self._owner = module.name
         self._class: ClassSource | None = None
-        """The class whose body, or whose method's body, this is."""
+        """The enclosing class, inside a class body or a method."""
         self._self: str | None = None
-        """In a method: the name of its first parameter."""
+        """The name of the current method's first parameter."""
         self._handlers = {
             ast.FunctionDef: self._function,
             ast.AsyncFunctionDef: self._function,
@@ -189,7 +191,7 @@ class _Reader:
         }
 
     def visit(self, node: ast.AST) -> None:
-        """Note what ``node`` does, and what is in it."""
+        """Record the definitions, bindings, calls and raises in ``node``."""
         handler = self._handlers.get(type(node))  # pyright: ignore[reportArgumentType, reportCallIssue]
         if handler is not None:
             handler(node)  # pyright: ignore[reportArgumentType]
@@ -251,7 +253,7 @@ class _Reader:
             scope.bindings[plain[0].arg] = [own if kind == "classmethod" else ("instance", own)]
 
     def _signature(self, arguments: ast.arguments) -> None:
-        """Defaults and annotations: run by the body around the function."""
+        """Visit parameter defaults, which are evaluated in the enclosing scope."""
         for node in (*arguments.defaults, *arguments.kw_defaults):
             if node is not None:
                 self.visit(node)
@@ -264,7 +266,7 @@ class _Reader:
         qualified = f"{self._owner}.{node.name}"
         self._scope.bind(node.name, ("class", qualified))
         outer = (self._scope, self._owner, self._class, self._self)
-        # A class in a class does not see the outer one's names.
+        # A nested class does not see the outer class's names.
         nested = self._class is not None and self._scope is self._class.scope
         scope = Scope(self._scope.parent if nested else self._scope)
         bases = [_known(b.value if isinstance(b, ast.Subscript) else b) for b in node.bases]
@@ -277,7 +279,7 @@ class _Reader:
         self._scope, self._owner, self._class, self._self = outer
 
     def _decorator(self, node: ast.expr) -> None:
-        """A decorator is called with what it decorates."""
+        """Record a decorator as a call."""
         known = _known(node)
         if known is not None:
             self._scope.calls.append(known)
@@ -336,7 +338,7 @@ class _Reader:
         self._target(node.target, _known(node.value))
 
     def _target(self, target: ast.expr, known: Known) -> None:
-        """``target = known``: a name, or an attribute of self; anything else binds what is in it to the unknown."""
+        """Record ``target = known`` for a name or an attribute of self. Names in other targets become unknown."""
         match target:
             case ast.Name(id=name):
                 self._scope.bind(name, known)
@@ -346,7 +348,7 @@ class _Reader:
                 self.visit(target)
 
     def _name(self, node: ast.Name) -> None:
-        # Reached only where no handler knew the value: loops, with, tuples, del, augmented assignment.
+        # Reached only for bindings with an unknown value: loops, with, unpacking, del and augmented assignment.
         if not isinstance(node.ctx, ast.Load):
             self._scope.bind(node.id, None)
 
@@ -360,7 +362,7 @@ class _Reader:
         self.visit(node.value)
 
     def _global(self, node: ast.Global) -> None:
-        # What a function does to a module's name is not followed: the name is unknown from then on.
+        # Assignments to globals are not tracked, so the name becomes unknown.
         for name in node.names:
             self._module.scope.bind(name, None)
             self._scope.bind(name, None)
@@ -387,7 +389,7 @@ class _Reader:
             self._scope.bind(name, None)
         self._children(node)
 
-    # --- what a body does
+    # --- calls and raises
 
     def _call(self, node: ast.Call) -> None:
         known = _known(node.func)
@@ -416,7 +418,7 @@ _LITERALS: dict[type[ast.expr], str] = {
 
 
 def _known(node: ast.expr) -> Known:
-    """The expression in compact form."""
+    """Convert an expression to its compact form."""
     match node:
         case ast.Name(id=name):
             return name
@@ -440,7 +442,7 @@ def _known(node: ast.expr) -> Known:
 
 
 def _annotation(node: ast.expr | None) -> Known:
-    """The class that an annotation names, also in quotes."""
+    """Return the class named by a plain or quoted annotation."""
     match node:
         case ast.Name() | ast.Attribute():
             return _known(node)
@@ -452,7 +454,7 @@ def _annotation(node: ast.expr | None) -> Known:
 
 def _kind(name: str, decorators: list[Known]) -> str:
     if name in ("__new__", "__init_subclass__", "__class_getitem__"):
-        return "classmethod"  # they get the class without being asked to
+        return "classmethod"  # these receive the class implicitly
     for decorator in decorators:
         if not isinstance(decorator, str):
             continue

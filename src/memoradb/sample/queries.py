@@ -1,4 +1,4 @@
-"""Questions to ask of the sample graph ``python``, in one place: for README, the server's greeting and tests."""
+"""Example queries for the sample graph ``python``."""
 
 from __future__ import annotations
 
