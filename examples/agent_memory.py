@@ -7,7 +7,7 @@ import memoradb
 
 
 def main() -> None:
-    """A short conversation."""
+    """Store a few memories, supersede one and recall it."""
     with memoradb.open("agent-memory") as database:
         memory = database.memory
         memory.store("Ada prefers green tea", about=["Ada"], concepts=["drinks"])

@@ -1,4 +1,4 @@
-"""The smallest useful program: remember two facts in memory, and ask how they hang together.
+"""A minimal program: create a small in-memory graph and query its paths.
 
 python examples/quickstart.py
 """
@@ -7,7 +7,7 @@ import memoradb
 
 
 def main() -> None:
-    """Make a graph, and ask it."""
+    """Create a graph and query it."""
     with memoradb.open() as db:
         db.execute("CREATE (:Person {name: 'Ada'})-[:KNOWS]->(:Person {name: 'Bo'})-[:KNOWS]->(:Person {name: 'Cy'})")
         for name, hops in db.execute(

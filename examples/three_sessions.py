@@ -1,7 +1,7 @@
-"""An assistant that remembers over three sessions, with a correction: what it asks its memory, and what comes back.
+"""Show the MCP calls of an assistant that remembers across three sessions, including a correction.
 
-Each session is a process of its own, `memoradb mcp`, as an assistant's program starts it. What the person says is
-written here, and so is what a language model would make of it; every call and every answer is real.
+Each session starts its own `memoradb mcp` process, as an MCP client would. The user's lines and the model's choice of
+tools are scripted; the calls and their responses are real.
 
 python examples/three_sessions.py [DIRECTORY]
 """
@@ -22,20 +22,20 @@ from mcp.client.stdio import StdioServerParameters
 
 
 class Memory:
-    """The assistant's side of one session; prints each call and what is worth seeing of its answer."""
+    """The assistant's side of a session. Prints each call and a summary of its response."""
 
     def __init__(self, client: Client) -> None:
         self._client = client
 
     async def call(self, tool: str, **arguments: Any) -> dict[str, Any]:
-        """Call a tool of the memory."""
+        """Call an MCP tool and return its structured result."""
         print(f"    {tool}({', '.join(f'{name}={json.dumps(value)}' for name, value in arguments.items())})")
         answer = await self._client.call_tool(tool, arguments)
         assert answer.structured_content is not None and not answer.is_error, answer.content
         return answer.structured_content
 
     async def recall(self, question: str) -> list[dict[str, Any]]:
-        """What is remembered about a question, best first; nothing where the store knows nothing of it."""
+        """Return the memories relevant to a question, best first, or none if the fit is too low."""
         found = (await self.call("recall_memories", question=question, min_fit=0.3))["memories"]
         for memory in found[:1]:
             print(f"      {memory['at'][:10]}  {memory['content']}  ({memory['why']})")
@@ -52,7 +52,7 @@ class Memory:
 
 @asynccontextmanager
 async def session(directory: str, title: str) -> AsyncIterator[Memory]:
-    """A conversation: the program that remembers starts with it, and ends with it."""
+    """Run `memoradb mcp` for the duration of one conversation."""
     print(title)
     arguments = ["-m", "memoradb", "mcp", "--data", directory]
     async with Client(StdioServerParameters(command=sys.executable, args=arguments, env=dict(os.environ))) as client:
@@ -60,7 +60,7 @@ async def session(directory: str, title: str) -> AsyncIterator[Memory]:
 
 
 async def main(directory: str) -> None:
-    """Three conversations."""
+    """Run three conversations against one store."""
     async with session(directory, "Monday") as memory:
         print("  Ada: I live in Lisbon, and I am allergic to peanuts.")
         await memory.store("Ada lives in Lisbon.", at="2026-03-02")

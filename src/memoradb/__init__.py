@@ -1,7 +1,10 @@
 """MemoraDB: a graph, vector and text database that is the long-term memory of a language model.
 
-``memoradb.open(path)`` opens an embedded database, ``memoradb.connect(url)`` a served one. Both names are
-loaded when first used, so that ``import memoradb`` costs next to nothing.
+``memoradb.open(path)`` opens an embedded database, and ``memoradb.connect(url)`` connects to a server. Public names are
+imported on first use, so ``import memoradb`` is nearly free.
+
+The Python API is in ``database`` and ``result``. ``sharing`` lets processes share a directory, ``bulk`` imports and
+exports files, ``cli`` is the command line and ``sample`` builds the sample graph. ARCHITECTURE.md covers the engine.
 """
 
 from typing import TYPE_CHECKING, Any

@@ -1,4 +1,4 @@
-"""What ``execute`` answers: rows that are tuples with names, and the ways to take them all at once."""
+"""The result of ``execute``: rows as named tuples, with conversions to dictionaries, Arrow and pandas."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 
 
 class Record(tuple[Value, ...]):
-    """One row: a tuple whose fields can also be asked by name.
+    """One row: a tuple whose fields can also be accessed by column name.
 
-    Equal to any tuple with the same values. Of two columns with one name, the name means the first.
+    It equals any tuple with the same values. A duplicate name refers to its first column.
 
     >>> r = Record.of(("id", "name"), (1, "Ada"))
     >>> r["name"], r[0], r.keys(), r.data()
@@ -31,18 +31,18 @@ class Record(tuple[Value, ...]):
 
     __slots__ = ()
     names: tuple[str, ...] = ()
-    """Of the class that ``of`` makes for each list of columns: a row itself is no larger than its tuple."""
+    """The column names. They are stored on a subclass per column list, so a row is no larger than a tuple."""
 
     @staticmethod
     def of(names: tuple[str, ...], values: Sequence[Value]) -> Record:
-        """A row of these values under these names."""
+        """Create a record from column names and values."""
         return _record_class(names)(values)
 
     def __reduce__(self) -> tuple[Callable[..., Record], tuple[tuple[str, ...], tuple[Value, ...]]]:
         return Record.of, (self.names, tuple(self))
 
     def keys(self) -> tuple[str, ...]:
-        """The column names, in order."""
+        """Return the column names in order."""
         return self.names
 
     def __getitem__(self, key: Any) -> Any:
@@ -54,11 +54,11 @@ class Record(tuple[Value, ...]):
         return tuple.__getitem__(self, key)
 
     def get(self, key: str, default: Value = None) -> Value:
-        """The field called ``key``, or ``default`` where there is none."""
+        """Return the field named ``key``, or ``default`` if there is none."""
         return self[key] if key in self.names else default
 
     def data(self) -> dict[str, Value]:
-        """The row as a dictionary."""
+        """Return the row as a dictionary."""
         return dict(zip(self.names, self, strict=True))
 
 
@@ -91,7 +91,7 @@ class Result(Sequence[Record]):
 
     @property
     def summary(self) -> Summary:
-        """Counters, query type, plan, times."""
+        """The statement's counters, query type, plan and timings."""
         return self._statement.summary
 
     @property
@@ -120,13 +120,13 @@ class Result(Sequence[Record]):
         return f"<Result {', '.join(self.columns) or '(no columns)'}: {len(self)} rows>"
 
     def column(self, name: str) -> list[Value]:
-        """All values of one column; KeyError where there is none of that name."""
+        """Return all values of a column. Raise ``KeyError`` for an unknown name."""
         if name not in self.columns:
             raise KeyError(name)
         return list(self._statement.values[self.columns.index(name)])
 
     def single(self) -> Record:
-        """The only record; ValueError where there are none or several.
+        """Return the only record. Raise ``ValueError`` unless there is exactly one.
 
         >>> import memoradb
         >>> memoradb.open(None).execute("RETURN 1 AS one").single()["one"]
@@ -137,21 +137,21 @@ class Result(Sequence[Record]):
         return self.rows[0]
 
     def value(self) -> Value:
-        """The first field of the only record."""
+        """Return the first field of the only record."""
         return self.single()[0]
 
     def to_dicts(self) -> list[dict[str, Value]]:
-        """All rows as dictionaries."""
+        """Return all rows as dictionaries."""
         names = self.columns
         return [dict(zip(names, row, strict=True)) for row in self.rows]
 
     def to_arrow(self) -> pyarrow.Table:
-        """All rows as an Arrow table.
+        """Return all rows as an Arrow table.
 
-        Numbers, booleans, strings and bytes keep their types. Dates, local times, datetimes (with a zone: in the one
-        they share, else in UTC) and durations become Arrow's, to the nanosecond, where all values of the column fit;
-        elsewhere, and for times with an offset and points, text. Vectors become lists; nodes, relationships and paths
-        become maps. A column of mixed types becomes JSON text.
+        Numbers, booleans, strings and bytes keep their types. Dates, local times, datetimes and durations become Arrow
+        types without loss if the whole column fits, and strings otherwise. Zoned datetimes keep their zone if they
+        share one, and use UTC otherwise. Points and times with an offset become strings, vectors become lists, and
+        nodes, relationships and paths become maps. A column of mixed types becomes JSON text.
 
         Raises:
             MissingExtra: pyarrow is not installed.
@@ -166,7 +166,7 @@ class Result(Sequence[Record]):
         return pyarrow.Table.from_arrays(arrays, names=list(self.columns))
 
     def to_df(self) -> pandas.DataFrame:
-        """All rows as a pandas data frame; values stay Python objects where pandas has no type of its own."""
+        """Return all rows as a pandas data frame. Values without a pandas type remain Python objects."""
         try:
             import pandas
         except ImportError as error:
@@ -180,9 +180,9 @@ class Result(Sequence[Record]):
 
 
 def plain(value: Value, scalar: Callable[[Value], Any] | None = None) -> Any:
-    """A value as JSON-like Python: elements as maps, vectors as lists, temporal and other values as their text.
+    """Convert a value to JSON-like types: graph elements to maps, vectors to lists, temporal values to strings.
 
-    ``scalar`` turns what has no parts, in place of the default that keeps numbers, strings, truth values and null.
+    ``scalar`` replaces ``plain_scalar`` as the conversion of leaf values.
     """
     if isinstance(value, (list, tuple)):
         return [plain(v, scalar) for v in value]
@@ -212,7 +212,7 @@ def plain(value: Value, scalar: Callable[[Value], Any] | None = None) -> Any:
 
 
 def plain_scalar(value: Value) -> Any:
-    """A value without parts as JSON-like Python."""
+    """Keep null, booleans, numbers and strings; convert bytes to hex and any other scalar to a string."""
     if value is None or isinstance(value, (bool, int, float, str)):
         return value
     return value.hex() if isinstance(value, bytes) else str(value)
@@ -236,7 +236,7 @@ def _arrow_array(pyarrow: Any, values: list[Value]) -> Any:
 
 
 def _arrow_temporal(pyarrow: Any, kind: type, values: list[Value]) -> Any:
-    """A column of one temporal type as Arrow's, None where Arrow has none or a value does not fit."""
+    """Convert a temporal column to Arrow, as strings if a value overflows. Return None for unsupported types."""
     try:
         if kind is Date:
             return pyarrow.array([None if v is None else v.days for v in values], pyarrow.int32()).cast(
@@ -261,7 +261,7 @@ def _arrow_temporal(pyarrow: Any, kind: type, values: list[Value]) -> Any:
 
 
 def _arrow_timestamps(pyarrow: Any, moments: list[int | None], zone: str | None) -> Any:
-    """In nanoseconds, which reach from 1677 to 2262; else in microseconds where that is exact."""
+    """Build a timestamp array in nanoseconds (years 1677 to 2262), or else in microseconds if that is exact."""
     unit, by = "ns", 1
     if any(m is not None and not INTEGER_MIN <= m <= INTEGER_MAX for m in moments):
         if any(m is not None and m % 1000 for m in moments):
@@ -271,7 +271,7 @@ def _arrow_timestamps(pyarrow: Any, moments: list[int | None], zone: str | None)
 
 
 def _offset_name(seconds: int) -> str:
-    """An offset as Arrow writes one: UTC, or hours and minutes; other seconds are shown in UTC."""
+    """Return Arrow's name for a UTC offset. Offsets that are not whole minutes fall back to UTC."""
     if seconds == 0 or seconds % 60:
         return "UTC"
     return format_offset(seconds)

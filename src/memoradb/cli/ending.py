@@ -1,4 +1,4 @@
-"""How commands end: in order, whoever tells them to."""
+"""Orderly shutdown on a signal or when the parent process exits."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ from types import FrameType
 from typing import Final, NoReturn
 
 CLOSING_SECONDS: Final = 10.0
-"""What the closing may take before the process ends without it: the log bears that."""
+"""Time allowed for closing before the process exits anyway. The log makes an unclean exit safe."""
 
 PARENT_SECONDS: Final = 1.0
-"""About so long after its parent a process ends."""
+"""Interval between checks that the parent process is alive."""
 
 
 def signals() -> list[signal.Signals]:
-    """Those that ask a command to end; not those that it was started to ignore, as by ``nohup``."""
+    """Return the termination signals, except those that are being ignored, as under ``nohup``."""
     named = (getattr(signal, name, None) for name in ("SIGINT", "SIGTERM", "SIGHUP"))
     return [number for number in named if number is not None and signal.getsignal(number) is not signal.SIG_IGN]
 
 
 def unwind_on_signals() -> None:
-    """Let SIGTERM and SIGHUP end a command as Ctrl-C does: what is open is closed on the way out."""
+    """Make SIGTERM and SIGHUP unwind the stack like Ctrl-C, so that open resources are closed."""
     for number in signals():
         if number != signal.SIGINT:
             signal.signal(number, _leave)
@@ -37,13 +37,12 @@ def _leave(number: int, frame: FrameType | None) -> None:
 
 @contextmanager
 def ended_from_outside(close: Callable[[], object]) -> Iterator[None]:
-    """Serve somebody who started this process: end it by a signal or when the parent is gone, closing first.
+    """Call ``close`` and exit the process on a signal, when the parent exits, or at the end of the block.
 
-    Also when the block is left. None of it waits for the main thread or for those of a library, which may be reading an
-    input that never ends.
+    The exit does not wait for other threads, which may be blocked on input forever.
 
     Args:
-        close: closes what is open; runs once, in whichever thread comes first.
+        close: releases resources. It runs once, in the first thread to start the shutdown.
     """
     once = threading.Lock()
 
@@ -63,8 +62,8 @@ def ended_from_outside(close: Callable[[], object]) -> Iterator[None]:
 
     def on_signal(number: int, frame: FrameType | None) -> None:
         if once.locked():
-            os._exit(128 + number)  # asked twice, it ends at once
-        # Not here: the main thread may hold a lock that the closing needs.
+            os._exit(128 + number)  # a second signal exits immediately
+        # Close in another thread: the interrupted main thread may hold a lock that ``close`` needs.
         threading.Thread(target=end, args=(0,), name="memoradb-end", daemon=True).start()
 
     for number in signals():
@@ -86,6 +85,6 @@ def _outlive_parent(end: Callable[[int], NoReturn]) -> None:
             end(0)
         return
     pause = threading.Event()
-    while os.getppid() == parent:  # an orphan gets another one
+    while os.getppid() == parent:  # an orphan is reparented
         pause.wait(PARENT_SECONDS)
     end(0)

@@ -1,4 +1,4 @@
-"""Three statements to try, as printed at a server's start: ready to be pasted into a terminal."""
+"""Example commands for the server's startup banner, ready to paste into a terminal."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ OF_ANY_GRAPH = (
 
 
 def command(name: str, path: str) -> str:
-    """How this shell calls the program ``name``: by name where that finds it, else by its path, short if it can be.
+    """Return the shell command for a program: its name if ``PATH`` resolves to it, otherwise its path.
 
     Args:
-        name: as one would type it.
-        path: where it is.
+        name: the program's name.
+        path: its location, which is shown as a relative path if it is below the working directory.
     """
     found = shutil.which(name)
     if found is not None and Path(found).absolute() == Path(path).absolute():
@@ -39,7 +39,7 @@ def command(name: str, path: str) -> str:
 
 
 def example_lines(config: ServerConfig, *, sample: bool) -> list[str]:
-    """One line for curl, the command line and Python each, as far as the ports they need are open."""
+    """Return one example each for curl, the command line and Python, if the ports they need are enabled."""
     asked, counted, ranked = OF_THE_SAMPLE if sample else OF_ANY_GRAPH
     http = f"http://{config.reachable_host}:{config.http_port}"
     wire = f"memoradb://{config.reachable_host}:{config.wire_port}"
@@ -50,7 +50,7 @@ def example_lines(config: ServerConfig, *, sample: bool) -> list[str]:
         lines.append(f"curl -s{token} {http}/query -d {body}")
     url = wire if config.wire_port else http
     if config.wire_port or config.http_port:
-        # The console script stands beside the interpreter; `python -m memoradb` is the same program.
+        # The console script is installed next to the interpreter. `python -m memoradb` is equivalent.
         script = str(Path(sys.executable).parent / "memoradb")
         program = command("memoradb", script) if Path(script).exists() else f"{_python()} -m memoradb"
         lines.append(f"{program} query --url {url} {shlex.quote(counted)}")

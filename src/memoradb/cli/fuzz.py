@@ -1,4 +1,4 @@
-"""``memoradb fuzz``: campaigns against the database, and the replay of what they found."""
+"""``memoradb fuzz``: run fuzzing campaigns and replay their findings."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ if TYPE_CHECKING:
 
 @click.group()
 def fuzz() -> None:
-    """Generate graphs and queries, and check what must hold for all of them.
+    """Test the database with generated graphs and queries.
 
-    Every query is compared with a second, simple interpreter of the language and with itself under options that may
-    change no answer. Ends with status 1 where anything was found.
+    Each result is compared with a simple reference interpreter, and with runs under options that must not change it.
+    Exits with status 1 if there are findings.
     """
 
 
 def _options(iterations: int | None) -> Any:
-    """The options that campaigns share; ``iterations`` None: the campaign has its cases already."""
+    """Return a decorator that adds the shared campaign options. None omits ``--iterations``."""
     options = [
         click.option("--seed", default=0, show_default=True, help="The same seed gives the same cases."),
         click.option(
@@ -34,21 +34,21 @@ def _options(iterations: int | None) -> Any:
             "--mode",
             "modes",
             multiple=True,
-            help="Only this oracle; may be repeated: reference, batch, rules, kernels, index, partition, print, "
+            help="Run only this oracle; may be repeated: reference, batch, rules, kernels, index, partition, print, "
             "past, reopen.",
         ),
-        click.option("--timeout", type=click.FloatRange(min=0), metavar="SECONDS", help="End the campaign then."),
+        click.option("--timeout", type=click.FloatRange(min=0), metavar="SECONDS", help="Time limit for the campaign."),
         click.option(
-            "--max-size", "largest", type=click.IntRange(min=0), default=8, show_default=True, help="Most nodes."
+            "--max-size", "largest", type=click.IntRange(min=0), default=8, show_default=True, help="Maximum nodes."
         ),
         click.option(
-            "--min-size", "smallest", type=click.IntRange(min=0), default=2, show_default=True, help="Fewest nodes."
+            "--min-size", "smallest", type=click.IntRange(min=0), default=2, show_default=True, help="Minimum nodes."
         ),
     ]
     if iterations is not None:
         count = click.IntRange(min=1)
         options.append(
-            click.option("--iterations", type=count, default=iterations, show_default=True, help="Generated queries.")
+            click.option("--iterations", type=count, default=iterations, show_default=True, help="Number of queries.")
         )
 
     def decorate(command: Any) -> Any:
@@ -74,7 +74,7 @@ def _end(report: Report, coverage: bool = True) -> None:
 @fuzz.command()
 @_options(200)
 def quick(**given: Any) -> None:
-    """Cases by Hypothesis, each through every oracle."""
+    """Generate cases with Hypothesis and check each with every oracle."""
     from memoradb.fuzz.campaign import quick as campaign
 
     _end(campaign(_settings(**given)))
@@ -83,7 +83,7 @@ def quick(**given: Any) -> None:
 @fuzz.command()
 @_options(10_000)
 def stress(**given: Any) -> None:
-    """Many cases by a fast generator; prints how often each part of the language occurred."""
+    """Run many cases from a fast generator and report language coverage."""
     from memoradb.fuzz.campaign import stress as campaign
 
     _end(campaign(_settings(**given)))
@@ -92,7 +92,7 @@ def stress(**given: Any) -> None:
 @fuzz.command()
 @_options(None)
 def regression(**given: Any) -> None:
-    """Replay all scripts of --save-dir, or those of MemoraDB's own history."""
+    """Replay the scripts in --save-dir, or MemoraDB's own regression scripts."""
     from memoradb.fuzz.campaign import regression as campaign
 
     _end(campaign(_settings(**given)), coverage=False)
@@ -111,25 +111,25 @@ def replay(file: Path) -> None:
 
 
 @fuzz.command()
-@click.option("--seed", default=0, show_default=True, help="Where to begin: each seed is one run, always the same.")
-@click.option("--seeds", type=click.IntRange(min=1), help="How many; 100 unless --hours is given.")
-@click.option("--hours", type=click.FloatRange(min=0), help="Begin no more runs after so many hours.")
-@click.option("--storage/--memory", default=None, help="All with the real storage engine, or none; else some.")
-@click.option("--keep", metavar="NUMBERS", help="With one seed: only these of its faults, as 3,7; `none` for none.")
+@click.option("--seed", default=0, show_default=True, help="The first seed. Each seed is one reproducible run.")
+@click.option("--seeds", type=click.IntRange(min=1), help="Number of runs; 100 unless --hours is given.")
+@click.option("--hours", type=click.FloatRange(min=0), help="Stop starting new runs after this many hours.")
+@click.option("--storage/--memory", default=None, help="Use real storage in all runs or none; by default in some.")
+@click.option("--keep", metavar="NUMBERS", help="With one seed: inject only these faults, such as 3,7, or `none`.")
 @click.option(
     "--save-dir",
     type=click.Path(file_okay=False, path_type=Path),
     default=Path("cluster-failures"),
     show_default=True,
-    help="What failed is told and drawn here.",
+    help="Directory for failure reports and diagrams.",
 )
 def cluster(
     seed: int, seeds: int | None, hours: float | None, storage: bool | None, keep: str | None, save_dir: Path
 ) -> None:
-    """Break clusters in simulation: partitions, crashes, failing disks, wrong clocks, changes of the members.
+    """Simulate clusters under partitions, crashes, disk faults, clock errors and membership changes.
 
-    After every event the promises of consensus are checked, and at the end what clients saw. A seed that fails is made
-    small, and the command that repeats it is printed.
+    Consensus invariants are checked after every event, and client histories at the end. A failing run is minimised, and
+    the command that reproduces it is printed.
     """
     import itertools
     import time

@@ -1,4 +1,4 @@
-"""Subcommands. Each is a short function over the Python API; heavy imports wait for their command."""
+"""The subcommands, as thin wrappers over the Python API. Each imports its heavy modules lazily."""
 
 from __future__ import annotations
 
@@ -31,50 +31,46 @@ def commands() -> None:
 @commands.command()
 @store_option()
 @click.option(
-    "--host", default="127.0.0.1", show_default=True, help="Address to listen on; beyond loopback needs a token."
+    "--host", default="127.0.0.1", show_default=True, help="Address to listen on; needs a token unless loopback."
 )
-@click.option("--http-port", default=8080, show_default=True, help="HTTP with JSON; 0 turns it off.")
-@click.option(
-    "--wire-port", default=7688, show_default=True, help="The binary protocol of memoradb://; 0 turns it off."
-)
-@click.option("--mcp-port", default=9090, show_default=True, help="MCP for language models, at /mcp; 0 turns it off.")
+@click.option("--http-port", default=8080, show_default=True, help="HTTP port; 0 turns it off.")
+@click.option("--wire-port", default=7688, show_default=True, help="Port of the memoradb:// protocol; 0 turns it off.")
+@click.option("--mcp-port", default=9090, show_default=True, help="MCP port, served at /mcp; 0 turns it off.")
 @click.option(
     "--mcp-tools",
     type=click.Choice(["core", "all"]),
     default="core",
     show_default=True,
-    help="As --tools of `memoradb mcp`.",
+    help="The MCP tool set; see --tools of `memoradb mcp`.",
 )
-@click.option("--mcp-read-only", is_flag=True, help="Offer only the MCP tools that change nothing.")
+@click.option("--mcp-read-only", is_flag=True, help="Offer only read-only MCP tools.")
 @click.option(
     "--token-file",
     type=click.Path(dir_okay=False),
     help="A file with the token that clients must present. MEMORADB_TOKEN in the environment does the same.",
 )
 @click.option("--sample", type=click.Choice(["python"]), help="Fill a new database with this sample graph first.")
-@click.option(
-    "--timeout-ms", default=limits.QUERY_TIMEOUT_MS, show_default=True, help="The longest a statement may run."
-)
+@click.option("--timeout-ms", default=limits.QUERY_TIMEOUT_MS, show_default=True, help="Time limit for each statement.")
 @click.option(
     "--durability",
     type=click.Choice(["strict", "group", "relaxed"]),
     default="strict",
     show_default=True,
-    help="When a commit is answered: on disk (strict), likewise but in company (group), at once (relaxed).",
+    help="When a commit returns: once on disk (strict), after a shared sync (group), or at once (relaxed).",
 )
 @click.option(
     "--history",
     default="all",
     show_default=True,
     metavar="ALL|DURATION|SIZE",
-    help="How much of the past is kept: all of it, a duration (36h, 7d), or bytes of log (10GB).",
+    help="How much history to retain: all, a duration (36h, 7d) or a log size (10GB).",
 )
 @click.option(
     "--memory-limit",
     default="80%",
     show_default=True,
     metavar="SIZE",
-    help="What graph and open transactions may take together: 4GB, 512MiB, or a part of the machine's memory.",
+    help="Memory for the graph and open transactions: 4GB, 512MiB, or a percentage of physical memory.",
 )
 def serve(
     data: str | None,
@@ -93,8 +89,8 @@ def serve(
 ) -> None:
     """Serve a database over HTTP, the wire protocol and MCP.
 
-    Without a token only programs on this machine can connect, and nobody must log in. Ctrl-C or SIGTERM stop the
-    server: running statements get five seconds to end.
+    Without a token, authentication is off and only local programs can connect. Ctrl-C or SIGTERM stops the server,
+    giving running statements five seconds to finish.
     """
     from memoradb.server.config import ServerConfig
     from memoradb.sharing.store import directory
@@ -147,7 +143,7 @@ def query(
     """Run one statement and print its rows, or what it changed.
 
     TEXT is the statement; - reads it from standard input. EXPLAIN before a statement prints its plan, PROFILE runs it
-    and prints the plan with what each step did; EXPLAIN VERBOSE and PROFILE VERBOSE say why it is this plan.
+    and prints the plan with statistics per operator. Add VERBOSE to either to see why the plan was chosen.
 
     \b
     Examples:
@@ -176,10 +172,10 @@ def query(
 @commands.command()
 @target_options
 def shell(data: str | None, url: str | None, token: str | None) -> None:
-    """Type statements and see their results.
+    """Run statements interactively.
 
-    Each ends with a semicolon; :help lists the shell's own commands. Also runs scripts (memoradb shell --data d <
-    script.memql): an error does not end a script, but the exit status is then 1.
+    End each statement with a semicolon; :help lists the shell commands. To run a script, use memoradb shell --data d <
+    script.memql. A script continues after an error, but exits with status 1.
     """
     from .shell import run_shell
     from .target import opened
@@ -192,12 +188,12 @@ def shell(data: str | None, url: str | None, token: str | None) -> None:
 @commands.command()
 @click.argument("name", type=click.Choice(["python"]))
 @data_option()
-@click.option("--tests", is_flag=True, help="Take the library's test packages too.")
+@click.option("--tests", is_flag=True, help="Include the library's test packages.")
 def sample(name: str, data: str, tests: bool) -> None:
     """Load a sample graph into a database.
 
-    `python` is the standard library of the Python that runs this: its packages, modules, classes, functions and
-    parameters, and how they contain, import, inherit, call and raise each other.
+    `python` is this interpreter's standard library: its packages, modules, classes, functions and parameters, linked by
+    containment, imports, inheritance, calls and raised exceptions.
     """
     from memoradb.sharing.open import hold
 
@@ -208,23 +204,23 @@ def sample(name: str, data: str, tests: bool) -> None:
 
 
 @commands.command()
-@data_option(help="Directory of a database that nothing has open.")
-@click.option("--json", "as_json", is_flag=True, help="For programs.")
+@data_option(help="Database directory; must not be open.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @click.option(
     "--salvage",
     "target",
     type=click.Path(file_okay=False),
-    help="Copy what can be proven good to this directory, which must be empty or not there, and outside of --data.",
+    help="Copy the verifiable data to this directory, which must be new or empty, and outside --data.",
 )
 def check(data: str, as_json: bool, target: str | None) -> None:
-    """Verify the files of a database, or save what is good of a damaged one.
+    """Verify a database's files, or salvage a damaged database.
 
-    Every checksum, the chain over the log, every index and count, and that log and checkpoints give one graph. Reads
-    only, mends nothing. With --salvage the newest state that can be proven is copied, and what was lost is said;
-    the damaged database stays as it is. Both read a disk that is mounted read-only, too.
+    Checks all checksums, the log's hash chain, all indexes and counts, and that the log and checkpoints agree. With
+    --salvage, copies the latest verifiable state and reports what was lost. Neither mode modifies the database, and
+    both work on a read-only disk.
 
-    Exit status: 0 no problem, 1 problems (with --salvage: something was lost), 2 it could not be done (no database
-    there, or one that is open).
+    Exit status: 0 if there are no problems, 1 if there are (with --salvage: if data was lost), 2 if the check could not
+    run because the database is missing or open.
     """
     from memoradb.core.errors import MemoraDBError
     from memoradb.storage.opening.check import check as check_database
@@ -245,14 +241,14 @@ def check(data: str, as_json: bool, target: str | None) -> None:
 
 
 @commands.command()
-@data_option(required=False, help="Directory of a database that nothing has open: it uses the table from then on.")
+@data_option(required=False, help="Database directory that receives the cost table; must not be open.")
 @click.option("--out", type=click.Path(dir_okay=False), help="Write the table to this file instead.")
 def calibrate(data: str | None, out: str | None) -> None:
-    """Measure what the engine's primitives cost on this machine, for the optimizer.
+    """Measure the optimizer's cost constants on this machine.
 
-    Takes some seconds on an idle machine and writes a small table of nanoseconds, which the planner uses instead of its
-    defaults: costs.json in the database's directory, or the file given with --out. Answers do not depend on it, only
-    which plan is taken to be the fastest. Delete the table to go back to the defaults.
+    Takes a few seconds on an idle machine. The timings are written to costs.json in the database directory, where they
+    override the planner's defaults, or to the file given with --out. They affect the choice of plan, never the results.
+    Delete the file to restore the defaults.
     """
     from .calibrate import calibrated
 
@@ -269,9 +265,9 @@ commands.add_command(export_command)
 
 @commands.command()
 @store_option()
-@click.option("--json", "as_json", is_flag=True, help="For programs.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 def status(data: str | None, as_json: bool) -> None:
-    """Say which process has a store open, and how many have joined it."""
+    """Show which process has a store open, and how many have joined it."""
     from memoradb.sharing.store import directory
 
     from .status import show
@@ -286,14 +282,14 @@ def status(data: str | None, as_json: bool) -> None:
     type=click.Choice(["core", "all"]),
     default="core",
     show_default=True,
-    help="core: query and the eight tools that a model needs; all: every operation of the memory layer.",
+    help="core: query and the eight main memory tools; all: every operation of the memory layer.",
 )
-@click.option("--read-only", is_flag=True, help="Offer only what changes nothing.")
+@click.option("--read-only", is_flag=True, help="Offer only read-only tools.")
 def mcp(data: str | None, tools: str, read_only: bool) -> None:
     """Serve MCP over standard input and output.
 
-    For a client that starts this command itself, so that a language model remembers. Any number of clients may do so
-    for one store, and other programs may have it open.
+    Configure an MCP client to start this command to give its model long-term memory. Any number of clients and other
+    programs can use the same store at once.
     """
     import secrets
 
@@ -321,7 +317,7 @@ def version() -> None:
 
 
 def main() -> None:
-    """Entry point: MemoraDB's own errors are printed without a traceback."""
+    """Run the command line, printing database errors without a traceback."""
     from memoradb.core.errors import MemoraDBError
 
     from .ending import unwind_on_signals

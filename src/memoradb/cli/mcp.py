@@ -1,9 +1,9 @@
-"""``memoradb mcp``: a client on standard input and output, and whichever process has the store.
+"""``memoradb mcp``: relay between a stdio client and the process that has the store open.
 
-    client  <--->  this process, a relay  <--->  the process that has the store, which may be this one
+    client  <--->  this process, a relay  <--->  the holder of the store, which may be this process
 
-A joined process has imported neither the SDK nor the engine when it passes on its first answers. It does so afterwards,
-to be ready when the other one ends.
+A joiner forwards its first responses without importing the SDK or the engine. It imports them afterwards, so that it
+can take over quickly when the holder exits.
 """
 
 from __future__ import annotations
@@ -26,17 +26,17 @@ from .ending import ended_from_outside
 from .mcp_holder import McpHolder, fail, get_ready
 
 ANSWERING_SECONDS: Final = 30.0
-"""How long what was asked before the end of input may still be answered."""
+"""How long to wait for pending responses after the end of input."""
 
 WARMING_SECONDS: Final = 1.0
-"""From the first answer until a joined process gets ready to have the store itself."""
+"""Delay after the first response before preloading the modules needed for a takeover."""
 
 
 def run(directory: str, client: Client) -> None:
-    """Serve the client on standard input and output until it leaves.
+    """Serve the client on standard input and output until it disconnects.
 
     Raises:
-        MemoraDBError: the store cannot be opened or joined.
+        MemoraDBError: the store can be neither opened nor joined.
     """
     conversation = Conversation(directory, client)
     with ended_from_outside(conversation.close):
@@ -44,28 +44,28 @@ def run(directory: str, client: Client) -> None:
 
 
 class Conversation:
-    """One client, from its first line to its last."""
+    """Relays one client's session, across changes of holder."""
 
     def __init__(self, directory: str, client: Client) -> None:
         self._directory = directory
         self._relay = Relay(client)
         self._output = _protocol_output()
         self._sending = threading.Lock()
-        """Held to send to the server, and to have another."""
+        """Guards sending to the server and replacing it."""
         self._server: socket | None = None
         self._holder: McpHolder | None = None
-        """Where this process has the store."""
+        """The local server, if this process is the holder."""
         self._heard = threading.Event()
-        """Set by each answer."""
+        """Set whenever a response is forwarded."""
         self._successor = threading.Timer(WARMING_SECONDS, get_ready)
         self._successor.daemon = True
         self._is_over = False
 
     def run(self) -> None:
-        """Pass on what the client says until its end, and wait until that is answered.
+        """Forward client messages until the end of input, then wait for the pending responses.
 
         Raises:
-            MemoraDBError: the store can neither be opened nor joined.
+            MemoraDBError: the store can be neither opened nor joined.
         """
         server = self._attach()
         threading.Thread(target=self._listen, args=(server,), name="memoradb-answers", daemon=True).start()
@@ -80,7 +80,7 @@ class Conversation:
             self._heard.wait(0.1)
 
     def close(self) -> None:
-        """Close the store, if this process has it."""
+        """Close the store if this process is its holder."""
         self._is_over = True
         if self._holder is not None:
             self._holder.close()
@@ -88,7 +88,7 @@ class Conversation:
     # --- servers
 
     def _attach(self) -> socket:
-        """A connection to the process that has the store; to this one, where nobody has it."""
+        """Connect to the holder, first becoming it if the store is free."""
         found = attach(self._directory, "mcp", lambda: McpHolder(self._directory, Claim(self._directory)))
         if isinstance(found, McpHolder):
             self._holder = found
@@ -97,11 +97,11 @@ class Conversation:
 
     def _send(self, lines: list[bytes]) -> None:
         if self._server is not None:
-            with suppress(OSError):  # it has ended; the next one gets what has no answer
+            with suppress(OSError):  # the server exited; pending requests are replayed to the next
                 self._server.sendall(b"".join(lines))
 
     def _listen(self, server: socket) -> None:
-        """Pass on answers, of one server after the other."""
+        """Forward responses, reconnecting whenever the server exits."""
         while True:
             with self._sending:
                 self._server = server
@@ -119,7 +119,7 @@ class Conversation:
                 fail(error)
 
     def _hear(self, server: socket) -> None:
-        """Pass on what a server says until it ends."""
+        """Forward one server's messages until it disconnects."""
         with suppress(OSError), server.makefile("rb") as lines:
             for line in lines:
                 if line.endswith(b"\n") and self._relay.from_server(line):
@@ -128,14 +128,14 @@ class Conversation:
                     self._successor.start()
 
     def _answer(self, lines: list[bytes]) -> None:
-        with suppress(OSError):  # the client does not listen any more, and will end its input, too
+        with suppress(OSError):  # the client stopped reading, and will close our input too
             self._output.write(b"".join(lines))
             self._output.flush()
         self._heard.set()
 
 
 def _protocol_output() -> BinaryIO:
-    """Standard output for the protocol alone: what else is printed goes to standard error from now on."""
+    """Reserve standard output for the protocol, and redirect all other output to standard error."""
     output = os.fdopen(os.dup(1), "wb")
     try:
         os.dup2(2, 1)
@@ -145,7 +145,7 @@ def _protocol_output() -> BinaryIO:
 
 
 def _is_abandoned(output: BinaryIO) -> bool:
-    """Whether nobody can read ``output`` any more. Windows does not tell."""
+    """Return whether the reading end of ``output`` is closed. Always False on Windows."""
     if sys.platform == "win32":
         return False
     poll = select.poll()

@@ -1,4 +1,4 @@
-"""The MCP server of the process that has the store; it lists the tools before the database is open."""
+"""The MCP server inside the holder process. It can list its tools before the database is open."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ if TYPE_CHECKING:
     from memoradb.sharing.claim import Claim
 
 OPENING_SECONDS: Final = 0.5
-"""When the database is opened though no client has needed it yet: others may wait at the door."""
+"""Delay after which the database is opened even if no request needs it yet, since joiners may be waiting."""
 
 
 class McpHolder:
-    """Serves one client of this process, over the socket ``connection``. The others come to the door.
+    """Serves this process's own client through the socket ``connection``. Other processes connect to the door.
 
     Raises:
-        MemoraDBError: the directory can't be opened, and that can be seen at once.
+        MemoraDBError: the directory holds unrelated files. Later failures to open it exit the process.
     """
 
     def __init__(self, directory: str, claim: Claim) -> None:
@@ -41,7 +41,7 @@ class McpHolder:
         self._thread.start()
 
     def _serve(self) -> None:
-        from memoradb.server.mcp.stream import converse  # the SDK, which takes a second
+        from memoradb.server.mcp.stream import converse  # loads the SDK, which takes a second
 
         threading.Thread(target=self._open_soon, name="memoradb-open", daemon=True).start()
         self._server_side.setblocking(False)
@@ -50,7 +50,7 @@ class McpHolder:
 
     async def _ready(self) -> SessionCore:
         self._is_needed.set()
-        return await asyncio.shield(asyncio.wrap_future(self._core))  # who gives up must not cancel it for all
+        return await asyncio.shield(asyncio.wrap_future(self._core))  # the future is shared by all requests
 
     def _open_soon(self) -> None:
         self._is_needed.wait(OPENING_SECONDS)
@@ -69,7 +69,7 @@ class McpHolder:
         return SessionCore(hold(self._directory, self._claim), ServerConfig(http_port=0, wire_port=0, mcp_port=0))
 
     def close(self) -> None:
-        """Stop what runs, and close the store."""
+        """Cancel running requests and close the store."""
         with self._closing:
             self._is_closed = True
         if not self._core.done():
@@ -83,7 +83,7 @@ class McpHolder:
 
 
 def get_ready() -> None:
-    """Import what a holder needs, so that this process can become one at once."""
+    """Preload the modules that a holder needs, so that a takeover is fast."""
     import memoradb.server.mcp.stream  # noqa: F401
     from memoradb.sharing.ready import get_ready
 
@@ -91,6 +91,6 @@ def get_ready() -> None:
 
 
 def fail(error: MemoraDBError) -> NoReturn:
-    """End this process, in whose threads nobody waits for an error: say it, where clients have their log."""
+    """Print a background thread's error to standard error, which MCP clients log, and exit the process."""
     print(error, file=sys.stderr, flush=True)
     os._exit(1)

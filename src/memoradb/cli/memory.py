@@ -1,4 +1,4 @@
-"""``memoradb memory NAME``: a command for each operation of the memory layer, made of its declaration."""
+"""``memoradb memory NAME``: one subcommand per memory operation, generated from its declaration."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class _Operations(click.Group):
-    """The operations by name; they are imported when one of them is asked for."""
+    """A command group that imports the operations on first use."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         from memoradb.memory.memory import OPERATIONS
@@ -30,7 +30,7 @@ class _Operations(click.Group):
 
 @click.command(cls=_Operations)
 def memory() -> None:
-    """Store, find and change what is remembered.
+    """Store, search and update memories.
 
     \b
     Examples:
@@ -40,7 +40,7 @@ def memory() -> None:
 
 
 def command_of(operation: Operation[..., Any]) -> click.Command:
-    """The command that runs an operation."""
+    """Build the subcommand for an operation."""
 
     def run(data: str | None, url: str | None, token: str | None, form: str, **given: Any) -> None:
         from memoradb.core.origin import Origin
@@ -63,7 +63,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
 
 
 def _parameter(parameter: Parameter) -> click.Parameter:
-    """An argument for what may be passed by position, an option for all else."""
+    """Map a positional parameter to an argument, and a keyword-only parameter to an option."""
     from memoradb.core.temporal import DateTime
     from memoradb.memory.fields import Choice, Level, plain, record_of
 
@@ -89,7 +89,7 @@ def _parameter(parameter: Parameter) -> click.Parameter:
 
 
 class _Json(click.ParamType):
-    """A JSON object."""
+    """A parameter type that parses a JSON object."""
 
     name = "json"
 

@@ -1,4 +1,4 @@
-"""Options that several commands have."""
+"""Options shared by several commands."""
 
 from __future__ import annotations
 
@@ -7,18 +7,18 @@ from typing import Any
 import click
 
 
-def data_option(required: bool = True, help: str = "Directory of the database; made where there is none.") -> Any:
-    """The directory that a command works on."""
+def data_option(required: bool = True, help: str = "Database directory; created if missing.") -> Any:
+    """Return the ``--data`` option."""
     return click.option("--data", "data", type=click.Path(file_okay=False), required=required, help=help)
 
 
 def store_option() -> Any:
-    """For commands that work on the user's own store where they are told nothing else."""
-    return data_option(False, "Directory of the database. Without it that of MEMORADB_DATA, or else your own store.")
+    """Return an optional ``--data`` for commands that fall back to the user's default store."""
+    return data_option(False, "Database directory. Defaults to MEMORADB_DATA, or else your own store.")
 
 
 def target_options(command: Any) -> Any:
-    """Where a command finds its database: a server, a directory, or the user's own store."""
+    """Add ``--data``, ``--url`` and ``--token``, which select a directory or a server."""
     options: tuple[Any, ...] = (
         click.option("--token", envvar="MEMORADB_TOKEN", help="The server's token; also taken from MEMORADB_TOKEN."),
         click.option("--url", help="A server, as http://HOST:PORT or memoradb://HOST:PORT, instead of a directory."),
@@ -30,12 +30,12 @@ def target_options(command: Any) -> Any:
 
 
 def format_option(command: Any) -> Any:
-    """How rows are printed."""
+    """Add the ``--format`` option."""
     return click.option(
         "--format",
         "form",
         type=click.Choice(["table", "json", "csv"]),
         default="table",
         show_default=True,
-        help="json prints one object a line.",
+        help="Output format; json prints one object per line.",
     )(command)

@@ -1,4 +1,4 @@
-"""Results for the terminal and for programs."""
+"""Print results as a table, JSON lines or CSV."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from memoradb.server.http.values import json_bytes, json_value
 from memoradb.storage.view import Counters
 
 TABLE_ROWS_MAX: Final = 1_000
-"""Rows that a table shows: all must be measured before the first can be printed. JSON and CSV print them all."""
+"""Maximum rows in a table, which must measure all rows before printing. JSON and CSV are not limited."""
 
 WIDTH_ELSEWHERE: Final = 100_000
-"""Columns of what is no terminal: nothing is cut or wrapped in a pipe."""
+"""Console width when the output is not a terminal, so that nothing is wrapped or truncated in a pipe."""
 
 
 def text_of(value: Any) -> str:
-    """A value as one line."""
+    """Format a value for a cell: strings unchanged, everything else as JSON."""
     value = json_value(value)
     if value is None:
         return "null"
@@ -33,16 +33,15 @@ def text_of(value: Any) -> str:
 
 
 def changes(counters: Counters) -> list[str]:
-    """What a statement changed, in words."""
+    """Describe a statement's non-zero update counters."""
     return [f"{v:,} {n.replace('_', ' ')}" for n in type(counters).__struct_fields__ if (v := getattr(counters, n))]
 
 
 def show(result: Result, form: str = "table", hide_empty: bool = False) -> None:
-    """Print rows as a table, JSON lines or CSV, and what changed; the plan for EXPLAIN and PROFILE.
+    """Print a result's rows, update counters and, for EXPLAIN and PROFILE, its plan.
 
-    ``hide_empty``: a table leaves out columns without any value.
-
-    In JSON and CSV only rows go to standard output, or the plan where there are none: the rest goes to standard error.
+    With ``hide_empty``, a table omits columns that have no values. In JSON and CSV, standard output gets only the rows,
+    or the plan if there are no columns; counters and notes go to standard error.
     """
     plan = result.summary.plan
     for notification in result.summary.notifications:
@@ -70,10 +69,10 @@ def show(result: Result, form: str = "table", hide_empty: bool = False) -> None:
 
 
 def write_plan(result: Result, path: str) -> None:
-    """Write the plan of EXPLAIN or PROFILE as JSON to a file, ``-`` for standard output.
+    """Write the plan of EXPLAIN or PROFILE to a file as JSON. ``-`` means standard output.
 
     Raises:
-        click.UsageError: the statement begins with neither, or the file cannot be written.
+        click.UsageError: the result has no plan, or the file cannot be written.
     """
     if result.summary.plan_tree is None:
         raise click.UsageError("Only EXPLAIN and PROFILE have a plan: write one of them before the statement.")

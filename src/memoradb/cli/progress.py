@@ -1,4 +1,4 @@
-"""Progress of long work: a bar on a terminal, a line for each tenth elsewhere."""
+"""Report progress as a bar on a terminal, or otherwise as one line per ten percent."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from memoradb.database import Database
 
 @contextmanager
 def progress(title: str) -> Iterator[Callable[[str, float], None]]:
-    """A function that takes what is being done and the share done."""
+    """Yield a progress callback that takes the current phase and the fraction complete."""
     if sys.stderr.isatty():
         from rich.console import Console
         from rich.progress import Progress
@@ -37,13 +37,13 @@ def progress(title: str) -> Iterator[Callable[[str, float], None]]:
 
 @contextmanager
 def finished() -> Iterator[Callable[[str], None]]:
-    """A function that takes what was done, and says it with the time it took."""
+    """Yield a function that prints a message with the elapsed time."""
     started = time.monotonic()
     yield lambda what: click.echo(f"{what} in {time.monotonic() - started:.1f} s.", err=True)
 
 
 def load_sample(database: Database, tests: bool = False) -> None:
-    """The standard library into ``database``, with progress and a closing line."""
+    """Load the sample graph, reporting progress and a final summary."""
     from memoradb.sample.python_library import load
 
     started = time.monotonic()

@@ -1,4 +1,4 @@
-"""The command ``memoradb serve``: open, fill on first start, listen, wait for a signal."""
+"""``memoradb serve``: load the sample if requested, open or join the database, and serve until signalled."""
 
 from __future__ import annotations
 
@@ -31,16 +31,16 @@ from .progress import load_sample
 
 
 def _limit_threads() -> None:
-    """One BLAS thread: a second one on a busy machine made searches thirty times slower (measured)."""
+    """Default to one BLAS thread. A second one made searches thirty times slower on a busy machine."""
     for name in ("OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "MKL_NUM_THREADS"):
         os.environ.setdefault(name, "1")
 
 
 def read_token(token_file: str | None) -> str | None:
-    """The token from a file, or from ``MEMORADB_TOKEN``; None where neither is given.
+    """Return the token from the file, else from ``MEMORADB_TOKEN``, else None.
 
     Raises:
-        ConfigurationError: the file cannot be read, or holds none.
+        ConfigurationError: the file is unreadable or empty.
     """
     if token_file is None:
         return os.environ.get("MEMORADB_TOKEN") or None
@@ -65,7 +65,7 @@ def run_server(
     _limit_threads()
     config.check()
     logging.basicConfig(level=logging.WARNING, format="%(asctime)s %(levelname)s %(name)s: %(message)s")
-    listeners = listening_sockets(config)  # a taken port is said before the work, not after
+    listeners = listening_sockets(config)  # report a busy port before the slow work
     if sample is not None:
         fill(data)
     settings = {"durability": durability, "history": history, "memory_limit": memory_limit}
@@ -73,12 +73,13 @@ def run_server(
 
 
 def fill(data: str) -> None:
-    """Load the sample where there is no database yet: into a directory beside, which takes its place when complete.
+    """Load the sample if the directory is missing or empty.
 
-    So an interrupted first start leaves nothing half full, and the next one begins anew.
+    It is loaded into a sibling directory that is renamed when complete, so an interrupted start leaves no partial
+    database.
 
     Raises:
-        DatabaseLocked: another process is doing the same.
+        DatabaseLocked: another process is loading the sample.
     """
     target = Path(data).absolute()
     if target.exists() and (not target.is_dir() or any(target.iterdir())):
@@ -86,7 +87,7 @@ def fill(data: str) -> None:
     part = target.with_name(f"{target.name}.loading")
     if part.exists():
         with suppress(CorruptionError, ForeignDirectory):
-            open_here(str(part)).close()  # whoever has it open is loading just now
+            open_here(str(part)).close()  # raises DatabaseLocked if another process is loading
         shutil.rmtree(part)
     try:
         with open_here(str(part)) as database:
@@ -101,8 +102,8 @@ def _replace(part: Path, target: Path) -> None:
     try:
         part.rename(target)
     except OSError:
-        # An empty directory that cannot be replaced, such as the place where a disk is mounted: its content can be.
-        # The identity goes last: without it the directory is refused, not taken for complete.
+        # The empty target cannot be replaced, for example a mount point, so move the contents instead. The identity
+        # file goes last, so that an incomplete directory is rejected.
         for child in sorted(part.iterdir(), key=lambda p: p.name == "memoradb.json"):
             shutil.move(child, target / child.name)
 
@@ -110,7 +111,7 @@ def _replace(part: Path, target: Path) -> None:
 async def _serve(
     data: str, config: ServerConfig, listeners: Sequence[socket], opener: Callable[[], memoradb.Database]
 ) -> None:
-    """Serve the ports until told to end: from here, or by passing all on to the process that has the database open."""
+    """Serve until signalled, either directly or as a proxy for the process that has the database open."""
     stopped = _stopping()
     told = False
 
@@ -140,7 +141,7 @@ async def _serve(
 
 
 def _stopping() -> asyncio.Event:
-    """Set by the signals that ask a command to end."""
+    """Return an event that is set by a termination signal."""
     stopped = asyncio.Event()
     loop = asyncio.get_running_loop()
     asked = signals()
@@ -148,18 +149,18 @@ def _stopping() -> asyncio.Event:
     def stop() -> None:
         stopped.set()
         for number in asked:
-            signal.signal(number, signal.SIG_DFL)  # asked twice, it ends at once: the log bears that
+            signal.signal(number, signal.SIG_DFL)  # a second signal exits immediately; the log makes that safe
 
     for number in asked:
         try:
             loop.add_signal_handler(number, stop)
-        except NotImplementedError:  # Windows has no such thing
+        except NotImplementedError:  # not supported on Windows
             signal.signal(number, lambda *_: loop.call_soon_threadsafe(stop))
     return stopped
 
 
 def announcement(config: ServerConfig, data: str, contents: Contents) -> list[str]:
-    """What the start prints: what is served, where, to whom, and what to try."""
+    """Return the startup banner: graph size, addresses, authentication and example commands."""
     from memoradb.storage.vector.hnsw import available
 
     host = config.reachable_host

@@ -1,4 +1,4 @@
-"""``memoradb status``: who has a store open."""
+"""``memoradb status``: show which process has a store open."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from memoradb.sharing.holder import Holder, holder_of
 
 
 def status_of(directory: str) -> dict[str, Any]:
-    """What is known of a directory; ``holder`` is None where no process has it open.
+    """Return a directory's status. ``holder`` is None if no process has it open.
 
     Raises:
-        StorageError: this user may not know.
+        StorageError: the lock file cannot be read.
     """
     try:
         holder = holder_of(directory)
@@ -54,7 +54,7 @@ def _told(holder: Holder) -> dict[str, Any]:
 
 
 def text_of(status: dict[str, Any]) -> str:
-    """The same for people."""
+    """Format a status for the terminal."""
     holder = status["holder"]
     if holder is None:
         there = "No process has it open." if status["exists"] else "There is no database yet; the first use makes it."
@@ -72,7 +72,7 @@ def text_of(status: dict[str, Any]) -> str:
 
 
 def show(directory: str, as_json: bool) -> None:
-    """Print who has a directory open."""
+    """Print a directory's status as text or JSON."""
     status = status_of(directory)
     if as_json:
         import json

@@ -1,4 +1,4 @@
-"""What a command talks to: a directory of its own, or a server."""
+"""Open the database or server that a command works on, and parse statement parameters."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 @contextmanager
 def opened(data: str | None, url: str | None, token: str | None) -> Iterator[Target]:
-    """A client of the server at ``url``, or the database in ``data``: the user's own store where neither is given."""
+    """Connect to ``url`` or open ``data``. If neither is given, open the default store."""
     if data is not None and url is not None:
         raise click.UsageError("Give either --data DIRECTORY or --url ADDRESS.")
     if url is not None:
@@ -32,7 +32,7 @@ def opened(data: str | None, url: str | None, token: str | None) -> Iterator[Tar
 
 
 def parse_parameters(pairs: tuple[str, ...]) -> dict[str, Any]:
-    """``name=JSON`` pairs; what is no JSON is taken as a string.
+    """Parse ``name=JSON`` pairs. A value that is not valid JSON is taken as a string.
 
     >>> parse_parameters(("n=3", "name=Ada"))
     {'n': 3, 'name': 'Ada'}

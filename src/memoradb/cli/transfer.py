@@ -1,4 +1,4 @@
-"""``memoradb import`` and ``memoradb export``: graphs from files and into files."""
+"""The ``memoradb import`` and ``memoradb export`` commands."""
 
 from __future__ import annotations
 
@@ -28,52 +28,50 @@ _TABLES = ("parquet", "arrow")
 
 @click.command(name="import")
 @click.argument("sources", nargs=-1, type=click.Path(exists=True))
-@click.option(
-    "--data", required=True, type=click.Path(file_okay=False), help="Directory of the database; made where none is."
-)
+@click.option("--data", required=True, type=click.Path(file_okay=False), help="Database directory; created if missing.")
 @click.option(
     "--nodes",
     multiple=True,
     metavar="[LABELS=]FILE[,FILE...]",
-    help="Files of nodes (CSV, Parquet, Arrow) with Neo4j's import headers; of CSV files the first has the header. "
-    "LABELS are as Person:Actor. May be repeated.",
+    help="Node files (CSV, Parquet, Arrow) with Neo4j's import headers. For CSV, the first file has the header. "
+    "Write LABELS as Person:Actor. May be repeated.",
 )
 @click.option(
-    "--relationships", multiple=True, metavar="[TYPE=]FILE[,FILE...]", help="Likewise relationships. May be repeated."
+    "--relationships", multiple=True, metavar="[TYPE=]FILE[,FILE...]", help="Relationship files. May be repeated."
 )
-@click.option("--format", "form", type=click.Choice(FORMATS), help="Of the files; else their names tell.")
+@click.option("--format", "form", type=click.Choice(FORMATS), help="File format; inferred from the names by default.")
 @click.option("--label", multiple=True, help="JSONL: every object is a node with this label. May be repeated.")
-@click.option("--delimiter", default=",", show_default=True, help="CSV: between fields; TAB is one, too.")
-@click.option("--quote", default='"', show_default=True, help="CSV: around fields; NONE where none are.")
-@click.option("--array-delimiter", default=";", show_default=True, help="CSV: between items of lists, and labels.")
-@click.option("--multiline-fields", is_flag=True, help="CSV: quoted fields may hold line ends.")
-@click.option("--encoding", default="utf-8", show_default=True, help="CSV: of the files.")
+@click.option("--delimiter", default=",", show_default=True, help="CSV: field separator; TAB means a tab.")
+@click.option("--quote", default='"', show_default=True, help="CSV: quote character; NONE disables quoting.")
+@click.option("--array-delimiter", default=";", show_default=True, help="CSV: separator of list items and labels.")
+@click.option("--multiline-fields", is_flag=True, help="CSV: allow line breaks in quoted fields.")
+@click.option("--encoding", default="utf-8", show_default=True, help="CSV: character encoding.")
 @click.option(
     "--id-type",
     type=click.Choice(["string", "integer"]),
     default="string",
     show_default=True,
-    help="CSV: what ids become that are kept as properties.",
+    help="CSV: type of ids that are stored as properties.",
 )
-@click.option("--id-property", metavar="NAME", help="Keep the ids of nodes as this property.")
+@click.option("--id-property", metavar="NAME", help="Store node ids in this property.")
 @click.option(
     "--match",
     multiple=True,
     metavar="SPACE=LABEL.PROPERTY",
-    help="Ids of this space are also those of nodes that are there already. May be repeated.",
+    help="Also resolve ids in this space against existing nodes. May be repeated.",
 )
-@click.option("--bad-rows", type=click.Path(dir_okay=False), help="Write rows that are left out to this CSV file.")
+@click.option("--bad-rows", type=click.Path(dir_okay=False), help="Write skipped rows to this CSV file.")
 @click.option(
     "--bad-tolerance",
     type=click.IntRange(min=0),
-    default=1_000,  # as Neo4j's import tool
+    default=1_000,  # the default of Neo4j's import tool
     show_default=True,
-    help="Bad rows to leave out; one more ends the import.",
+    help="Number of bad rows to skip before the import fails.",
 )
 @click.option(
     "--resume/--no-resume",
     default=None,
-    help="Go on where an import of the same files stopped, or begin anew; by default it is an error if one did.",
+    help="Continue an interrupted import of the same files, or start over. Required after an interruption.",
 )
 def import_command(
     sources: tuple[str, ...],
@@ -96,10 +94,10 @@ def import_command(
 ) -> None:
     """Load a graph from files.
 
-    SOURCES are JSONL or GraphML files, or a directory that `memoradb export` wrote. Tables, CSV above all, are given by
+    SOURCES are JSONL or GraphML files, or a directory that `memoradb export` wrote. For CSV, Parquet and Arrow, use
     --nodes and --relationships instead.
 
-    An import that is interrupted keeps what it loaded, and --resume goes on without losing or doubling a row.
+    An interrupted import keeps what it loaded, and --resume continues without losing or duplicating rows.
 
     \b
     Examples:
@@ -156,18 +154,18 @@ def import_command(
 @click.command(name="export")
 @click.argument("target", type=click.Path())
 @click.option("--data", required=True, type=click.Path(file_okay=False, exists=True), help="Directory of the database.")
-@click.option("--format", "form", type=click.Choice(FORMATS), help="Else the name of the target tells.")
+@click.option("--format", "form", type=click.Choice(FORMATS), help="File format; inferred from TARGET by default.")
 @click.option("--query", metavar="TEXT", help="Only the nodes, relationships and paths that this statement returns.")
 @click.option("--param", "params", multiple=True, metavar="NAME=VALUE", help="Value of $NAME of the query, as JSON.")
-@click.option("--transaction", type=click.IntRange(min=0), help="The graph as of the end of this transaction.")
+@click.option("--transaction", type=click.IntRange(min=0), help="Export the graph as of this transaction.")
 def export_command(
     target: str, data: str, form: str | None, query: str | None, params: tuple[str, ...], transaction: int | None
 ) -> None:
     """Write the graph to files.
 
-    TARGET is a file for JSONL and GraphML (graph.jsonl, graph.graphml), and for CSV, Parquet and Arrow a directory that
-    is made or empty; it lies outside of the database's directory. What is written can be imported again, and gives the
-    same graph; CSV also by Neo4j's import tool.
+    TARGET is a file for JSONL and GraphML (graph.jsonl, graph.graphml), or a new or empty directory for CSV, Parquet
+    and Arrow. It must be outside the database directory. Importing the output reproduces the graph. Neo4j's import
+    tool can also read the CSV files.
 
     \b
     Examples:
@@ -206,7 +204,7 @@ def _elements(done: Imported | Exported) -> str:
 
 
 def _format_of(paths: list[str]) -> str:
-    """The format that the names tell; UsageError where they tell none, or several."""
+    """Infer the format from file extensions. Raise ``UsageError`` if it is unknown or ambiguous."""
     names = [name for path in paths for name in (os.listdir(path) if os.path.isdir(path) else [path])]
     found = {form for name in names if (form := _ENDINGS.get(os.path.splitext(name.lower().removesuffix(".gz"))[1]))}
     if found == set(_TABLES):
@@ -225,7 +223,7 @@ def _split(group: str) -> tuple[str, list[str]]:
 
 
 def _groups(options: tuple[str, ...]) -> list[Any]:
-    """Files as ``Database.import_csv`` takes them."""
+    """Parse ``--nodes`` or ``--relationships`` into the file groups of ``Database.import_csv``."""
     groups: list[Any] = []
     for option in options:
         names, files = _split(option)

@@ -1,8 +1,14 @@
-"""One directory, many processes: the one that has it open serves the others, and any of them can be its successor.
+"""Share one database directory between processes on the same machine.
 
-    holder    has the directory open, and a *door*: a port on this machine, named in the directory's file ``lock``
-    joiner    proves at the door that it can read that file (``greeting``), and speaks a protocol from then on
+The *holder* has the directory open and listens on a loopback port, its *door*. It writes the port and a secret to the
+``lock`` file. A *joiner* proves that it can read that file, then sends its work to the holder. When the holder exits,
+any joiner can take over.
 
-``open`` is the place to start reading: ``memoradb.open``. ``attach`` is what it rests on, for whoever has a protocol
-of his own. Modules that a joiner needs before it has an answer import nothing large.
+Start with ``open``, which implements ``memoradb.open``. It builds on ``attach``, which opens or joins for any protocol.
+
+- Holder side: ``claim`` takes the lock, ``door`` accepts connections, ``host`` serves them, ``ready`` preloads modules.
+- Joiner side: ``call`` connects, and ``joined`` forwards a ``Database``'s methods.
+- Both: ``holder`` is the lock file format, ``greeting`` the handshake, ``store`` the default directory.
+
+Modules that a joiner needs before its first response avoid heavy imports.
 """

@@ -1,4 +1,4 @@
-"""A directory, wherever it is open: here, if nobody has it, else by a connection to the process that has."""
+"""Open a directory if it is free, or else connect to the process that has it open."""
 
 from __future__ import annotations
 
@@ -17,29 +17,28 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 LOOKS_MAX: Final = 600
-"""How often a holder that is out of reach is looked at again, since it may be about to let go: for some 3 s."""
+"""Maximum retries while the holder is unreachable, since it may be shutting down; about 3 seconds in total."""
 
 PAUSE_SECONDS: Final = 0.005
-"""About so long between two looks."""
+"""Mean delay between retries."""
 
 
 def attach(directory: str, protocol: str, open_here: Callable[[], T]) -> T | socket:
     """Open a directory, or join the process that has it open.
 
-    Whoever loses a connection that this returned calls it again: the first to do so opens the directory itself, and the
-    others join him.
+    Call this again after losing the connection. The first process to do so opens the directory, and the others join it.
 
     Args:
-        directory: of the database.
-        protocol: what to speak with the holder: see ``host.PROTOCOLS``.
-        open_here: opens the directory in this process, with a ``Door``; it may raise ``DatabaseLocked``.
+        directory: the database directory.
+        protocol: the protocol to request from the holder; see ``host.PROTOCOLS``.
+        open_here: opens the directory in this process with a ``Door``. May raise ``DatabaseLocked``.
 
     Returns:
-        what ``open_here`` returned, or a socket on which the holder speaks the protocol.
+        The result of ``open_here``, or a socket connected to the holder.
 
     Raises:
-        DatabaseLocked: another process has it open and cannot be joined; the message says why.
-        MemoraDBError: as ``open_here``.
+        DatabaseLocked: another process has the directory open and cannot be joined. The message says why.
+        MemoraDBError: raised by ``open_here``.
     """
     looks = 0
     while True:
@@ -50,7 +49,7 @@ def attach(directory: str, protocol: str, open_here: Callable[[], T]) -> T | soc
 
             try:
                 return open_here()
-            except DatabaseLocked:  # somebody was faster
+            except DatabaseLocked:  # another process won the race
                 if looks > LOOKS_MAX:
                     raise
         else:
@@ -65,7 +64,7 @@ def attach(directory: str, protocol: str, open_here: Callable[[], T]) -> T | soc
 
 
 def _holder(directory: str) -> Holder | None:
-    """Who holds it; None also where that cannot be read, which opening it will explain."""
+    """Return the holder, if any. An unreadable lock file gives None, so that opening reports the error."""
     try:
         return holder_of(directory)
     except OSError:

@@ -1,4 +1,4 @@
-"""The joiner's side: a connection to the process that has a directory open."""
+"""Connect a joiner to the process that has a directory open."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from .greeting import NONCE_BYTES, Stranger, answer, converse, join
 from .holder import DOOR, Holder
 
 OPENING_SECONDS: Final = 600.0
-"""What a holder may take to open its database, or to close it, while a joiner waits at its door."""
+"""How long a joiner waits for the holder to finish opening or closing its database."""
 
 
 class Unreachable(Exception):
-    """A holder that cannot be joined. ``reason`` and ``hint`` are for people; ``is_final`` where waiting is no use."""
+    """The holder cannot be joined. ``reason`` and ``hint`` are shown to users; ``is_final`` rules out a retry."""
 
     def __init__(self, reason: str, hint: str, is_final: bool = False) -> None:
         super().__init__(reason)
@@ -30,15 +30,15 @@ class Unreachable(Exception):
 
 
 def call(holder: Holder, protocol: str) -> socket.socket:
-    """A connection on which the holder speaks ``protocol``; errors as ``ask``."""
+    """Connect to the holder for ``protocol``. Raises like ``ask``."""
     return ask(holder, protocol)[0]
 
 
 def ask(holder: Holder, protocol: str) -> tuple[socket.socket, dict[str, str]]:
-    """A connection on which the holder speaks ``protocol``, and what it told of itself.
+    """Connect to the holder for ``protocol``. Return the socket and the holder's handshake reply.
 
     Raises:
-        Unreachable: it cannot be joined, now or ever.
+        Unreachable: the holder cannot be joined, temporarily or permanently.
     """
     _check(holder)
     try:
@@ -60,7 +60,7 @@ def ask(holder: Holder, protocol: str) -> tuple[socket.socket, dict[str, str]]:
         raise Unreachable(
             "it does not answer", "It may be stopped or very busy: let it go on, or end it.", True
         ) from None
-    except (OSError, Stranger) as error:  # it has just gone
+    except (OSError, Stranger) as error:  # the holder has just exited
         connection.close()
         raise Unreachable("it hangs up", "Try again in a moment.") from error
     except BaseException:
@@ -75,7 +75,7 @@ def ask(holder: Holder, protocol: str) -> tuple[socket.socket, dict[str, str]]:
 
 
 def _check(holder: Holder) -> None:
-    """Unreachable where the note in the lock file says so."""
+    """Raise ``Unreachable`` if the lock file shows that the holder cannot be joined."""
     if holder.door > DOOR:
         raise Unreachable(
             f"it is MemoraDB {holder.version}, which is newer than this one ({__version__})", "Upgrade this one.", True
@@ -93,7 +93,7 @@ def _check(holder: Holder) -> None:
 
 
 def _check_running(pid: int) -> None:
-    """Unreachable where a process is stopped, as far as the system tells: Linux does."""
+    """Raise ``Unreachable`` if the process is suspended. This can be detected only on Linux."""
     with suppress(OSError, IndexError), open(f"/proc/{pid}/stat", "rb") as file:
         if file.read().rpartition(b") ")[2][:1] in b"Tt":
             raise Unreachable("it is stopped, by Ctrl-Z or a debugger", "Let it go on, or end it.", True)

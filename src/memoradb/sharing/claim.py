@@ -1,7 +1,7 @@
-"""A directory that is locked and not open yet.
+"""Lock a directory ahead of opening it.
 
-To open a database takes time and memory, and where many processes start at once, one of them does it. A claim says
-which: the others wait at its door.
+Opening a database takes time and memory. When many processes start at once, a claim selects the one that opens it, and
+the others wait at its door.
 """
 
 from __future__ import annotations
@@ -13,21 +13,21 @@ from memoradb.storage.disk.vfs import Lock, RealVfs
 from .door import Door
 
 IDENTITY: Final = "memoradb.json"
-"""A directory that has this file is a database."""
+"""The file that marks a directory as a database."""
 
 
 class Claim:
-    """Made by the first to come. ``open.hold`` opens the directory, ``release`` leaves it to the next.
+    """The lock and door of a directory that is not open yet. Pass it to ``open.hold``, or ``release`` it.
 
     Raises:
-        DatabaseLocked: another process was faster.
-        StorageError: this user may not write there.
+        DatabaseLocked: another process took the lock first.
+        StorageError: the directory is not writable.
     """
 
     def __init__(self, directory: str) -> None:
         self.door = Door()
         self.lock: Lock | None = None
-        """None where something else is in the directory: opening it says what."""
+        """None if the directory holds unrelated files, in which case opening it reports the error."""
         vfs = RealVfs()
         try:
             if vfs.exists(f"{directory}/{IDENTITY}") or not set(vfs.list(directory)) - {"lock"}:
@@ -38,7 +38,7 @@ class Claim:
             raise
 
     def release(self) -> None:
-        """Let others have the directory."""
+        """Unlock the directory and close the door."""
         if self.lock is not None:
             self.lock.release()
         self.door.close()

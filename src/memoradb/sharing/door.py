@@ -1,14 +1,13 @@
-"""The holder's side: a port on this machine at which other processes join the database that this one has open.
+"""The holder's loopback listener, through which other processes join its database.
 
-A program that nobody joins pays for a port and a thread that waits at it; everything else is imported for the first who
-comes. They can come from the moment on when the lock is taken, and are answered while the database is open: who comes
-while it still recovers, or already closes, has a connection that waits, and one that ends tells him to look again
-who the holder is.
+Until the first joiner arrives, this costs only a port and an idle thread; everything else is imported lazily. Joiners
+can connect as soon as the lock is taken. They wait while the database is recovering or closing. A closed connection
+tells them to look up the holder again.
 """
 
 from __future__ import annotations
 
-import _socket  # the module behind ``socket``, whose import would be most of what a door costs
+import _socket  # importing ``socket`` instead would dominate the cost of a door
 import os
 import threading
 from contextlib import suppress
@@ -27,14 +26,14 @@ LOOPBACK: Final = "127.0.0.1"
 BACKLOG: Final = 128
 
 GREETING_SECONDS: Final = 20.0
-"""What a greeting may take: long, since on a machine with much to do each turn is waited for."""
+"""Handshake timeout. It is generous because each round trip can be slow on a loaded machine."""
 
 STRANGERS_MAX: Final = 64
-"""Connections that have not proved anything yet; more wait their turn."""
+"""Maximum concurrent unauthenticated connections. Further ones wait in the backlog."""
 
 
 class Door:
-    """Opened by the process that takes a directory's lock; ``with door`` surrounds the closing of its database."""
+    """Accepts joiners for the process that locks a directory. Close the database inside ``with door``."""
 
     def __init__(self) -> None:
         self._secret = os.urandom(32).hex()
@@ -43,11 +42,11 @@ class Door:
         self._is_closed = False
         self._host: Host | None = None
         self._waiting = 0
-        """Visitors who were greeted and wait for the database."""
+        """Number of authenticated joiners waiting for the database to open."""
         self._strangers = threading.BoundedSemaphore(STRANGERS_MAX)
         self._pid = os.getpid()
         self._port = 0
-        # Where a sandbox allows no port the database opens all the same, and nobody can join.
+        # If a sandbox forbids listening, the database still opens but cannot be joined.
         with suppress(OSError):
             self._listener = _socket.socket(_socket.AF_INET, _socket.SOCK_STREAM)
             self._listener.bind((LOOPBACK, 0))
@@ -56,10 +55,10 @@ class Door:
             keep_from_children(self)
             threading.Thread(target=self._wait, name="memoradb-door", daemon=True).start()
         self.note = note(self._port, self._secret)
-        """For the lock of the directory."""
+        """The text to write to the directory's lock file."""
 
     def open(self, database: Database) -> None:
-        """Answer those who have come, and those who will."""
+        """Start serving ``database`` to waiting and future joiners."""
         if self._waiting:
             from .ready import get_ready
 
@@ -68,44 +67,44 @@ class Door:
             self._database = database
             self._state.notify_all()
 
-    # --- the end
+    # --- shutdown
 
     def __enter__(self) -> None:
-        """The database is about to close: end all conversations. Those who come now wait until it has."""
+        """Disconnect all joiners before the database closes. New ones wait until it has closed."""
         with self._state:
             self._database, host, self._host = None, self._host, None
-        if host is not None and os.getpid() == self._pid:  # a forked child has none of the threads
+        if host is not None and os.getpid() == self._pid:  # a forked child does not inherit the threads
             host.close()
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
     def close(self) -> None:
-        """Let nobody in any more; who waits finds another holder, or becomes it."""
+        """Stop accepting joiners. Waiting ones are disconnected, and find or become the next holder."""
         with self._state:
             if self._is_closed:
                 return
             self._is_closed = True
             self._state.notify_all()
         if self._port and os.getpid() == self._pid:
-            # Closing the port would not wake the thread that waits at it; a visitor does.
+            # Closing the socket would not wake the thread blocked in accept(), so connect to it instead.
             with suppress(OSError):
                 visitor = _socket.socket(_socket.AF_INET, _socket.SOCK_STREAM)
                 visitor.connect((LOOPBACK, self._port))
                 visitor.close()
 
     def fileno(self) -> int:
-        """Of the port."""
+        """Return the file descriptor of the listening socket."""
         return self._listener.fileno()
 
-    # --- visitors
+    # --- incoming connections
 
     def _wait(self) -> None:
         while True:
             self._strangers.acquire()
             try:
                 descriptor, _ = self._listener._accept()  # pyright: ignore[reportAttributeAccessIssue]
-            except OSError:  # the visitor was gone before we came
+            except OSError:  # the peer disconnected before accept()
                 self._strangers.release()
                 continue
             if self._is_closed:
@@ -137,7 +136,7 @@ class Door:
         connection.close()
 
     def _open_host(self) -> Host | None:
-        """Who serves the joiners, once the database is open; None when it has closed."""
+        """Wait for the database to open and return its host, or None if the door closes first."""
         with self._state:
             self._waiting += 1
             self._state.wait_for(lambda: self._database is not None or self._is_closed)

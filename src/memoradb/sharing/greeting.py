@@ -1,15 +1,15 @@
-"""How a joiner and a holder greet each other, without sockets.
+"""The sans-IO handshake in which a joiner and a holder authenticate each other.
 
     joiner    nonce
     holder    nonce, proof
-    joiner    proof, what it wants
-    holder    what it says to that
+    joiner    proof, request
+    holder    reply
 
-A proof is an HMAC over both nonces by the secret of the file ``lock``, and each side waits for the other's before it
-says anything else. So whoever listens on a port that a former holder had learns nothing, and nobody who cannot read
-that file gets in.
+A proof is an HMAC of both nonces, keyed with the secret in the ``lock`` file. Each side verifies the other's proof
+before sending its request or reply. A process that reuses a former holder's port therefore learns nothing, and only
+processes that can read the file can join.
 
-Each side is a generator: it yields bytes to be sent, or how many it wants to be given next; ``converse`` runs one
+Each side is a generator that yields either bytes to send or the number of bytes to receive. ``converse`` drives one
 over a socket.
 """
 
@@ -53,10 +53,10 @@ def _receive() -> Exchange[dict[str, str]]:
 
 
 def join(secret: str, nonce: bytes, wanted: Mapping[str, str]) -> Exchange[None]:
-    """The joiner's side, up to what it wants; ``answer`` is the rest.
+    """Run the joiner's side up to sending its request. Continue with ``answer``.
 
     Raises:
-        Stranger: what listens there is not the holder.
+        Stranger: the peer is not the holder.
     """
     yield nonce
     theirs = yield NONCE_BYTES
@@ -66,15 +66,15 @@ def join(secret: str, nonce: bytes, wanted: Mapping[str, str]) -> Exchange[None]
 
 
 def answer() -> Exchange[dict[str, str]]:
-    """What the holder says to it; it comes once the holder has its database open."""
+    """Receive the holder's reply, which it sends once its database is open."""
     return (yield from _receive())
 
 
 def welcome(secret: str, nonce: bytes) -> Exchange[dict[str, str]]:
-    """The holder's side, up to what the joiner wants; ``reply`` makes the last message.
+    """Run the holder's side and return the joiner's request. Continue with ``reply``.
 
     Raises:
-        Stranger: who came in does not know the secret.
+        Stranger: the peer does not know the secret.
     """
     theirs = yield NONCE_BYTES
     yield nonce + _proof(secret, b"holder", theirs, nonce)
@@ -84,24 +84,24 @@ def welcome(secret: str, nonce: bytes) -> Exchange[dict[str, str]]:
 
 
 def reply(fields: Mapping[str, str]) -> Exchange[None]:
-    """The holder's last message."""
+    """Send the holder's reply."""
     yield _message(fields)
 
 
 def converse(
     connection: socket, exchange: Exchange[T], seconds: float, while_waiting: Callable[[], object] = bool
 ) -> T:
-    """Run one side over a socket, and return what it returns.
+    """Drive one side of the handshake over a socket and return its result.
 
     Args:
-        connection: to the other side.
-        exchange: what to say and to hear.
-        seconds: what it may take.
-        while_waiting: called about once a second; what it raises ends the exchange.
+        connection: the socket to the peer.
+        exchange: the generator to drive.
+        seconds: the timeout.
+        while_waiting: called about once a second while blocked. It may raise to abort the exchange.
 
     Raises:
-        TimeoutError: it took longer.
-        ConnectionError: the other side hung up.
+        TimeoutError: the timeout expired.
+        ConnectionError: the peer disconnected.
     """
     end = time.monotonic() + seconds
     given = b""

@@ -1,4 +1,4 @@
-"""Who holds a directory: what the holder's note in the file ``lock`` says."""
+"""Read and write the description of the holder in a directory's ``lock`` file."""
 
 from __future__ import annotations
 
@@ -12,29 +12,29 @@ from memoradb.core.lock_file import read_holder
 from memoradb.core.version import __version__
 
 DOOR: Final = 1
-"""The version of notes and greetings. What is spoken after the greeting has versions of its own."""
+"""Version of the lock file format and the handshake. The protocols that follow are versioned separately."""
 
 COMMAND_MAX: Final = 200
-"""Characters of a command that are told."""
+"""Maximum characters of the holder's command line stored in the lock file."""
 
 SHOWN_MAX: Final = 60
-"""Of those that are shown in the middle of a sentence."""
+"""Maximum characters of the command line quoted in a message."""
 
 
 class Holder(NamedTuple):
-    """A process that has a directory open. ``port`` 0: nobody can join it."""
+    """A process that has a directory open. It cannot be joined if ``port`` is 0."""
 
     pid: int
     version: str
-    """Of MemoraDB; empty where an older one, or another command than those that share, has the directory."""
+    """The holder's MemoraDB version. Empty for older versions and for commands that do not share."""
     door: int
     port: int
     secret: str
     since: int
-    """Seconds since 1970."""
+    """When it took the lock, in seconds since the epoch."""
     command: str
     is_exposed: bool
-    """Whether others than its owner could read the file ``lock``, so that it has no secret."""
+    """Whether the secret was withheld because other users could read the lock file."""
 
     def __str__(self) -> str:
         command = self.command if len(self.command) <= SHOWN_MAX else f"{self.command[:SHOWN_MAX]}..."
@@ -42,7 +42,7 @@ class Holder(NamedTuple):
 
 
 def note(port: int, secret: str) -> str:
-    """What this process writes into ``lock``."""
+    """Return this process's description for the lock file."""
     return to_text(
         {
             "version": __version__,
@@ -56,17 +56,17 @@ def note(port: int, secret: str) -> str:
 
 
 def holder_of(directory: str) -> Holder | None:
-    """The process that has a directory open; None where there is none.
+    """Return the process that has a directory open, or None.
 
     Raises:
-        OSError: the file ``lock`` cannot be read.
+        OSError: the lock file cannot be read.
     """
     text = read_holder(os.path.join(directory, "lock"))
     return None if text is None else parse(text)
 
 
 def parse(text: str) -> Holder:
-    """The holder in the text of a ``lock`` file; what is missing there is empty or 0."""
+    """Parse the text of a lock file. Missing fields are empty or 0."""
     first, _, rest = text.partition("\n")
     fields = from_text(rest)
 
@@ -87,10 +87,10 @@ def parse(text: str) -> Holder:
 
 
 def to_text(fields: Mapping[str, str]) -> str:
-    """Lines of a name and a value each."""
+    """Format fields as ``name value`` lines, collapsing whitespace in values."""
     return "\n".join(f"{name} {' '.join(value.split())}" for name, value in fields.items())
 
 
 def from_text(text: str) -> dict[str, str]:
-    """The inverse of ``to_text``, but for white space."""
+    """Parse the lines written by ``to_text``."""
     return {name: value for name, _, value in (line.partition(" ") for line in text.splitlines()) if name}

@@ -1,4 +1,4 @@
-"""Serves those who joined: every protocol on one event loop, over the session core that a server has, too."""
+"""Serve joined processes on one event loop, through the same ``SessionCore`` class that a server uses."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ PROTOCOLS: Final[Mapping[str, str]] = {
     "server": "memoradb.server.proxy",
     "mcp": "memoradb.server.mcp.stream",
 }
-"""The module of each protocol that a joiner may ask for, imported for the first who does.
+"""The module for each protocol that a joiner may request, imported on first use.
 
-Its coroutine ``serve(core, connection)`` takes a connected socket, and returns or is cancelled when the conversation is
-over; the socket is closed afterwards.
+Its coroutine ``serve(core, connection)`` takes a connected socket and runs until the session ends or is cancelled. The
+host then closes the socket.
 """
 
 STATUS: Final = "status"
-"""What a joiner asks for who only wants the answer to his greeting."""
+"""Pseudo-protocol for a joiner that only wants the handshake reply."""
 
 UNLIMITED_MS: Final = 1 << 40
-"""A program that has the database open may run a statement for as long as it likes, and so may one that joined it."""
+"""An effectively infinite statement timeout. Joiners, like embedded callers, have no time limit."""
 
 _log = logging.getLogger("memoradb.sharing")
 
 
 class Host:
-    """An event loop on a thread of its own."""
+    """Serves joiners from an event loop on a background thread."""
 
     def __init__(self, database: Database) -> None:
         config = ServerConfig(http_port=0, wire_port=0, mcp_port=0, query_timeout_ms=UNLIMITED_MS)
@@ -47,13 +47,13 @@ class Host:
         self._thread.start()
         self._conversations: set[asyncio.Task[None]] = set()
         self._joined: Counter[str] = Counter()
-        """Connections of each process, by its id."""
+        """Number of open connections by process id."""
         self._gate = threading.Lock()
-        """Held to let somebody in, and to let nobody in any more."""
+        """Serialises admitting a joiner with closing the host."""
         self._is_closed = False
 
     def answer(self, wanted: Mapping[str, str]) -> dict[str, str]:
-        """What a joiner is told who wants this: how many have joined, and an ``error`` where it cannot be had."""
+        """Return the handshake reply: the number of joined processes, and an ``error`` for an unknown protocol."""
         told = {"joined": str(len(self._joined))}
         protocol = wanted.get("protocol", "")
         if protocol not in PROTOCOLS and protocol != STATUS:
@@ -61,7 +61,7 @@ class Host:
         return told
 
     def serve(self, connection: socket, wanted: Mapping[str, str]) -> None:
-        """Let a joiner who was answered have what it wants; takes the socket over."""
+        """Start the requested protocol after the handshake. Takes ownership of the socket."""
         protocol = PROTOCOLS.get(wanted.get("protocol", ""))
         if protocol is None:
             connection.close()
@@ -78,7 +78,7 @@ class Host:
         task = self._loop.create_task(self._converse(protocol, connection, pid))
         self._conversations.add(task)
         task.add_done_callback(self._conversations.discard)
-        # Not by the task itself: one that is cancelled at once never runs.
+        # Close in a callback, because a task that is cancelled immediately never runs.
         task.add_done_callback(lambda _: connection.close())
 
     async def _converse(self, protocol: Any, connection: socket, pid: str) -> None:
@@ -91,12 +91,12 @@ class Host:
             _log.exception("A conversation with a joined process failed.")
         finally:
             self._joined[pid] -= 1
-            self._joined += Counter()  # forgets who has none
+            self._joined += Counter()  # drops zero counts
 
     def close(self) -> None:
-        """Hang up on everybody, and return when no statement of theirs runs any more.
+        """Disconnect all joiners, cancel their statements and wait for those to stop.
 
-        What was not answered is asked again where the joiners go next, so none of it has to end here.
+        Joiners retry unanswered requests with the next holder, so none needs to finish here.
         """
         with self._gate:
             self._is_closed = True
@@ -104,7 +104,7 @@ class Host:
         self._core.close()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
-        self._runner.close()  # and what libraries left running on it
+        self._runner.close()  # also cancels tasks that libraries left on the loop
 
     async def _end(self) -> None:
         conversations = list(self._conversations)

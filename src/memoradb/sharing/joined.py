@@ -1,4 +1,4 @@
-"""A database that another process has open, used as if it were open here; and its successor, when that process ends."""
+"""A ``Database`` that forwards to the process that has the directory open, and can take over when it exits."""
 
 from __future__ import annotations
 
@@ -38,24 +38,24 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 SILENCE_SECONDS: Final = 10.0
-"""After so long without a byte the holder is greeted again: a long statement goes on, a stopped process is given up."""
+"""Seconds of silence before the holder is probed, to distinguish a long statement from a suspended process."""
 
 HOLDERS_MAX: Final = 5
-"""Holders that may end under one request. It may be what ends them, and then should not end them all."""
+"""Maximum holders tried per request. The request itself may be crashing them."""
 
 FOLLOW_MS: Final = 1_000
-"""How long one question for new changes waits: so soon a follower notices that its own database was closed."""
+"""Long-poll timeout of the change feed. It bounds how late a follower notices that its database was closed."""
 
 
 class JoinedDatabase(Database):
-    """Has the methods of a ``Database`` and sends their work to the holder.
+    """Implements ``Database`` by sending the work to the holder.
 
-    Each thread that asks has a connection while it waits, and so has each open transaction. When one is lost, whoever
-    needs it next looks for the new holder, or becomes it: from then on this object passes all on to a database of its
-    own process. What needs the database in this very process, such as ``snapshot``, works only then.
+    Each request in flight and each open transaction uses its own pooled connection. After losing one, the next caller
+    joins the new holder or opens the directory itself. In the latter case this object delegates to the local database
+    from then on. Methods that need the engine, such as ``snapshot``, work only after such a takeover.
 
-    A request has an id that is kept with the transaction it becomes. So when its answer is lost, the next holder is
-    first asked whether it was done.
+    Each write carries a request id that is stored with its transaction. If the response is lost, the next holder is
+    asked whether that id committed before the write is retried.
     """
 
     def __init__(
@@ -67,15 +67,15 @@ class JoinedDatabase(Database):
         self._open_here = open_here
         self._clock, self._random = clock, random
         self._lock = threading.Lock()
-        """Held to look for the holder, and to become it."""
+        """Guards the connection pool and the takeover."""
         self._own: Database | None = None
         self._idle = [self._client(connection)]
         self._closed = False
 
-    # --- where the work is done
+    # --- connections and failover
 
     def _place(self) -> Database | WireClient:
-        """The database, where this process has it by now, else a connection to the holder: see ``_return``."""
+        """Return the local database after a takeover, or else a connection to hand back with ``_return``."""
         with self._lock:
             self._check_open()
             if self._own is not None:
@@ -92,7 +92,7 @@ class JoinedDatabase(Database):
         return self._client(found)
 
     def _return(self, client: WireClient) -> None:
-        """Keep a connection for the next who needs one."""
+        """Return a connection to the pool, or close it if it is no longer usable."""
         with self._lock:
             if not self._closed and not client.is_dropped:
                 self._idle.append(client)
@@ -104,13 +104,13 @@ class JoinedDatabase(Database):
 
         def dial() -> socket:
             if connection.fileno() < 0:
-                raise ConnectionLost("The connection to the holder is gone.")  # another holder may need another way
+                raise ConnectionLost("The connection to the holder is gone.")  # ``_place`` finds the next holder
             return connection
 
         return WireClient(dial, watch=self._watch)
 
     def _watch(self) -> None:
-        """An answer is long in coming: see whether the holder still lives."""
+        """Check that the holder is still responsive when a response is overdue."""
         holder = None
         with suppress(OSError):
             holder = holder_of(self._absolute)
@@ -133,16 +133,16 @@ class JoinedDatabase(Database):
         known: Callable[[Answered], T] | None = None,
         origin: Origin | None = None,
     ) -> T:
-        """Have a request done once, whoever has the database, and however many holders end meanwhile.
+        """Run a request exactly once, retrying across changes of holder.
 
         Args:
-            here: does it in this process.
-            there: has the holder do it, for the origin that is to be kept with it.
-            known: makes the answer of what was kept of it; None where it changes nothing, and may be done again.
-            origin: who asks, and why.
+            here: runs the request in this process.
+            there: sends the request to the holder, with the origin to store.
+            known: builds the result of a request that already committed. None for reads, which are simply repeated.
+            origin: the principal and reason to record.
 
         Raises:
-            OutcomeUnknown: too many holders ended under it.
+            OutcomeUnknown: ``HOLDERS_MAX`` holders exited during the request.
         """
         request, since_us = new_request()
         origin = structs.replace(origin or Origin(), request=request)
@@ -226,10 +226,10 @@ class JoinedDatabase(Database):
         )
         return found is not None
 
-    # --- following
+    # --- change feed
 
     def changes(self, after: int = 0, *, follow: bool = False) -> Iterator[CommittedChanges]:
-        # A position that there is none of is an error now, not when the first change is asked for.
+        # Report an invalid position now rather than on first iteration.
         self._ask(lambda database: database.changes(after), lambda client, _: client.check_position(after))
         return self._changes(after, follow)
 
@@ -250,7 +250,7 @@ class JoinedDatabase(Database):
                     yield committed
                 if not follow:
                     return
-            except ConnectionLost:  # the next holder goes on after the last one
+            except ConnectionLost:  # resume with the next holder, after the last position seen
                 pass
             finally:
                 self._return(place)
@@ -277,16 +277,16 @@ class JoinedDatabase(Database):
     def __repr__(self) -> str:
         return f"<Database {self._directory}>" if self._own is not None else f"<Database {self._directory}, joined>"
 
-    # --- what only the holder has
+    # --- available only after a takeover
 
     @property
     def storage(self) -> Engine:
-        """The engine, once this process has it."""
+        """The storage engine. Raises ``DatabaseLocked`` unless this process has taken over."""
         return self._here().storage
 
     @property
     def query_engine(self) -> QueryEngine:
-        """The query engine, once this process has it."""
+        """The query engine. Raises ``DatabaseLocked`` unless this process has taken over."""
         return self._here().query_engine
 
     def _here(self) -> Database:
@@ -304,12 +304,12 @@ class JoinedDatabase(Database):
 
 
 class JoinedTransaction(Transaction):
-    """A transaction that the holder has open. It ends with the holder, and can then be run again."""
+    """A transaction that runs in the holder. If the holder exits, it is rolled back and can be retried."""
 
     def __init__(
         self, begun: WireTransaction, end: Callable[[], None], was_committed: Callable[[str, int], bool]
     ) -> None:
-        """``end`` is called when it is over; ``was_committed`` tells it of a request sent at a time or later."""
+        """``end`` releases the connection. ``was_committed(request, since_us)`` resolves an unanswered commit."""
         self._begun = begun
         self._end = end
         self._was_committed = was_committed
@@ -350,7 +350,7 @@ class JoinedTransaction(Transaction):
 
     def rollback(self) -> None:
         if self._begun.is_open:
-            with suppress(ConnectionLost, TransactionLost):  # then it is rolled back
+            with suppress(ConnectionLost, TransactionLost):  # losing the connection rolls back too
                 self._begun.rollback()
             self._end()
 
@@ -373,5 +373,5 @@ def _lost() -> TransactionLost:
 
 
 def new_request() -> tuple[str, int]:
-    """An id that no other request has, and from when on it may have been done: microseconds since 1970."""
+    """Return a unique request id and a lower bound on its commit time, in microseconds since the epoch."""
     return os.urandom(12).hex(), time.time_ns() // 1_000 - CLOCK_STEP_US

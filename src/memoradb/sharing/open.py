@@ -1,4 +1,4 @@
-"""``memoradb.open``: the database in a directory, whichever process has it open."""
+"""``memoradb.open``: open a database, or join the process that already has it open."""
 
 from __future__ import annotations
 
@@ -36,32 +36,32 @@ def open(
     random: Random | None = None,
     embedder: Embedder | EmbeddingFunction | None = None,
 ) -> Database:
-    """Open the database in directory ``path``, making it where there is none; None is one in memory.
+    """Open or create the database in directory ``path``, or an in-memory database if ``path`` is None.
 
-    Where another process has the directory open, that one does the work, and this one takes over when it ends. The
-    other's ``durability``, ``history`` and ``memory_limit`` hold until then.
+    If another process has the directory open, work is forwarded to it, and this process can take over when it exits.
+    Until then, the other process's ``durability``, ``history``, ``memory_limit`` and ``embedder`` apply.
 
-    Close it, or use it as a context manager: closing writes a checkpoint, from which the next start is fast.
+    Close the database, or use it as a context manager. Closing writes a checkpoint, which speeds up the next start.
 
     Args:
         path: the data directory.
-        durability: ``strict`` (a commit returns once it is on disk), ``group`` (likewise, waiting briefly for
-            company), ``relaxed`` (returns at once; a crash may lose the last moments).
-        history: how much of the past is kept: ``all``, a duration (``"36h"``, ``"7d"``) or bytes of log (``"10GB"``).
-        create: make the directory where it does not exist.
-        memory_limit: what the graph and open transactions may take together, as bytes, ``"4GB"`` or ``"80%"`` of the
-            machine's memory; a write that would need more fails. None: no limit.
-        history_cache: bytes that states of the past may take in memory for the next who asks for them.
-        clock: where time comes from.
-        random: where randomness comes from.
-        embedder: a function that takes a list of texts and returns a vector for each. Memories get theirs beside the
-            work of others, in the process that has the database open; without one, they are found by their words.
+        durability: ``strict`` (a commit returns once it is on disk), ``group`` (the same, but waits briefly to share
+            the sync with other commits) or ``relaxed`` (returns at once; a crash may lose the latest commits).
+        history: how much history to retain: ``all``, a duration (``"36h"``, ``"7d"``) or a log size (``"10GB"``).
+        create: whether to create a missing directory.
+        memory_limit: limit for the graph and open transactions together: bytes, ``"4GB"``, ``"80%"`` of physical
+            memory, or None for no limit. A write that would exceed it fails.
+        history_cache: bytes for caching historical snapshots.
+        clock: the source of time.
+        random: the source of randomness.
+        embedder: a function that returns a vector for each text in a list. Memories are embedded in the background, in
+            the process that has the database open. Without an embedder they are found by their words alone.
 
     Raises:
-        DatabaseLocked: another process has it open and cannot be joined; the message says why.
-        ForeignDirectory: the directory holds something else.
+        DatabaseLocked: another process has the directory open and cannot be joined. The message says why.
+        ForeignDirectory: the directory holds unrelated files.
         CorruptionError: a file fails its checksum.
-        ConfigurationError: an unknown durability or history, an empty path, or a table of costs that cannot be read.
+        ConfigurationError: a setting is invalid, the path is empty, or the cost table is unreadable.
 
     >>> import memoradb, tempfile
     >>> with tempfile.TemporaryDirectory() as folder:
@@ -93,7 +93,7 @@ def open(
 
     with ExitStack() as stack:
         stack.enter_context(found)
-        # Settings count when this process takes over, and where it is then may be another directory than now.
+        # Prepare for a takeover: validate the settings now, and fix the path in case the working directory changes.
         database.open_here(None, **settings).close()
         open_later = partial(hold, str(Path(where).absolute()), **settings)
         joined = JoinedDatabase(where, open_later, found, clock or SystemClock(), random or SystemRandom())
@@ -102,13 +102,13 @@ def open(
 
 
 def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Database:
-    """Open a directory in this process, and let others join; the arguments are those of ``open``.
+    """Open a directory in this process and accept joiners. ``settings`` are the arguments of ``open``.
 
-    ``claim``: on the directory, where this process has one. It is gone afterwards, whatever happens.
+    ``claim`` is this process's claim on the directory, if any. It is consumed even if opening fails.
 
     Raises:
-        DatabaseLocked: another process has it open.
-        MemoraDBError: as ``open``.
+        DatabaseLocked: another process has the directory open.
+        MemoraDBError: see ``open``.
     """
     door = claim.door if claim else Door()
     try:

@@ -1,4 +1,4 @@
-"""Loading what a holder needs before others need it."""
+"""Preload the modules that a holder needs."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from functools import cache
 
 @cache
 def get_ready() -> None:
-    """Import what answers joiners, and what most statements use: about a tenth of a second, once.
+    """Import the modules that serve joiners and run common statements. Takes about 0.1 seconds, once.
 
-    Beside a thread that is at work it takes many times as long, since an import reads a hundred files and waits for its
-    turn after each. So a holder does this before it lets those in who wait.
+    Next to a busy thread this takes many times longer, because the imports reacquire the GIL after each of a hundred
+    file reads. A holder therefore calls it before admitting waiting joiners.
     """
     import memoradb.server.wire.listener
     import memoradb.sharing.host  # noqa: F401

@@ -1,4 +1,4 @@
-"""Which directory a command works on that is not told: one for each person, whatever program asks."""
+"""The default data directory: one per user, shared by all of that user's programs."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ VARIABLE: Final = "MEMORADB_DATA"
 
 
 def directory(given: str | None, make: bool = True) -> str:
-    """The directory given, else that of ``MEMORADB_DATA``, else the user's own store.
+    """Return ``given``, else ``MEMORADB_DATA``, else the user's default store.
 
     Args:
-        given: by the command's caller.
-        make: make the folder around the user's own store, so that others cannot look into it.
+        given: the directory from the command line, if any.
+        make: whether to create the default store's parent directory, accessible only to its owner.
 
     Raises:
-        ConfigurationError: nobody knows the user's home directory.
+        ConfigurationError: the home directory is unknown.
     """
     if found := given or os.environ.get(VARIABLE):
         return found
@@ -28,13 +28,13 @@ def directory(given: str | None, make: bool = True) -> str:
 
 
 def own_store() -> str:
-    """The user's own store.
+    """Return the path of the user's default store.
 
-    Not below ``XDG_DATA_HOME``: editors from a snap set it to a folder of their own, and clients of MCP leave it out,
-    so that the assistants of one person would remember different things.
+    ``XDG_DATA_HOME`` is ignored on purpose. Editors installed as snaps override it and MCP clients drop it, which would
+    give one user's assistants different stores.
 
     Raises:
-        ConfigurationError: nobody knows the user's home directory.
+        ConfigurationError: the home directory is unknown.
     """
     match sys.platform:
         case "win32":
