@@ -1,4 +1,4 @@
-"""Records, results, and what they become elsewhere."""
+"""Records, results and their conversions to other formats."""
 
 import datetime
 import json

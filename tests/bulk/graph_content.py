@@ -1,4 +1,4 @@
-"""What a graph holds, whatever its ids: for comparing one with what became of it elsewhere."""
+"""Compare graphs by content, ignoring their ids."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from memoradb.core.serde import encode
 
 
 def content(database: Database) -> tuple[Counter[Any], Counter[Any]]:
-    """The nodes, by labels and properties, and the relationships with what their ends are, each with its number.
+    """Return multisets of the nodes (labels and properties) and of the relationships with their endpoints.
 
-    Graphs whose nodes all differ are the same if this is.
+    If all nodes are distinct, equal results imply equal graphs.
     """
     nodes = {n.id: (n.labels, encode(n.properties)) for n in database.execute("MATCH (n) RETURN n").column("n")}
     relationships = database.execute("MATCH ()-[r]->() RETURN r").column("r")

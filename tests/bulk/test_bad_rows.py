@@ -1,4 +1,4 @@
-"""The file of bad rows, and how many may be in it."""
+"""The bad-row report and the tolerance limit."""
 
 import pytest
 

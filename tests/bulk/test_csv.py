@@ -21,7 +21,7 @@ from memoradb.core.temporal_parse import parse_datetime
 
 @pytest.fixture(params=["pyarrow", "plain"])
 def reader(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Both ways to read a block."""
+    """Run the test with both the pyarrow reader and the plain one."""
     if request.param == "pyarrow":
         pytest.importorskip("pyarrow")
     else:
@@ -35,7 +35,7 @@ def write(path: Path, text: str) -> Path:
 
 
 def people(db: memoradb.Database, text: str, tmp_path: Path, **options: Any) -> list[dict[str, Any]]:
-    """The properties of the nodes that a file makes, in its order."""
+    """Import CSV text and return the nodes' properties in file order."""
     db.import_csv(nodes=write(tmp_path / "n.csv", text), **options)
     return [n.properties for n in db.execute("MATCH (n) RETURN n ORDER BY id(n)").column("n")]
 

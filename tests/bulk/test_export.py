@@ -1,4 +1,4 @@
-"""What an export writes: all, or what a query returns; whole files or none."""
+"""Exports of the whole graph or a query's results leave complete files or none."""
 
 import csv
 import os

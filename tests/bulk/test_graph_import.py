@@ -1,4 +1,4 @@
-"""What ends an import, and what it leaves: constraints, labels that cannot be, and the part in which it happened."""
+"""Failed imports: constraint violations, invalid labels, and which parts stay loaded."""
 
 import pytest
 

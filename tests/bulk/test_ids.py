@@ -1,4 +1,4 @@
-"""Ids of files: compared by their text, whatever the form they are kept in."""
+"""External ids are compared as text, regardless of their representation."""
 
 import datetime
 from decimal import Decimal

@@ -1,4 +1,4 @@
-"""Power is lost, or the disk full, at every operation of an import: resumed, it gives the same graph."""
+"""An import resumed after a power loss or full disk at any operation gives the same graph."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from memoradb.storage.view import Element
 
 ROWS = 12
 CRASHES_APART = 3
-"""Every third operation is enough for each run of the suite; the seed moves with it."""
+"""Disk operations between crash points. Every third is enough for the regular suite."""
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Records of CSV: what Python's own writer writes is read back, and broken quotes are told record by record."""
+"""The CSV parser reads the output of Python's writer, and reports broken quoting per record."""
 
 import csv
 import io

@@ -1,4 +1,4 @@
-"""An import that was interrupted goes on: no row lost, none doubled, whenever it stopped."""
+"""A resumed import neither loses nor duplicates rows, wherever it was interrupted."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ ROWS = 40
 
 
 class Stop(Exception):
-    """What interrupts an import."""
+    """Raised to interrupt an import."""
 
 
 def stopping_after(parts: int) -> Callable[[str, float], None]:
-    """A progress function that lets so many parts pass."""
+    """Return a progress callback that interrupts the import after ``parts`` parts."""
     seen = 0
 
     def report(what: str, share: float) -> None:
@@ -48,7 +48,7 @@ def small_parts(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def csv_files(place: Path) -> dict[str, Any]:
-    """Nodes with a bad row among every ten, and relationships with some that lead nowhere."""
+    """Write node files with one bad row in ten, and relationships with some missing endpoints."""
     nodes, edges = place / "n.csv", place / "r.csv"
     labels = ("A", "B", "A;B", "")
     nodes.write_text(
@@ -61,7 +61,7 @@ def csv_files(place: Path) -> dict[str, Any]:
 
 
 def importer(form: str, place: Path) -> Callable[..., Any]:
-    """A function that imports one graph in a form into a database."""
+    """Return a function that imports a fixed graph in the given format."""
     files = csv_files(place)
     if form == "csv":
         return lambda db, **o: db.import_csv(**files, bad_tolerance=999, bad_rows=place / "bad.csv", **o)
@@ -119,7 +119,7 @@ def test_an_interrupted_import_is_not_begun_anew_by_mistake(tmp_path, small_part
         assert "--resume" in (caught.value.hint or "")
         done = load(db, resume=False)
         assert db.execute("MATCH (n) RETURN count(*)").value() == before + done.nodes
-        # Finished and not resumed: a second import is meant.
+        # Without resume, a finished import runs again.
         assert load(db).nodes == done.nodes
         assert db.execute("MATCH (n) RETURN count(*)").value() == before + 2 * done.nodes
 
@@ -186,7 +186,7 @@ def test_a_node_that_was_deleted_meanwhile_ends_the_import(tmp_path, small_parts
 
 def test_files_that_changed_under_an_import_are_noticed(tmp_path, small_parts, monkeypatch):
     files = csv_files(tmp_path)
-    monkeypatch.setattr("memoradb.bulk.csv.file_identity", lambda path: [path])  # as if no one could tell
+    monkeypatch.setattr("memoradb.bulk.csv.file_identity", lambda path: [path])  # hide the change of content
     with memoradb.open(None) as db:
         with pytest.raises(Stop):
             db.import_csv(**files, bad_tolerance=999, progress=stopping_after(3))

@@ -1,4 +1,4 @@
-"""What no graph can hold is a bad row, whatever the form it comes in."""
+"""Unstorable data becomes a bad row in every input format."""
 
 import json
 

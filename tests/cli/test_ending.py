@@ -1,4 +1,4 @@
-"""How commands end: real processes, since only they have signals and parents."""
+"""Shutdown on signals and parent exit, tested with real processes."""
 
 from __future__ import annotations
 

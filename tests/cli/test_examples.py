@@ -1,4 +1,4 @@
-"""The statements that a server's start offers."""
+"""The example commands in the server's startup banner."""
 
 import shlex
 import sys

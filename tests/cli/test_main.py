@@ -180,7 +180,7 @@ def test_check_finds_nothing_wrong_with_a_good_database(data: Path) -> None:
 
 def test_check_finds_a_damaged_record_before_others_and_mends_nothing(data: Path) -> None:
     with package.open(data) as database:
-        database.execute("CREATE (:Later)")  # what is damaged at the very end would be a torn tail
+        database.execute("CREATE (:Later)")  # damage to the last record would count as a torn tail
     (segment,) = (data / "log").iterdir()
     whole = bytearray(segment.read_bytes())
     place = whole.index(b"Person")

@@ -29,7 +29,7 @@ class Assistant:
         self._heard: dict[int, Any] = {}
 
     def say(self, method: str, **params: Any) -> int:
-        """Send a request; its id."""
+        """Send a request and return its id."""
         assert self.process.stdin is not None
         self.asked += 1
         message = {"jsonrpc": "2.0", "id": self.asked, "method": method, "params": params}
@@ -38,7 +38,7 @@ class Assistant:
         return self.asked
 
     def hear(self, id: int) -> Any:
-        """The answer to a request; others may come first."""
+        """Return the response to a request. Other responses may arrive first."""
         assert self.process.stdout is not None
         while id not in self._heard:
             answer = json.loads(self.process.stdout.readline())
@@ -49,7 +49,7 @@ class Assistant:
         return self.hear(self.say("initialize", **GREETING))
 
     def call(self, tool: str, **arguments: Any) -> Any:
-        """What a tool answers."""
+        """Call a tool and return its result."""
         answer = self.hear(self.say("tools/call", name=tool, arguments=arguments))
         assert not answer["isError"], answer
         return answer["structuredContent"]

@@ -71,7 +71,7 @@ def test_what_is_exported_is_imported(tmp_path, target, options):
     found = memoradb("export", "--data", tmp_path / "db", tmp_path / target, *options)
     assert found.exit_code == 0 and "Exported 2 nodes and 1 relationship to " in found.output
     if options[-1:] in (("csv",), ("parquet",), ("arrow",)):
-        options = ()  # the names in the directory tell
+        options = ()  # the format is inferred from the file names
     found = memoradb("import", "--data", tmp_path / "copy", tmp_path / target, *options)
     assert found.exit_code == 0, found.output
     with package.open(tmp_path / "copy") as db:

@@ -1,4 +1,4 @@
-"""Which fact holds when, against a model that writes no end anywhere."""
+"""Validity intervals of facts, checked against a model that stores no derived ends."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def day(number: int) -> DateTime:
 
 @st.composite
 def told(draw: st.DrawFn) -> tuple[int, int | None, str]:
-    """First day, the day on which it ends by itself, and the value."""
+    """Draw a fact's start day, optional explicit end day and value."""
     start = draw(DAYS)
     length = draw(st.none() | st.integers(1, 10))
     return start, None if length is None else start + length, draw(st.sampled_from("abc"))
@@ -33,7 +33,7 @@ def test_the_value_of_a_day_is_the_last_that_began_before_it(
         facts.append(Fact(str(number), value, day(start), None if end is None else day(end)))
         known[str(number)] = start, end, value
         settle(facts)
-        if data.draw(st.integers(0, 3)) == 0:  # one is taken back
+        if data.draw(st.integers(0, 3)) == 0:  # retract one
             gone = facts.pop(data.draw(st.integers(0, len(facts) - 1)))
             del known[gone.id]
             settle(facts)

@@ -1,4 +1,4 @@
-"""An operation's signature is all that its procedure, schema and method are made of."""
+"""An operation's procedure, schema and method are derived from its signature."""
 
 from __future__ import annotations
 

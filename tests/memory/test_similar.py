@@ -1,4 +1,4 @@
-"""A new memory is answered with those that it may refute."""
+"""Storing a memory returns the similar ones that it may contradict."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What says the same is found; what does not is never taken for it."""
+"""Normalisation equates duplicates, and never texts that differ in meaning."""
 
 # ruff: noqa: RUF001 - characters that look like others are what this is about
 

@@ -1,4 +1,4 @@
-"""What goes wrong is said, and nothing that was told before is lost."""
+"""Failures are reported clearly and lose no stored memories."""
 
 from __future__ import annotations
 

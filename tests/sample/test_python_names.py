@@ -1,4 +1,4 @@
-"""Reading and resolving, on a tiny package that has one of each."""
+"""Parsing and name resolution, on a tiny package with one example of each construct."""
 
 import textwrap
 from pathlib import Path
@@ -253,7 +253,7 @@ def test_decorators_and_defaults_are_called_by_the_body_around(names):
 def test_raised_classes_instances_and_caught_exceptions(names):
     assert raises(names, "shop.basket.Basket.add") == {"shop.base.Missing"}
     assert raises(names, "shop.basket.Basket.__call__") == {"builtins.NotImplementedError"}
-    # `error` is bound by two handlers that differ, so `raise error` says nothing.
+    # Two handlers bind `error` to different classes, so `raise error` stays unresolved.
     assert raises(names, "use.caught") == {"builtins.RuntimeError"}
 
 

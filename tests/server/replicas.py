@@ -1,4 +1,4 @@
-"""A group of replicas, each on a disk in memory. Nothing happens by itself: ``settle`` lets everything arrive."""
+"""A test group of replicas on in-memory disks. Messages are delivered only by ``settle``."""
 
 from __future__ import annotations
 
@@ -33,15 +33,15 @@ class Replicas:
         for id in self.begins.voters:
             self.start(id)
         self.cut: set[int] = set()
-        """Whom nobody hears, and who hears nobody."""
+        """Members that are partitioned from all others."""
 
     def __getitem__(self, id: int) -> Replica:
         return self.up[id]
 
-    # --- life
+    # --- lifecycle
 
     def start(self, id: int) -> Replica:
-        """Run on what the disk has."""
+        """Start a member from its disk."""
         chance = 1 - id / 10
         self.up[id] = Replica(
             self.disks[id],
@@ -56,19 +56,19 @@ class Replicas:
         return self.up[id]
 
     def stop(self, id: int) -> None:
-        """The machine loses power: what was not synced may be gone."""
+        """Simulate a power loss, which may discard unsynced data."""
         self.up.pop(id, None)
         self.disks[id] = self.disks[id].crash()
 
     def restart(self, id: int) -> Replica:
-        """It stops, and comes back."""
+        """Stop a member and start it again."""
         self.stop(id)
         return self.start(id)
 
     # --- the network, the disks, and time
 
     def say(self, id: int) -> list[PeerMessage]:
-        """What a member wants to send once its disk has everything."""
+        """Sync a member's disk and return its outgoing messages."""
         replica = self.up[id]
         member = replica.member
         member.work()
@@ -79,7 +79,7 @@ class Replicas:
         return said
 
     def settle(self) -> None:
-        """Let everything arrive, and all answers, until nobody says anything."""
+        """Deliver messages until none remain."""
         mail = [message for id in list(self.up) for message in self.say(id)]
         while mail:
             for message in mail:
@@ -88,14 +88,14 @@ class Replicas:
             mail = [message for id in list(self.up) for message in self.say(id)]
 
     def wait(self, ticks: int) -> None:
-        """Time passes for everybody."""
+        """Advance every member's clock."""
         for _ in range(ticks):
             for replica in self.up.values():
                 replica.member.tick()
             self.settle()
 
     def elect(self, id: int) -> Replica:
-        """It leads: the old leader hands over, or whoever hears this member knows that there is none any more."""
+        """Make a member the leader, by leadership transfer or by election."""
         near = [replica.member.core for other, replica in self.up.items() if other not in self.cut]
         leader = next((core for core in near if core.role is Role.LEADER), None)
         if leader is not None:
@@ -111,7 +111,7 @@ class Replicas:
     # --- the graph
 
     def write(self, id: int, *values: int, settle: bool = True) -> int:
-        """A transaction for each value makes a node with it; returns the position of the last."""
+        """Create one node per value, each in its own transaction, and return the last position."""
         position = 0
         for value in values:
             _, position = self[id].write(adding(value))
@@ -120,12 +120,12 @@ class Replicas:
         return position
 
     def states(self) -> set[bytes]:
-        """Hashes of what readers see: one where all are equal."""
+        """Return the distinct hashes of the members' visible states."""
         return {replica.engine.snapshot().state_hash() for replica in self.up.values()}
 
 
 def adding(value: int) -> Any:
-    """Work that makes a node with this value."""
+    """Return a transaction function that creates a node with this value."""
 
     def work(view: GraphWriter) -> None:
         view.create_nodes(1, ["Value"], {"value": lift([value])})
@@ -134,7 +134,7 @@ def adding(value: int) -> Any:
 
 
 def values(found: Replica | Snapshot) -> list[int]:
-    """What a reader sees."""
+    """Return the node values visible to a reader."""
     view = found.engine.snapshot() if isinstance(found, Replica) else found
     slots = slots_of(view.nodes_with_label("Value"))
     return view.property(Element.NODE, slots, "value").values() if len(slots) else []

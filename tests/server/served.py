@@ -21,14 +21,14 @@ LONG = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN count(*
 
 
 def free_port() -> int:
-    """A port that nobody listens on just now."""
+    """Return a port that is currently unused."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         return probe.getsockname()[1]
 
 
 def eventually(condition: Callable[[], object], seconds: float = 10.0) -> None:
-    """Wait until ``condition`` is true; a failure after ``seconds``."""
+    """Wait until ``condition`` is true, or fail after ``seconds``."""
     end = time.monotonic() + seconds
     while not condition():
         assert time.monotonic() < end, "it did not become true in time"
@@ -37,7 +37,7 @@ def eventually(condition: Callable[[], object], seconds: float = 10.0) -> None:
 
 @dataclass(frozen=True)
 class Answer:
-    """What an HTTP request was answered."""
+    """An HTTP response."""
 
     status: int
     headers: http.client.HTTPMessage
@@ -91,7 +91,7 @@ class Served:
 
     @property
     def running(self) -> int:
-        """Statements that run now."""
+        """The number of running statements."""
         return self.server.core.running
 
 
@@ -108,6 +108,6 @@ def serve(*, mcp: bool = False, path: Any = None, **config: Any) -> Iterator[Ser
                     yield Served(database, server)
                     return
             except ConfigurationError as error:
-                # Another test was faster in taking the port.
+                # Another test took the port first.
                 if "is taken" not in error.message or attempt == 4:
                     raise

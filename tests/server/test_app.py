@@ -1,4 +1,4 @@
-"""Start and stop."""
+"""Server startup and shutdown."""
 
 import socket
 import threading

@@ -1,4 +1,4 @@
-"""A graph that several machines keep: one order of changes, one state, whatever happens to each of them."""
+"""Replicas agree on the order of changes and the resulting state, despite failures."""
 
 import pytest
 from hypothesis import given, settings
@@ -30,7 +30,7 @@ def test_readers_see_nothing_that_may_be_undone_and_the_next_writer_does() -> No
 
 
 def test_a_leader_forgets_what_did_not_become_the_groups() -> None:
-    """It had applied it, for the next writer to build on. Whoever reads meanwhile goes on with what was there."""
+    """The leader had applied the uncommitted change for later writers. Open readers keep their snapshot."""
     group = Replicas()
     old = group.elect(1)
     group.write(1, 1, 2)
@@ -44,7 +44,7 @@ def test_a_leader_forgets_what_did_not_become_the_groups() -> None:
     assert [values(replica) for replica in group.up.values()] == [[1, 2, 5]] * 3
     assert values(reader) == [1, 2]
     assert len(group.states()) == 1
-    assert old.committed >= lost  # something else stands there
+    assert old.committed >= lost  # another entry took that position
     group.elect(1)
     group.write(1, 6)
     assert values(group[3]) == [1, 2, 5, 6]
@@ -79,7 +79,7 @@ def test_whoever_waits_for_what_is_not_committed_learns_that_nobody_knows() -> N
 
 
 def test_a_reader_with_a_bookmark_waits_for_a_follower_that_is_behind() -> None:
-    """It has seen a later state elsewhere, and must not go back in time."""
+    """The reader has seen a later state elsewhere, and must not go back in time."""
     group = Replicas()
     group.elect(1)
     group.cut = {3}
@@ -97,8 +97,7 @@ def test_a_reader_with_a_bookmark_waits_for_a_follower_that_is_behind() -> None:
 
 
 def test_who_cannot_sync_acknowledges_nothing_and_writes_no_more() -> None:
-    """Nobody knows what a disk has after a failed sync: neither the leader's own vote for an entry counts, nor its
-    followers'."""
+    """After a failed sync the disk's content is unknown, so neither a leader nor a follower may acknowledge."""
     group = Replicas(1)
     leader = group.elect(1)
     group.disks[1].faults.fail_syncs = True
@@ -124,7 +123,7 @@ def test_a_restart_brings_back_exactly_what_was_acknowledged_or_more() -> None:
 
 
 def test_a_follower_that_catches_up_does_so_in_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It reads and applies no more of the log at once than it is allowed to."""
+    """The follower reads and applies the log in batches of limited size."""
     group = Replicas(apply_bytes=500)
     group.elect(1)
     group.cut = {3}
@@ -144,7 +143,7 @@ def test_a_follower_that_catches_up_does_so_in_pieces(monkeypatch: pytest.Monkey
     assert max(sizes) <= 500 < sum(sizes)
 
 
-# --- damage: what is lost here the others have
+# --- repairing corruption from other members
 
 
 def grown(**settings: int) -> Replicas:
@@ -161,7 +160,7 @@ def grown(**settings: int) -> Replicas:
 
 
 def damage(group: Replicas, id: int, *kinds: str, part: float = 0.5) -> None:
-    """A machine stops, and somewhere in all files whose path begins so a bit is not what was written."""
+    """Stop a member and corrupt a bit in each file whose path starts with one of ``kinds``."""
     group.stop(id)
     disk = group.disks[id]
     found = [path for path in disk.files() if path.removeprefix(f"{PATH}/").startswith(kinds)]
@@ -190,7 +189,7 @@ def damage(group: Replicas, id: int, *kinds: str, part: float = 0.5) -> None:
     ids=" ".join,
 )
 def test_a_damaged_member_gets_back_what_it_has_lost(kinds: tuple[str, ...], part: float) -> None:
-    """From its log, or from the others; whatever of its directory is damaged, if only it knows how much it had."""
+    """A member recovers any file from its log or its peers, provided it still knows how long its log was."""
     group = grown()
     damage(group, 2, *kinds, part=part)
     group.start(2)
@@ -206,7 +205,7 @@ def test_a_damaged_member_gets_back_what_it_has_lost(kinds: tuple[str, ...], par
 
 
 def test_without_both_superblocks_nobody_knows_what_a_member_had_promised() -> None:
-    """The log may end too early, and nothing tells: a new member must take its place."""
+    """A truncated log would be undetectable, so a new member must replace this one."""
     group = grown()
     damage(group, 2, "superblock-0", "superblock-1")
     with pytest.raises(CorruptionError):
@@ -214,7 +213,7 @@ def test_without_both_superblocks_nobody_knows_what_a_member_had_promised() -> N
 
 
 def left_behind(**settings: int) -> Replicas:
-    """A group whose member 3 needs a checkpoint: the others no longer have the log from where it stands."""
+    """Build a group whose member 3 needs a checkpoint, because the others have compacted their logs."""
     group = grown(**settings)
     group.cut = {3}
     for value in (40, 50):
@@ -241,7 +240,7 @@ def test_who_is_far_behind_is_given_a_checkpoint() -> None:
 
 
 def test_a_damaged_file_is_not_taken_for_that_of_another_members_checkpoint() -> None:
-    """Its name says what should be in it; both checkpoints share it."""
+    """Both checkpoints share the file, which is named after its expected content."""
     group = left_behind()
     disk = group.disks[3]
     (path,) = (path for path in disk.files() if "/edges/keys" in path)
@@ -260,7 +259,7 @@ def test_a_damaged_file_is_not_taken_for_that_of_another_members_checkpoint() ->
 @given(st.integers(1, 120), st.integers(0, 1_000))
 @settings(max_examples=40)
 def test_a_crash_leaves_what_was_acknowledged_and_nothing_half_done(at: int, seed: int) -> None:
-    """Etcd 3.5 wrote a state and the position that it stands for apart, and applied entries twice after a kill."""
+    """Etcd 3.5 did not write its state and applied index atomically, and reapplied entries after a kill."""
     group = Replicas(1)
     group.elect(1)
     group.disks[1].faults.crash_at = group.disks[1].operations + at
@@ -282,7 +281,7 @@ def test_a_crash_leaves_what_was_acknowledged_and_nothing_half_done(at: int, see
 
 
 def test_a_crash_while_a_checkpoint_is_taken_over_leaves_one_state_or_the_other() -> None:
-    """At every other change of the disk: the member has what it had, or the new state, and catches up."""
+    """After a crash at every second disk write, the member has the old or the new state, and catches up."""
     group = left_behind(election_ticks=4, heartbeat_ticks=1, snapshot_patience=1)
     group.up.pop(3)
     group.cut = set()
@@ -290,7 +289,7 @@ def test_a_crash_while_a_checkpoint_is_taken_over_leaves_one_state_or_the_other(
     crashes = 0
     for at in range(1, 100, 2):
         group.up.pop(3, None)
-        group.elect(at // 2 % 2 + 1)  # a new leader knows nothing of how far member 3 was
+        group.elect(at // 2 % 2 + 1)  # a new leader does not know member 3's progress
         disk = group.disks[3] = behind.copy()
         group.start(3)
         disk.faults.crash_at = disk.operations + at

@@ -1,4 +1,4 @@
-"""Where statements run, how they are stopped, what is counted."""
+"""Statement scheduling, cancellation and counters."""
 
 import asyncio
 from collections.abc import Callable

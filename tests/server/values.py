@@ -48,7 +48,7 @@ storable: st.SearchStrategy[Value] = st.recursive(
     lambda inner: st.one_of(st.lists(inner, max_size=3), st.dictionaries(texts, inner, max_size=3)),
     max_leaves=8,
 )
-"""What a parameter may be."""
+"""Strategy for parameter values."""
 
 properties = st.dictionaries(texts, storable, max_size=2)
 nodes = st.builds(Node, integers, st.lists(st.text(max_size=3), max_size=2).map(tuple), properties, st.just("n:x:1"))
@@ -59,11 +59,11 @@ paths = st.builds(
     st.lists(relationships, max_size=2).map(tuple),
 )
 values = st.one_of(storable, nodes, relationships, paths, st.lists(st.one_of(nodes, paths), max_size=2))
-"""What a result may hold."""
+"""Strategy for result values."""
 
 
 def same(a: Value, b: Value) -> bool:
-    """Equal in type and in every part: elements compare by id alone, and 1 is 1.0 in Python."""
+    """Compare values deeply and by type. ``==`` compares elements by id only, and equates 1 with 1.0."""
     if type(a) is not type(b):
         return False
     if isinstance(a, (list, tuple)):

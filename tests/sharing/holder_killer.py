@@ -1,8 +1,8 @@
-"""Real processes on one store, whose holder is killed under load: no call is lost, and none is done twice.
+"""Kill the holder of a shared store under load, and check that no call is lost or duplicated.
 
-All start at once on a directory that does not exist, and call without a pause: statements that write, and transactions.
-As soon as each has had an answer since the last kill, the one that has the directory open is killed, most times by
-SIGKILL, else by SIGTERM; a new process takes its place. In the end what is stored is held against what was answered.
+All processes start at once on a new directory and run writes and transactions continuously. Once each has had a
+response since the last kill, the holder is killed, usually by SIGKILL and otherwise by SIGTERM, and a new process is
+started. At the end the stored data is compared with the acknowledged calls.
 
 Run as a program: ``python holder_killer.py --kills 100``.
 """
@@ -22,16 +22,16 @@ from pathlib import Path
 from typing import Any, Final, NoReturn
 
 import memoradb
-import memoradb.sharing.joined  # all that forked processes need, so that they start at once
+import memoradb.sharing.joined  # preloaded, so that forked processes start quickly
 from memoradb.sharing.holder import holder_of
 from memoradb.storage.opening.check import check
 
 STUCK_SECONDS: Final = 60.0
-"""A process that has no answer for so long is stuck."""
+"""Seconds without a response after which a process counts as stuck."""
 
 
 def call_for_ever(directory: str, name: str, answers: int) -> None:
-    """Call, and write down each answer: when it was asked for, when it came, and its key."""
+    """Make calls forever, logging each one's start time, end time and key."""
     with memoradb.open(directory) as database:
         for number in range(sys.maxsize):
             given = {"key": f"{name}-{number}", "name": name}
@@ -50,14 +50,14 @@ def call_for_ever(directory: str, name: str, answers: int) -> None:
 
 @dataclass
 class Outcome:
-    """What many kills came to."""
+    """The results of a run."""
 
     kills: int = 0
     answers: int = 0
     unanswered: int = 0
-    """Calls that are there although their process was killed before it had the answer, which is their right."""
+    """Calls that committed although their process was killed before the response. This is allowed."""
     seconds: list[float] = field(default_factory=list)
-    """From each kill until each other process had its next answer."""
+    """Time from each kill until each surviving process got its next response."""
     failures: list[str] = field(default_factory=list)
 
 
@@ -76,7 +76,7 @@ class Killer:
             self._start()
 
     def _start(self) -> None:
-        """Fork: this process has the package imported, and no thread."""
+        """Fork a client. The parent has the package imported and runs no threads."""
         name = f"p{self._started}"
         self._started += 1
         if pid := os.fork():
@@ -106,7 +106,7 @@ class Killer:
         return [(float(asked), float(answered), key) for asked, answered, key in found]
 
     def _last_answer(self, name: str) -> float:
-        """When it came; 0 where there is none."""
+        """Return the time of a process's last response, or 0."""
         try:
             with (self._folder / name).open("rb") as file:
                 file.seek(max(0, file.seek(0, os.SEEK_END) - 100))
@@ -139,7 +139,7 @@ class Killer:
         del self._running[pid]
 
     def run(self, kills: int) -> Outcome:
-        """Kill so many holders, then end all in some order, and look at what is stored."""
+        """Kill ``kills`` holders, then stop all processes and verify the store."""
         try:
             self._await_answers()
             while len(self._kills) < kills and not self.outcome.failures:
@@ -186,7 +186,7 @@ class Killer:
 
 
 def main() -> None:
-    """Many kills; the exit status tells whether anything was wrong."""
+    """Run the test, and report failures through the exit status."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--kills", type=int, default=100)
     parser.add_argument("--processes", type=int, default=20)

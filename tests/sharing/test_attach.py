@@ -1,4 +1,4 @@
-"""Who can join whom, and what is said where it cannot be."""
+"""Joining a holder, and the errors when that is impossible."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def store(tmp_path: Path) -> str:
 
 @contextmanager
 def held(store: str, note: str) -> Iterator[None]:
-    """The lock of a store, as another program could have it."""
+    """Hold a store's lock as another program would."""
     lock = LockFile(f"{store}/lock", note)
     try:
         yield
@@ -98,7 +98,7 @@ def test_who_does_not_know_the_secret_is_not_let_in(store: str) -> None:
             call.call(holder._replace(secret="guess"), "wire")
         with pytest.raises(call.Unreachable, match="does not speak `morse`"):
             call.call(holder, "morse")
-        # What is no greeting at all ends, and does no harm.
+        # An invalid handshake is disconnected without harm.
         with socket.create_connection(("127.0.0.1", holder.port)) as stranger, suppress(ConnectionResetError):
             stranger.sendall(b"GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n" + bytes(100))
             while stranger.recv(1_000):
@@ -203,5 +203,5 @@ def test_a_store_that_is_deleted_while_it_is_open_takes_no_more(store: str) -> N
         shutil.rmtree(store)
         with pytest.raises(StorageError, match="was deleted while it was open"):
             database.execute("CREATE (:Lost)")
-        with memoradb.open(store) as new:  # another one, and a whole one
+        with memoradb.open(store) as new:  # a new, complete database
             assert new.execute("MATCH (n) RETURN count(n)").value() == 0

@@ -1,4 +1,4 @@
-"""Who proves what to whom, before anything is said."""
+"""Mutual authentication in the handshake between joiner and holder."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class Side:
 
 
 def talk(joiner: Side, holder: Side, change: Callable[[bytes], bytes] = bytes) -> None:
-    """Let both speak until nothing is left to say; ``change`` is done to what the holder hears."""
+    """Run both sides to completion, applying ``change`` to the bytes that the holder receives."""
     heard = {id(joiner): 0, id(holder): 0}
     while True:
         news = False
@@ -84,7 +84,7 @@ def test_who_does_not_know_the_secret_is_not_heard() -> None:
 
 
 def test_a_proof_cannot_be_sent_back_to_who_made_it() -> None:
-    """An impostor lets the holder prove to it what it then wants to prove to the holder."""
+    """A reflection attack: an impostor replays the holder's own proof."""
     holder = Side(welcome("secret", HOLDER))
     holder.hear(HOLDER)
     with pytest.raises(Stranger):

@@ -1,4 +1,4 @@
-"""Two databases of one process on one directory: the second has its work done by the first, and succeeds it."""
+"""Open one directory twice in a process: the second database forwards to the first, then takes over."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def notes(database: memoradb.Database) -> list[Any]:
 
 @pytest.fixture
 def lose(monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
-    """Lose the next so many answers: each request is done, and then the connection ends."""
+    """Return a function that drops the next n responses by disconnecting after each request has run."""
     left = 0
     collect = WireClient._collect
 

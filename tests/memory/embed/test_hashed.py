@@ -41,7 +41,7 @@ def test_many_texts_are_embedded_as_each_one(texts):
 
 
 def test_the_vector_of_a_known_text_is_known():
-    """It is stored in databases and compared with new ones: a change of it needs another name for the embedder."""
+    """Stored vectors are compared with new ones, so the embedding must not change."""
     text = "Parse a date from a string; raise ValueError where that's no date. Ünïcode, camelCase and snake_case."
     rounded = np.round(embed_many([text])[0].astype(np.float64) * 1e5).astype("<i4")
     assert hashlib.sha256(rounded.tobytes()).hexdigest()[:16] == "202b9d5a25a38fdd"

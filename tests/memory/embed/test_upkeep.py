@@ -1,4 +1,4 @@
-"""Vectors follow the texts, and no text waits for them."""
+"""Memories are embedded in the background, without blocking writers."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def test_a_text_that_fails_keeps_no_other_waiting_and_is_tried_again(db: memorad
     assert set(vectors(db)) == {"one", "two"}
     assert pauses[-1] == PAUSE_SECONDS_MAX
     assert str(upkeep.error) == "the model is out"
-    db.memory.store("three")  # does not wait behind it
+    db.memory.store("three")  # not delayed by the failing text
     assert upkeep.step() == 0.0
     assert "three" in vectors(db)
 

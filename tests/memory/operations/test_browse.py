@@ -1,4 +1,4 @@
-"""Looking at memories without a question."""
+"""The operations that list, traverse and count memories."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def test_a_memory_is_shown_with_all_that_was_said_of_it(db: memoradb.Database):
 
 @pytest.fixture(scope="module")
 def talk():
-    """What was said about tea and rowing."""
+    """Provide memories about tea and rowing."""
     with memoradb.open(None, clock=ManualClock(1_749_983_400 * 10**9), random=SeededRandom(1)) as db:
         tea = db.memory.store("Ada likes tea", about="Ada", concepts="tea").id
         db.memory.store("Ada rows, then drinks tea", about="Ada", concepts=["Tea", "rowing"], session="s")

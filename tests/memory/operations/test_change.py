@@ -22,7 +22,7 @@ def opened():
 
 @pytest.fixture
 def db(opened: memoradb.Database) -> memoradb.Database:
-    opened.execute("MATCH (n) DETACH DELETE n")  # the plans stay
+    opened.execute("MATCH (n) DETACH DELETE n")  # reuse the database to keep its plan cache
     return opened
 
 

@@ -1,4 +1,4 @@
-"""What was said comes back where it is asked for, and nothing where it is not."""
+"""Recall returns relevant memories, and nothing for unrelated questions."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is told is remembered once, with all that was said of it."""
+"""Storing keeps every given field and merges duplicates."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def a_store() -> memoradb.Database:
 
 
 def told(db: memoradb.Database) -> Counter[Any]:
-    """All nodes and relationships, without what no two stores share: ids, and the keys made of them."""
+    """Return all nodes and relationships, without the ids and derived keys that differ between stores."""
 
     def shown(node: Any) -> tuple[Any, ...]:
         names = dict(db.execute("MATCH (m:Memory) RETURN m.id, m.content").rows)
@@ -72,7 +72,7 @@ def two_stores():
 @given(ITEMS, st.integers(0, 8))
 def test_several_at_once_are_the_same_as_one_by_one(two_stores: Any, items: list[dict[str, Any]], cut: int):
     one_by_one, at_once = two_stores
-    for db in two_stores:  # their plans stay
+    for db in two_stores:  # reused to keep their plan caches
         db.execute("MATCH (n) DETACH DELETE n")
     answers = [one_by_one.memory.store(**item) for item in items]
     both = at_once.memory.storeAll(items[:cut]) + at_once.memory.storeAll(items[cut:])
@@ -198,7 +198,7 @@ def test_a_fact_ends_another_only_where_its_predicate_is_declared_functional():
         assert lives_in(db, "Rome", "2022-01-01").ended == []
         oslo = lives_in(db, "Oslo", "2024-01-01", functional=True)
         assert len(oslo.ended) == 1
-        late = lives_in(db, "Bonn", "2021-01-01")  # told late: it ended when Rome began
+        late = lives_in(db, "Bonn", "2021-01-01")  # stored out of order; ends where Rome begins
         assert late.ended == [paris.id]
         text = "MATCH (m:Fact {subject: 'Ada'}) RETURN m.object, m.status, toString(m.valid_to) ORDER BY m.valid_from"
         assert [tuple(row) for row in db.execute(text)] == [

@@ -1,4 +1,4 @@
-"""Each change can be taken back, in any order that leaves nothing hanging."""
+"""Every change can be undone, in any order that respects dependencies."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def shown(db: memoradb.Database) -> Any:
 
 
 def change_something(db: memoradb.Database, chance: Random, step: int) -> int | None:
-    """One operation with one of the memories; the number of its transaction."""
+    """Run a random write operation and return its transaction number."""
     known = {id: memory for id, memory in shown(db).items() if memory[2] in ("active", "conflict")}
     id = chance.choice(list(known))
     year = f"20{chance.randrange(10, 30)}"
@@ -56,7 +56,7 @@ def change_something(db: memoradb.Database, chance: Random, step: int) -> int | 
 
 @pytest.mark.parametrize("seed", range(3))
 def test_all_changes_can_be_undone_whatever_the_order(opened: memoradb.Database, seed: int):
-    opened.execute("MATCH (n) DETACH DELETE n")  # the plans stay
+    opened.execute("MATCH (n) DETACH DELETE n")  # reuse the database to keep its plan cache
     opened.memory.storeAll([{"content": f"memory {number}", "about": "Ada"} for number in range(6)])
     before, chance = shown(opened), Random(seed)
     left = [change_something(opened, chance, step) or 0 for step in range(25)]
@@ -85,7 +85,7 @@ def test_what_stands_on_it_is_named_and_must_go_first(db: memoradb.Database):
     assert (taken.undone, taken.ids) == (2, [first.id])
     with pytest.raises(ArgumentError, match="taken back already, by 3"):
         db.memory.undo(2)
-    db.memory.undo(3)  # does it again
+    db.memory.undo(3)  # undoing an undo restores the change
     assert db.memory.recent()[0].content == "two"
     db.memory.undo(4)
     db.memory.undo(1)

@@ -1,4 +1,4 @@
-"""The index that follows a graph equals one that is made of it at once, whatever is written."""
+"""After any writes, the incrementally updated index equals one built from scratch."""
 
 import random
 from typing import Any
@@ -49,7 +49,7 @@ def parameters(chance: random.Random, number: int) -> dict:
 
 
 def view_of(transaction: Any) -> GraphView:
-    """What a transaction sees."""
+    """Return a transaction's graph view."""
     return transaction._storage.view
 
 

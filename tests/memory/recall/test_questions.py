@@ -1,4 +1,4 @@
-"""What recall finds for questions as people ask them."""
+"""Recall on natural-language questions."""
 
 import numpy as np
 import pytest
@@ -8,7 +8,7 @@ from memoradb.memory.recall import Memory, RecallIndex, recall
 
 
 def said(*lines: str, speaker: str = "Ann", session: int | None = 1, first: int = 1, day: int = 0) -> list[Memory]:
-    """What somebody said, one after the other."""
+    """Build consecutive memories of one speaker."""
     at = DateTime(day, 0, 0) if day else None
     return [
         Memory(first + i, line, speaker, None, session, first + i - 1 if i and session else None, at)
@@ -17,7 +17,7 @@ def said(*lines: str, speaker: str = "Ann", session: int | None = 1, first: int 
 
 
 def best(question: str, *memories: Memory, now: DateTime | None = None) -> str:
-    """The text that is returned first."""
+    """Return the text of the top hit."""
     hit = recall(RecallIndex().changed(memories), question, now=now).hits[0]
     return next(memory.text for memory in memories if memory.id == hit.memory)[hit.passage]
 

@@ -1,4 +1,4 @@
-"""Laws of recall, on small random stores with few words, so that equal scores abound."""
+"""Properties of the ranking, on small random stores whose tiny vocabulary causes many ties."""
 
 import math
 import random
@@ -53,7 +53,7 @@ def answers(index: RecallIndex, chance: random.Random, filters: Filters = EVERYT
 
 
 def plain_text_and_session(memories: list[Memory], question: str) -> dict[int, tuple[float, float]]:
-    """``text`` and ``session`` of each memory's passages, word by word and row by row; by memory those of its best."""
+    """Compute the ``text`` and ``session`` scores of each memory's best passage naively, as a reference."""
     rows, order = [], {}
     for memory in memories:
         for start, stop in passages(memory.text):

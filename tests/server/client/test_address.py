@@ -1,4 +1,4 @@
-"""``memoradb.connect``: which client an address gives, and what is said where none answers."""
+"""``memoradb.connect``: choosing a client by URL, and errors for unreachable servers."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A server that was started anew between two calls, as clients see it."""
+"""Clients reconnect when the server restarts between calls."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def test_a_client_outlives_its_server(protocol: str, tmp_path: Path) -> None:
             transaction = client.begin()
             transaction.execute("CREATE (:Lost)")
         with running(database, config):
-            # Nothing is asked twice, so a write is as good as a read.
+            # Reconnecting sends no request twice, so it is safe for writes too.
             assert client.execute("CREATE (n:N) RETURN labels(n)").value() == ["N"]
             with pytest.raises(TransactionLost if protocol == "wire" else memoradb.MemoraDBError):
                 transaction.commit()

@@ -1,4 +1,4 @@
-"""What only the client over HTTP has: the change feed."""
+"""The HTTP client's change feed."""
 
 import memoradb
 from memoradb.server.client import HttpClient

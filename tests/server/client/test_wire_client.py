@@ -1,4 +1,4 @@
-"""What only the client of the wire protocol has: one socket, and a statement that can be cancelled on it."""
+"""The wire client's single socket, and cancelling a statement on it."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Who may come in, how much, and what anything unexpected is answered."""
+"""Authentication, size limits and responses to unexpected requests."""
 
 import http.client
 
@@ -103,7 +103,7 @@ def test_a_fault_of_the_server_is_a_problem_document_too(served: Served, monkeyp
 def test_a_group_that_takes_nothing_right_now_says_whether_to_come_again(
     served: Served, monkeypatch: pytest.MonkeyPatch, error: MemoraDBError, again: bool
 ) -> None:
-    """Back-pressure is no fault of the server; and what may have happened is not to be repeated by a proxy."""
+    """Back-pressure is not a server fault, and a proxy must not retry a request with an unknown outcome."""
 
     def refuse() -> None:
         raise error

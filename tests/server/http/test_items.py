@@ -12,7 +12,7 @@ PREFIX = "/api/v1"
 
 
 def unit(place: int) -> list[float]:
-    """A vector of 128 dimensions that leans to ``place``."""
+    """Return a 128-dimensional vector that points mostly along dimension ``place``."""
     return [1.0 if i == place else 0.01 * (place % 7) for i in range(128)]
 
 

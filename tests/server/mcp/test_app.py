@@ -29,7 +29,7 @@ GRAPH = (
 
 @pytest.fixture(scope="module")
 def graph() -> Iterator[Served]:
-    # The client's half of the library first: two threads of one process must not load it at the same time.
+    # Import the SDK before starting the server: two threads must not import it concurrently.
     import mcp.client  # noqa: F401
 
     with serve(mcp=True) as served:
@@ -53,7 +53,7 @@ def stdio(tmp_path_factory: pytest.TempPathFactory) -> Any:
 
 
 def talk(target: Any, *work: Any, **options: Any) -> Any:
-    """Run each ``work(client)`` against a server; the last answer."""
+    """Run each ``work(client)`` against a server and return the last result."""
     from mcp.client import Client
     from mcp_types import Implementation
 
@@ -65,7 +65,7 @@ def talk(target: Any, *work: Any, **options: Any) -> Any:
 
 
 async def call(client: Any, tool: str, **arguments: Any) -> Any:
-    """What a tool answers, which is the same as text and as structured content, and not too much."""
+    """Call a tool, checking the reply's size and that its text and structured content agree."""
     answer = await client.call_tool(tool, arguments)
     (content,) = answer.content
     assert not answer.is_error, content.text
@@ -122,7 +122,7 @@ async def _queries(client: Any) -> None:
 
 
 async def all_parts(client: Any, tool: str, rows: str, **arguments: Any) -> list[Any]:
-    """All results of a call whose answer comes in parts."""
+    """Collect all pages of a tool's results."""
     found: list[Any] = []
     skip: int | None = 0
     while skip is not None:
@@ -326,11 +326,11 @@ def test_a_call_that_is_given_up_stops_its_statement(graph: Served) -> None:
     eventually(lambda: graph.running == 0)
 
 
-# --- who is answered
+# --- access control
 
 
 def status_of(port: int, **headers: str) -> int:
-    """How a ping over HTTP is answered."""
+    """Return the HTTP status of a ping."""
     body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": "ping"}).encode()
     accept = {"Content-Type": "application/json", "Accept": "application/json, text/event-stream"}
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=30)

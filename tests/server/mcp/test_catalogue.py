@@ -1,4 +1,4 @@
-"""What a client is offered."""
+"""The tool catalogue loads without heavy imports."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""A client that speaks through a relay does not notice that servers end: nothing is lost, doubled or out of order."""
+"""The relay hides server exits from its client: no request is lost, duplicated or reordered."""
 
 import json
 
@@ -20,7 +20,7 @@ def greeting(id):
 
 
 class Server:
-    """Does all that it is not told was sent before; refuses whoever does not greet where that is needed."""
+    """A fake server that runs requests not marked as retries, and enforces the handshake if one is required."""
 
     def __init__(self, done, needs_greeting, client):
         self.done = done
@@ -39,7 +39,7 @@ class Server:
         id = message["id"]
         if id not in self.done or str(id) not in self.repeated:
             assert id not in self.done
-            assert self.repeated.get(str(id), id) == id  # the time when it was asked
+            assert self.repeated.get(str(id), id) == id  # the time of the first send
             self.done[id] = len(self.done)
         return line(message["id"], result={"number": self.done[message["id"]]})
 
@@ -85,7 +85,7 @@ def test_every_request_is_done_once_and_answered_once_whenever_servers_die(steps
             work(server)
         elif step == "work and die" and server is not None:
             if server.inbox:
-                server.answer()  # which nobody hears
+                server.answer()  # this response is lost
             server = end()
         elif step == "die" and server is not None:
             server = end()

@@ -1,4 +1,4 @@
-"""A client that comes through a relay: what it leaves behind when it vanishes."""
+"""Relayed clients, and the cleanup when one disconnects."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ META = {
 
 
 def request(id: int, method: str, **params: object) -> bytes:
-    """A request of the newest protocol, which needs no greeting."""
+    """Encode a request in the newest protocol version, which needs no handshake."""
     return (
         json.dumps({"jsonrpc": "2.0", "id": id, "method": method, "params": {"_meta": META, **params}}).encode() + b"\n"
     )

@@ -1,4 +1,4 @@
-"""Frames: any cutting of the stream gives the same frames, any damage is noticed."""
+"""Frames decode equally however the stream is split, and all corruption is detected."""
 
 import itertools
 
@@ -33,7 +33,7 @@ def test_a_flipped_bit_never_gives_another_frame(frame: Frame, data: st.DataObje
     decoder = FrameDecoder()
 
     def received() -> list[Frame]:
-        # A longer length waits for bytes that never come: then the end of the stream is what is wrong.
+        # An inflated length makes the decoder wait for more bytes, so the error comes at the end of the stream.
         found = decoder.receive(bytes(stream))
         decoder.end()
         return found

@@ -33,7 +33,7 @@ from tests.server.served import LONG, Served, eventually, serve
 
 
 class Talk:
-    """A conversation, message by message."""
+    """A raw client that sends and receives single messages."""
 
     def __init__(self, served: Served, *, hello: bool = True) -> None:
         self.socket = served.socket()
@@ -54,7 +54,7 @@ class Talk:
         return self._waiting.pop(0)
 
     def refusal(self) -> Failure:
-        """The failure of the connection, after which the server has hung up."""
+        """Return the connection-level failure that the server sends before disconnecting."""
         message = self.receive()
         assert isinstance(message, Failure)
         assert message.id == -1
