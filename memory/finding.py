@@ -97,10 +97,19 @@ def _filters(call: Call, selection: Mapping[str, Any]) -> Filters | None:
     )
 
 
-def _embed(call: Call) -> Callable[[str], NDArray[Any]] | None:
+def _embed(call: Call) -> Callable[[str], NDArray[Any] | None] | None:
     """Return a function that embeds a question, or None if no embedder is configured."""
     embedder = call.layer.embedder
-    return None if embedder is None else lambda text: embedder.embed_many([text])[0]
+    if embedder is None:
+        return None
+
+    def embed(text: str) -> NDArray[Any] | None:
+        try:
+            return embedder.embed_many([text])[0]
+        except Exception:  # third-party code may raise anything; recall then ranks by words alone
+            return None
+
+    return embed
 
 
 def _shown(call: Call, recalled: Recalled, hits: list[Hit]) -> list[Found]:

@@ -82,7 +82,7 @@ def recall(
     filters: Filters = Filters(),  # noqa: B008 (frozen)
     weights: Weights = Weights(),  # noqa: B008
     now: DateTime | None = None,
-    embed: Callable[[str], NDArray[np.float32]] | None = None,
+    embed: Callable[[str], NDArray[np.float32] | None] | None = None,
 ) -> Recalled:
     """Return the ``k`` most relevant memories, best first. Ties go to the newer memory.
 
@@ -93,14 +93,14 @@ def recall(
         filters: restrict the hits. Apart from ``statuses``, they do not affect scores.
         weights: weights of the score components.
         now: reference time for relative dates, or None to ignore them.
-        embed: embeds the question with the embedder that produced the indexed vectors.
+        embed: embeds the question with the embedder that produced the indexed vectors, or returns None on failure.
     """
     if filters.statuses is not None:
         index = index.only(frozenset(filters.statuses))
     asked = understand(question, index, None if now is None else now.days)
     parts = _named(index, asked)
-    if embed is not None:
-        parts["meaning"] = index.nearness(embed(asked.nameless))
+    if embed is not None and (vector := embed(asked.nameless)) is not None:
+        parts["meaning"] = index.nearness(vector)
     wanted = np.zeros(index.count, np.bool_)
     for name, part in parts.items():
         wanted |= part > ALONE[name]

@@ -98,3 +98,10 @@ def test_an_embedder_is_a_function_that_gives_each_text_a_vector():
         memoradb.open(None, embedder=3)  # pyright: ignore[reportArgumentType]
     with pytest.raises(memoradb.MemoraDBError, match="return a vector of numbers for each text"):
         FunctionEmbedder(lambda texts: [[1.0]]).embed_many(["one", "two"])
+
+
+def test_a_text_is_found_by_its_words_while_the_embedder_fails():
+    with memoradb.open(None, embedder=lengths) as db:
+        id = db.memory.store("bad weather in Oslo").id
+        assert [found.id for found in db.memory.recall("bad weather")] == [id]
+        assert db.memory.context("bad weather").ids == [id]
