@@ -29,7 +29,7 @@ from .writes import Node, Writes, no_memory
 
 _KNOWN: Final = "MATCH (m:Memory {key: $key}) RETURN m.id, m.status, m.space, m.content, m.ended_by"
 _TRUST: Final = "MATCH (m:Memory {id: $id}) RETURN m.trust"
-_TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN m.content"
+_TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN m.content, m.source, m.trust"
 _SESSION: Final = "MATCH (s:Session {id: $id}) RETURN s.last"
 _HOLDS: Final = ("status", "valid_to", "ended_by")
 _HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.valid_to, m.ended_by"
@@ -98,7 +98,7 @@ class _Storing:
             if status in CURRENT:
                 superseded[id] = None
             elif is_same:
-                similar.append(Similar(id, text, 1.0, f"the same text, {status}"))
+                similar.append(self._similar(id, f"the same text, {status}"))
         stored = Stored(self._call.new_id(), "created", list(superseded), similar)
         self._create(stored, item, key)
         self._keys[key, item.get("space")] = stored.id
@@ -116,6 +116,13 @@ class _Storing:
             if other == space:
                 found.append((id, "ended" if status == "archived" and ended_by else status, text))
         return found
+
+    def _similar(self, id: str, why: str) -> Similar:
+        """Describe a stored or planned memory that an item repeats or contradicts."""
+        if new := self._new.get(id):
+            return Similar(id, new["content"], 1.0, why, new["source"], new["trust"])
+        ((content, source, trust),) = self._call.rows(_TEXT, id=id)
+        return Similar(id, content, 1.0, why, source, trust)
 
     def _check_exists(self, id: str) -> None:
         if not self._writes.find(("Memory", id)):
@@ -194,12 +201,7 @@ class _Storing:
         for other in contradicting:
             stored.status = "conflict"
             self._writes.link("CONTRADICTS", ("Memory", stored.id), ("Memory", other.id))
-            text = (
-                self._new[other.id]["content"] if other.id in self._new else self._call.rows(_TEXT, id=other.id)[0][0]
-            )
-            stored.similar.append(
-                Similar(other.id, text, 1.0, f"{subject} {predicate} {other.object} at the same time")
-            )
+            stored.similar.append(self._similar(other.id, f"{subject} {predicate} {other.object} at the same time"))
 
     # --- trust, sessions and episodes
 

@@ -218,3 +218,12 @@ def test_two_values_from_one_moment_are_a_conflict_that_ends_neither():
         assert db.execute("MATCH (a)-[:CONTRADICTS]->(b) RETURN a.id, b.id").rows == [(oslo.id, rome.id)]
         later = lives_in(db, "Bonn", "2023-01-01")
         assert (later.status, sorted(later.ended)) == ("created", sorted([rome.id, oslo.id]))
+
+
+def test_conflicting_and_retracted_texts_come_with_source_and_trust():
+    with a_store() as db:
+        lives_in(db, "Rome", "2022-01-01", functional=True, source="external_api")
+        conflicting = lives_in(db, "Oslo", "2022-01-01").similar[0]
+        db.memory.forget(db.memory.store("Bo rows", source="external_api").id)
+        retracted = db.memory.store("Bo rows").similar[0]
+        assert {(found.source, found.trust) for found in (conflicting, retracted)} == {("external_api", 2)}
