@@ -124,6 +124,8 @@ class Operation(Generic[P, R]):
         found = {name: given.get(name) for name in self.arguments}
         if OPTIONS in found:
             found[OPTIONS] = {name: value for name, value in given.items() if name not in found}
+        else:
+            self._reject_unknown([name for name, value in given.items() if name not in found and value is not None])
         return found
 
     def checked(self, given: Mapping[str, Value]) -> dict[str, Any]:
@@ -149,13 +151,16 @@ class Operation(Generic[P, R]):
                 raise ArgumentError(f"`memory.{self.name}` needs `{name}`: {parameter.description}")
             else:
                 found[name] = parameter.default
-        if present:
-            strange, names = min(present), [p.name for p in self.parameters]
+        self._reject_unknown(list(present))
+        return found
+
+    def _reject_unknown(self, unknown: Sequence[str]) -> None:
+        if unknown:
+            strange, names = min(unknown), [p.name for p in self.parameters]
             raise ArgumentError(
                 f"`memory.{self.name}` takes no `{strange}`.",
-                hint=did_you_mean(strange, names) or f"It takes {', '.join(names)}.",
+                hint=did_you_mean(strange, names) or f"It takes {', '.join(names) or 'no inputs'}.",
             )
-        return found
 
     def input_schema(self) -> dict[str, Any]:
         """Return the JSON Schema of the inputs as one flat object, the only form that some clients support."""

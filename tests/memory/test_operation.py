@@ -128,3 +128,8 @@ def test_a_method_runs_the_statement_and_types_its_rows():
     assert make.json([{"id": "1", "weight": None, "parts": []}]) == {"id": "1"}
     with pytest.raises(TypeError, match="unexpected keyword argument 'colr'"):
         things.make("cup", colr="red")  # pyright: ignore[reportCallIssue]
+
+
+def test_an_operation_without_options_rejects_an_unknown_input():
+    with pytest.raises(ArgumentError, match="takes no `mod`"):
+        Memory.forget.statement_parameters({"ids": "a", "mod": "archive"})
