@@ -54,6 +54,7 @@ def both_forms(answer: dict[str, Any]) -> tuple[str, dict[str, Any]]:
 def error_text(error: MemoraDBError) -> str:
     """Format an error, escaping line breaks because it may quote stored text."""
     error.message = one_line(error.message)
+    error.hint = error.hint and one_line(error.hint)
     return str(error)
 
 
