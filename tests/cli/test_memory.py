@@ -30,3 +30,12 @@ def test_items_are_json_objects(tmp_path: Path) -> None:
 def test_help_lists_operations_and_what_they_take() -> None:
     assert "Remember a text." in memoradb("memory", "--help").stdout
     assert "[person|assistant]" in memoradb("memory", "store", "--help").stdout
+
+
+def test_a_locked_memory_can_be_unlocked(tmp_path: Path) -> None:
+    id = json.loads(memoradb("memory", "store", "Bo rows", "--data", tmp_path, "--format", "json").stdout)["id"]
+    update = ("memory", "update", "--data", tmp_path, id)
+    assert memoradb(*update, "--locked").exit_code == 0
+    assert "is locked" in str(memoradb(*update, "Bo sails").exception)
+    assert memoradb(*update, "--no-locked").exit_code == 0
+    assert memoradb(*update, "Bo sails").exit_code == 0

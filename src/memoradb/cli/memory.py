@@ -81,11 +81,11 @@ def _parameter(parameter: Parameter) -> click.Parameter:
     if not parameter.is_option:
         count = -1 if is_list else 1
         return click.Argument([parameter.name], type=accepted, required=parameter.is_required, nargs=count)
-    names = [f"--{parameter.name.replace('_', '-')}", parameter.name]
+    flag = parameter.name.replace("_", "-")
     if kind is bool:
-        return click.Option(names, is_flag=True, default=None, help=parameter.description)
+        return click.Option([f"--{flag}/--no-{flag}"], default=None, help=parameter.description)
     more = " May be repeated." if is_list else ""
-    return click.Option(names, type=accepted, multiple=is_list, help=parameter.description + more)
+    return click.Option([f"--{flag}"], type=accepted, multiple=is_list, help=parameter.description + more)
 
 
 class _Json(click.ParamType):
