@@ -17,7 +17,6 @@ from functools import lru_cache
 import numpy as np
 from numpy.typing import NDArray
 
-NAME = "hashed-256"
 DIMENSIONS = 256
 _WORD = re.compile(r"[^\W_]+")
 _CAMEL = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
@@ -75,13 +74,3 @@ def embed(text: str) -> list[float]:
     (256, True)
     """
     return embed_many([text])[0].astype(np.float64).tolist()
-
-
-class HashedEmbedder:
-    """``embed_many`` behind the ``Embedder`` protocol."""
-
-    name = NAME
-    dimensions = DIMENSIONS
-
-    def embed_many(self, texts: Sequence[str]) -> NDArray[np.float32]:
-        return embed_many(texts)

@@ -24,7 +24,6 @@ class Postings:
     def __init__(self, below: Postings | None = None, rows_below: int = 0) -> None:
         self._below = below
         self._rows_below = rows_below
-        self.depth: int = 0 if below is None else below.depth + 1
         self._entries: dict[str, tuple[Postings32, int]] = {}
         """By word: a (rows, counts) array with spare capacity, and its used length. Used entries never change."""
 

@@ -2,9 +2,9 @@
 
 import re
 
-from memoradb.sample.queries import QUESTIONS
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_runner import ROOT
+from tests.sample.queries import QUESTIONS
 
 README = ROOT / "README.md"
 

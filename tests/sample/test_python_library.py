@@ -4,7 +4,7 @@ import pytest
 
 import memoradb
 from memoradb.sample.python_library import load
-from memoradb.sample.queries import OVERRIDES_MOST, PARSES_DATES, QUESTIONS, REACHES_ASYNCIO
+from tests.sample.queries import OVERRIDES_MOST, PARSES_DATES, QUESTIONS, REACHES_ASYNCIO
 
 pytestmark = pytest.mark.xdist_group("sample")
 

@@ -254,8 +254,6 @@ class _Lines:
 class CsvSource:
     """The import ``Source`` for groups of CSV files."""
 
-    what = "CSV"
-
     def __init__(self, nodes: Sequence[CsvGroup], relationships: Sequence[CsvGroup]) -> None:
         self._nodes = nodes
         self._relationships = relationships

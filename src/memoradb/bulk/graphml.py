@@ -75,8 +75,6 @@ class _Element:
 class GraphmlFiles:
     """The import ``Source`` for GraphML. Each file has its own id space."""
 
-    what = "GraphML"
-
     def __init__(self, paths: Sequence[str], id_property: str | None = None) -> None:
         self.files = paths
         self._id_property = id_property

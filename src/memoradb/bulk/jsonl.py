@@ -39,8 +39,6 @@ class _Bad(Exception):
 class JsonLines:
     """The import ``Source`` for JSON lines."""
 
-    what = "JSON lines"
-
     def __init__(self, paths: Sequence[str], labels: tuple[str, ...] = (), id_property: str | None = None) -> None:
         """Prepare to read the files.
 

@@ -120,11 +120,6 @@ class Source(Protocol):
     """Input files of one format. Reading the same files must always produce the same parts."""
 
     @property
-    def what(self) -> str:
-        """The name of the format."""
-        ...
-
-    @property
     def bytes(self) -> int:
         """The size of the input, equal to the sum of the parts' ``bytes``."""
         ...

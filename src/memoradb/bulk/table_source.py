@@ -197,8 +197,6 @@ def _names(value: Any, role: Role) -> tuple[str, ...]:
 class TableSource:
     """The import ``Source`` for groups of Parquet and Arrow files."""
 
-    what = "tables"
-
     def __init__(self, nodes: Sequence[TableGroup], relationships: Sequence[TableGroup]) -> None:
         require_pyarrow("Reading Parquet and Arrow")
         self._nodes = nodes

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.memory.embed.embedder import Embedder
-from memoradb.memory.embed.hashed import DIMENSIONS, NAME, HashedEmbedder, embed, embed_many
+from memoradb.memory.embed.embedder import as_embedder
+from memoradb.memory.embed.hashed import DIMENSIONS, embed, embed_many
 
 
 def likeness(a: str, b: str) -> float:
@@ -46,7 +46,6 @@ def test_the_vector_of_a_known_text_is_known():
     rounded = np.round(embed_many([text])[0].astype(np.float64) * 1e5).astype("<i4")
     assert hashlib.sha256(rounded.tobytes()).hexdigest()[:16] == "202b9d5a25a38fdd"
     assert embed("parse a date")[0] == pytest.approx(-0.16722501814365387)
-    assert NAME == "hashed-256"
 
 
 def test_another_process_gives_the_same_vector():
@@ -95,7 +94,7 @@ def test_repeating_a_word_weighs_less_than_in_proportion():
 
 
 def test_it_stands_behind_the_protocol():
-    embedder: Embedder = HashedEmbedder()
-    assert (embedder.name, embedder.dimensions) == (NAME, DIMENSIONS)
+    embedder = as_embedder(embed_many)
+    assert (embedder.name, embedder.dimensions) == ("embed_many", DIMENSIONS)
     assert embedder.embed_many(["a word"]).shape == (1, DIMENSIONS)
     assert embedder.embed_many([]).shape == (0, DIMENSIONS)
