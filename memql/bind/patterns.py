@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from msgspec import Struct, field
+from msgspec import Struct, field, structs
 from msgspec.structs import replace
 
 from memoradb.core.errors import QueryTooComplex, SemanticError, UnsupportedFeature, VariableAlreadyBound
@@ -376,11 +376,9 @@ class PatternBinder:
     def shortest_expression(self, pattern: p.PathPattern, scope: Scope) -> Bound:
         """Bind ``shortestPath(...)`` (a path or null) or ``allShortestPaths(...)`` (a list) as an expression."""
         assert pattern.selector is not None
-        builder = self.bind_all((pattern,), Scope(scope), fixed=True)
-        relationship = builder.relationships[0]
-        result = self._names.fresh("path")
-        ends = (relationship.source, relationship.target)
-        path = b.PathOf((ends[0], relationship.variable, ends[1]))
+        named = structs.replace(pattern, variable=e.Variable(self._names.fresh("path"), span=pattern.span))
+        builder = self.bind_all((named,), Scope(scope), fixed=True)
+        result, path = builder.paths.pop()
         plan = nodes.Projection(self.matched(builder, scope), ((result, path),))
         found = b.Subquery(SubqueryKind.COLLECT, plan, argument_variables(plan), result)
         if pattern.selector.kind is p.SelectorKind.ALL_SHORTEST_PATHS:

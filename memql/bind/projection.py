@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any, cast
+
 from msgspec.structs import replace
 
 from memoradb.core.errors import AmbiguousAggregation, SemanticError, UndefinedVariable
@@ -309,15 +311,13 @@ def substitute(expression: e.Expression, known: list[tuple[e.Expression, BoundVa
     for i, (part, _) in enumerate(known):
         if _same(part, expression):
             return e.Variable(f" substitute {i}", span=expression.span)
-    changes = {}
-    for name in expression.__struct_fields__:
-        value = getattr(expression, name)
-        if isinstance(value, e.Syntax) and not isinstance(expression, (e.SubqueryExpression, e.PatternExpression)):
-            replaced = substitute(value, known)  # pyright: ignore[reportArgumentType]
-            if replaced is not value:
-                changes[name] = replaced
-        elif isinstance(value, tuple) and value and isinstance(value[0], e.Syntax):
-            replaced_all = tuple(substitute(v, known) for v in value)
-            if any(x is not y for x, y in zip(value, replaced_all, strict=True)):
-                changes[name] = replaced_all
+    if isinstance(expression, (e.SubqueryExpression, e.PatternExpression)):
+        return expression
+
+    def inside(value: Any) -> Any:
+        if isinstance(value, tuple):
+            return tuple(map(inside, value))
+        return substitute(cast("e.Expression", value), known) if isinstance(value, e.Syntax) else value
+
+    changes = {name: inside(getattr(expression, name)) for name in expression.__struct_fields__ if name != "span"}
     return replace(expression, **changes) if changes else expression

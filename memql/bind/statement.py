@@ -167,18 +167,18 @@ class StatementBuilder:
             raise UnsupportedFeature(f"MATCH {clause.mode.value} is not supported yet.", span=clause.span)
         before = scope.copy()
         builder = self.patterns.bind_all(clause.patterns, scope)
-        source: LogicalNode = plan
+        search = None
         if clause.search is not None:
-            source = self._search(clause.search, nodes.Argument() if clause.optional else plan, scope, before)
+            search = self._search(clause.search, plan, scope, before)
             column = scope.need(clause.search.variable.name, clause.search.span).column
             builder.arguments.add(column)
         where = None if clause.where is None else self.expressions.predicate(clause.where, scope)
         if not clause.optional:
-            return self._matched(source, builder, where)
+            return self._matched(search or plan, builder, where)
         needed = self._outer_reads(builder, where, before)
         inner_start: LogicalNode = nodes.Argument(needed)
-        if clause.search is not None:
-            inner_start = self._search(clause.search, inner_start, scope, before)
+        if search is not None:
+            inner_start = structs.replace(search, input=inner_start)
         inner = self._matched(inner_start, builder, where)
         made = tuple(
             dict.fromkeys(
