@@ -41,9 +41,10 @@ def to_integer(value: Value) -> Value:
         text = value.strip()
         if _INTEGER.fullmatch(text):
             # More than 19 digits never fit in 64 bits, and Python needs a second to parse a million digits.
-            if len(text.lstrip("+-").lstrip("0")) > 19:
+            digits = text.lstrip("+-").lstrip("0") or "0"
+            if len(digits) > 19:
                 return None
-            number = int(text)
+            number = -int(digits) if text[0] == "-" else int(digits)
             return number if INTEGER_MIN <= number <= INTEGER_MAX else None
         if _NUMBER.fullmatch(text):
             number = float(text)

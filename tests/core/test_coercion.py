@@ -122,3 +122,7 @@ def test_what_cannot_be_converted_is_a_type_error(convert, value):
     with pytest.raises(TypeMismatch) as caught:
         convert(value)
     assert caught.value.detail == "InvalidArgumentValue"
+
+
+def test_leading_zeros_do_not_count_as_digits():
+    assert to_integer("-" + "0" * 5_000 + "1") == -1
