@@ -24,11 +24,13 @@ def _go_on() -> None:
 class Memo(dict[Any, Any]):
     """A per-statement cache for kernels. Keys keep their objects alive, so that object ids are not reused."""
 
-    __slots__ = ("check",)
+    __slots__ = ("check", "evictable")
 
     def __init__(self) -> None:
         self.check: Callable[[], None] = _go_on
         """The cancellation check, called between chunks of work."""
+        self.evictable: dict[object, Any] = {}
+        """The entries of ``remembered``. Operators keep state in the memo itself, which must never be evicted."""
 
 
 ENTRIES_MAX: Final = 64
@@ -135,11 +137,12 @@ def remembered(memo: Memo | None, key: object, make: Callable[[], Any]) -> Any:
     """Return ``memo[key]``, calling ``make`` on a miss. If ``memo`` is None, always call ``make``."""
     if memo is None:
         return make()
-    found = memo.get(key)
+    entries = memo.evictable
+    found = entries.get(key)
     if found is None:
-        if len(memo) >= ENTRIES_MAX:
-            memo.clear()
-        found = memo[key] = make()
+        if len(entries) >= ENTRIES_MAX:
+            entries.clear()
+        found = entries[key] = make()
     return found
 
 

@@ -154,11 +154,13 @@ def test_strings_of_a_very_large_dictionary_are_asked_batch_by_batch(batches):
 def test_what_is_remembered_is_bounded():
     memo = Memo()
     dictionary = DerivedDictionary(["a", "b"])
+    memo["operator state"] = 1
     for i in range(2 * ENTRIES_MAX):
         column = coded(["a", "b"], dictionary)
         found = strings.KERNELS["CONTAINS"](column, ConstantColumn("a" * i, 2), memo=memo)
         assert found is not None and found.values() == [i < 2, i < 1]
-        assert len(memo) <= ENTRIES_MAX
+        assert 0 < len(memo.evictable) <= ENTRIES_MAX
+        assert memo["operator state"] == 1
 
 
 @pytest.fixture(scope="module")
