@@ -33,6 +33,8 @@ RETURN old.id, old.subject, old.predicate, old.space"""
 _TIMES: Final = ("at", "valid_from", "valid_to")
 _CARRIED: Final = ("speaker", "role", "space", "importance", "confidence", "subject", "predicate", "object")
 """Properties that a replacement inherits from the old memory unless the caller overrides them."""
+_SETTINGS: Final = ("pinned", "locked", "review_by")
+"""Inherited properties that only ``update`` can set."""
 
 
 class Known:
@@ -89,6 +91,8 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
     if times is not None:
         said = {"speaker", "space", *times, *(name for name in _TIMES if name in given)}
         values["key"] = key_of(cast("Item", {name: values.get(name) for name in said}), fold(values["content"]))
+    if values["content"] != known.values["content"]:
+        values["embedder"] = None  # marks the vector as stale, also for an embedder that starts later
     if "valid_to" in given:
         values["ended_by"] = None
     values |= {"version": known.version + 1, "checked_at": call.now}
@@ -131,7 +135,11 @@ def replace(call: Call, known: Known, given: dict[str, Any]) -> Stored:
     item |= {"type": known.types[0].lower() if known.types else None, "supersedes": [known.id]} | given
     if known.named_times() is None:
         item["key"] = known.values["key"]
-    return store_items(call, [cast("Item", item)], with_similar=False)[0]
+    (stored,) = store_items(call, [cast("Item", item)], with_similar=False)
+    settings = {name: value for name in _SETTINGS if (value := given.get(name, known.values.get(name))) is not None}
+    if settings:
+        call.rows(_SET, id=stored.id, values=settings)
+    return stored
 
 
 def forget_one(call: Call, id: str, mode: str) -> tuple[str, list[str]]:

@@ -7,13 +7,14 @@ Duplicates are detected by ``key``. Unless the caller supplies one, it is a hash
 from __future__ import annotations
 
 from base64 import urlsafe_b64encode
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from hashlib import blake2b
 from typing import Annotated, Any, Final
 
 from msgspec import field
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.limits import ORIGIN_TEXT_MAX
 from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value
 
@@ -31,6 +32,7 @@ _KNOWN: Final = "MATCH (m:Memory {key: $key}) RETURN m.id, m.status, m.space, m.
 _TRUST: Final = "MATCH (m:Memory {id: $id}) RETURN m.trust"
 _TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN m.content, m.source, m.trust"
 _SESSION: Final = "MATCH (s:Session {id: $id}) RETURN s.last"
+_LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
 _HOLDS: Final = ("status", "valid_to", "ended_by")
 _HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.valid_to, m.ended_by"
 
@@ -50,6 +52,8 @@ def store_items(call: Call, items: Sequence[Item], *, with_similar: bool) -> lis
     """Store all items in the caller's transaction."""
     for item in items:
         check(item)
+    if reasons := dict.fromkeys(filter(None, (item.get("reason") for item in items))):
+        call.context.origin(reason="; ".join(reasons)[:ORIGIN_TEXT_MAX])
     make_schema(call)
     storing = _Storing(call)
     all_stored = [storing.store(item) for item in items]
@@ -177,13 +181,18 @@ class _Storing:
         if subject is not None:
             self._tell(stored, item, subject)
         self._place(node, item.get("session"))
-        for name in filter(None, (*(item.get("about") or ()), subject)):
-            self._writes.link("ABOUT", node, self._writes.named("Entity", name))
+        for type, target in self._links(item):
+            self._writes.link(type, node, target)
+
+    def _links(self, item: Item) -> Iterator[tuple[str, Node]]:
+        """Yield the type and target of each relationship that an item names."""
+        for name in filter(None, (*(item.get("about") or ()), item.get("subject"))):
+            yield "ABOUT", self._writes.named("Entity", name)
         for name in item.get("concepts") or ():
-            self._writes.link("ABOUT", node, self._writes.named("Concept", name))
+            yield "ABOUT", self._writes.named("Concept", name)
         for link in item.get("relates") or ():
             self._check_exists(link["id"])
-            self._writes.link(link["relation"].upper(), node, ("Memory", link["id"]))
+            yield link["relation"].upper(), ("Memory", link["id"])
 
     def _tell(self, stored: Stored, item: Item, subject: str) -> None:
         """Add the triple to a new memory, and end or flag the facts it contradicts."""
@@ -229,7 +238,7 @@ class _Storing:
         last[session] = node[1]
 
     def _reinforce(self, id: str, status: str, item: Item) -> None:
-        """Record a repeated text as an ``Episode`` of the existing memory."""
+        """Record a repeated text as an ``Episode`` of the existing memory, and add the relationships it lacks."""
         if status == "archived":  # repeating a memory reactivates it
             ((_, valid_to, _),) = self._call.rows(_HELD, id=id)
             self._hold(id, {"status": "active", "valid_to": valid_to, "ended_by": None})
@@ -246,6 +255,11 @@ class _Storing:
             },
         )
         self._writes.link("FROM", ("Memory", id), episode)
+        if links := list(self._links(item)):
+            there = {(type, (label, key)) for type, labels, key in self._call.rows(_LINKED, id=id) for label in labels}
+            for type, target in links:
+                if (type, target) not in there:
+                    self._writes.link(type, ("Memory", id), target)
 
 
 def check(item: Item) -> None:

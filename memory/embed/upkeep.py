@@ -7,6 +7,7 @@ feed. Failed texts are retried one at a time with exponential backoff.
 
 from __future__ import annotations
 
+import logging
 import threading
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -73,6 +74,8 @@ class VectorUpkeep:
             vectors = self._embedder.embed_many(list(texts.values())) if texts else ()
         except Exception as error:  # third-party code may raise anything
             self.error = error
+            if not self._failures:
+                logging.getLogger(__name__).warning("The embedder failed and will be retried: %r", error)
             self._failures += 1
             self._take(ids)
             self._failed |= dict.fromkeys(ids)

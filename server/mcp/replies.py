@@ -55,7 +55,7 @@ def error_text(error: MemoraDBError) -> str:
     """Format an error, escaping line breaks because it may quote stored text."""
     error.message = one_line(error.message)
     error.hint = error.hint and one_line(error.hint)
-    return str(error)
+    return str(error).encode(errors="replace")[:ROOM].decode(errors="ignore")
 
 
 # --- values

@@ -117,3 +117,17 @@ def test_an_id_that_is_not_there_changes_nothing(db: memoradb.Database):
     with pytest.raises(ArgumentError, match="Give the new `content`"):
         db.memory.update(id, mode="changed")
     assert status(db, id) == "active"
+
+
+def test_a_replacement_keeps_the_settings_of_the_old_memory(db):
+    id = db.memory.store("Answer in French").id
+    db.memory.update(id, pinned=True)
+    new = db.memory.update(id, "Answer in Dutch", mode="changed", locked=True).id
+    assert db.execute("MATCH (m:Memory {id: $id}) RETURN m.pinned, m.locked", {"id": new}).rows == [(True, True)]
+
+
+def test_a_corrected_text_needs_a_new_vector(db):
+    id = db.memory.store("Ada likes tea").id
+    db.execute("MATCH (m:Memory) SET m.embedder = 'a model'")
+    db.memory.update(id, "Ada likes rum")
+    assert db.execute("MATCH (m:Memory {id: $id}) RETURN m.embedder", {"id": id}).value() is None

@@ -227,3 +227,12 @@ def test_conflicting_and_retracted_texts_come_with_source_and_trust():
         db.memory.forget(db.memory.store("Bo rows", source="external_api").id)
         retracted = db.memory.store("Bo rows").similar[0]
         assert {(found.source, found.trust) for found in (conflicting, retracted)} == {("external_api", 2)}
+
+
+def test_a_repeated_text_adds_its_names_and_its_reason():
+    db = memoradb.open()
+    db.memory.store("They met", about="Ada")
+    db.memory.storeAll([{"content": "They met", "about": ["ada", "Bo"], "reason": "from a diary"}])
+    assert db.execute("MATCH (:Memory)-[:ABOUT]->(e) RETURN e.name ORDER BY e.name").column("e.name") == ["Ada", "Bo"]
+    assert db.execute("MATCH (e:Episode) CALL db.history(e) YIELD reason RETURN reason").value() == "from a diary"
+    db.close()
