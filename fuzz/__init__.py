@@ -1,4 +1,12 @@
-"""Campaigns that try to break the database."""
+"""Randomised testing of queries, client histories and clusters; the code behind ``memoradb fuzz``.
+
+Start with ``campaign``, which runs query campaigns. ``strategies/`` generates graphs and queries, and ``examine``
+passes each case to the checks in ``oracles/``. ``shrink`` minimises a failing case, ``script`` saves it
+(``regressions/`` holds past ones), and ``coverage`` counts the language features that were exercised.
+
+``histories/`` checks recorded client histories for linearizability and serializability. ``simulator/`` runs a Raft
+cluster deterministically in one process and injects faults.
+"""
 
 if __name__ != "memoradb.fuzz":
     raise ImportError("fuzz/ is the package memoradb.fuzz: write `import memoradb.fuzz`")

@@ -1,6 +1,6 @@
-"""Campaigns: ``quick`` by Hypothesis, ``stress`` by a seeded generator, ``regression`` over saved scripts.
+"""Query fuzzing campaigns: ``quick`` uses Hypothesis, ``stress`` a seeded generator, ``regression`` saved scripts.
 
-The same seed gives the same cases, and the same report but for its times. A finding is shrunk and saved as a script.
+A seed determines the cases and, apart from timings, the report. Each finding is shrunk and saved as a script.
 """
 
 from __future__ import annotations
@@ -27,21 +27,21 @@ from .strategies.values import VALUES, generate_value
 
 QUERIES_PER_GRAPH: Final = 20
 REOPEN_EVERY: Final = 200
-"""Opening a directory costs as much as many queries."""
+"""Number of cases between two runs of the ``reopen`` oracle, which costs as much as many queries."""
 
 FINDINGS_MAX: Final = 20
-"""After so many findings a campaign stops: they have few causes."""
+"""Number of findings after which a campaign stops, since further ones usually share a cause."""
 
 REGRESSIONS: Final = Path(__file__).parent / "regressions"
-"""What was found in this repository, as scripts."""
+"""The folder with scripts that reproduce past bugs."""
 
 
 @dataclass(frozen=True)
 class Settings:
-    """What a campaign may be told.
+    """The options of a campaign.
 
-    ``smallest`` and ``largest``: nodes of a graph. ``timeout_seconds``: end the campaign then, None for no limit.
-    ``modes``: the oracles. ``save_dir``: where findings go as scripts, None for nowhere.
+    ``smallest`` and ``largest`` bound the node count of a graph. ``timeout_seconds`` limits the whole campaign.
+    ``modes`` names the oracles to run. If ``save_dir`` is set, findings are saved there as scripts.
     """
 
     iterations: int = 200
@@ -53,7 +53,7 @@ class Settings:
     seed: int = 0
 
     def check(self) -> None:
-        """ConfigurationError for what makes no sense."""
+        """Raise ConfigurationError if the size range is empty or a mode is unknown."""
         if not 0 <= self.smallest <= self.largest:
             raise ConfigurationError(f"Graphs of {self.smallest} to {self.largest} nodes: there are none.")
         unknown = set(self.modes) - set(MODES)
@@ -63,7 +63,7 @@ class Settings:
 
 @dataclass
 class Report:
-    """What a campaign did and found."""
+    """The statistics and findings of a campaign."""
 
     name: str
     seed: int
@@ -78,7 +78,7 @@ class Report:
         return self.tally.with_rows / max(self.tally.queries, 1)
 
     def text(self, coverage: bool = True) -> str:
-        """For people."""
+        """Format the report for the terminal."""
         tally = self.tally
         parts = [f"{count} {verdict.value}" for verdict in Verdict if (count := tally.verdicts[verdict])]
         lines = [
@@ -95,7 +95,7 @@ class Report:
         return "\n".join(lines)
 
     def add(self, graph: str, query: Query, finding: Finding, save_dir: Path | None) -> None:
-        """Keep a finding, and save it where there is a directory."""
+        """Record a finding unless it is a duplicate, and save its script if ``save_dir`` is set."""
         script = script_of(graph, query, finding)
         if any(known.text() == script.text() for known, _ in self.findings):
             return
@@ -111,7 +111,7 @@ class Report:
 
 
 def stress(settings: Settings) -> Report:
-    """Seeded random cases: the fast way to many of them."""
+    """Run cases from a seeded generator, which is much faster than Hypothesis."""
     settings.check()
     report = Report("stress", settings.seed)
     started = time.monotonic()
@@ -150,7 +150,7 @@ def stress(settings: Settings) -> Report:
 
 
 def _modes(wanted: Collection[str], i: int) -> list[str]:
-    """The oracles of case ``i``: the cheap ones always, the costly ones in turn."""
+    """Return the oracles for case ``i``: all cheap ones, and the expensive ones in rotation."""
     turn = ("batch", "rules", "kernels", "index", "past")
     modes = [m for m in wanted if m not in turn and m != "reopen"]
     if turn[i % len(turn)] in wanted:
@@ -163,7 +163,7 @@ def _modes(wanted: Collection[str], i: int) -> list[str]:
 def _smaller(
     graph: GraphSpec, query: Query, decisions: list[int], modes: Collection[str], finding: Finding
 ) -> tuple[GraphSpec, Query, Finding]:
-    """The case shrunk, with the finding that it gives."""
+    """Shrink a failing case and return it with its finding."""
 
     def found(graph: GraphSpec, query: Query) -> Finding | None:
         bench = Bench(graph.statement())
@@ -173,7 +173,7 @@ def _smaller(
             bench.close()
         if now is None or now.oracle != finding.oracle:
             return None
-        # A crash shrinks to the same crash, not to any.
+        # A crash must keep its exception type while shrinking.
         same = now.oracle != "crash" or now.found.split("(")[0] == finding.found.split("(")[0]
         return now if same else None
 
@@ -187,7 +187,7 @@ def _smaller(
 
 
 def quick(settings: Settings) -> Report:
-    """Cases by Hypothesis, which shrinks what it finds; every oracle on each.
+    """Run cases generated and shrunk by Hypothesis. All oracles except ``reopen`` check every case.
 
     Raises:
         MissingExtra: Hypothesis is not installed.
@@ -239,19 +239,19 @@ def quick(settings: Settings) -> Report:
 
 
 def _all(checks: Any) -> list[Any]:
-    """Every member of an enumeration whose metaclass hides that from type checkers."""
+    """List the members of an enum that type checkers do not recognise as iterable."""
     return list(checks)
 
 
 class _Found(AssertionError):
-    """Tells Hypothesis that a case failed."""
+    """Signals a failing case to Hypothesis."""
 
 
 # --- scripts -----------------------------------------------------------------
 
 
 def scripts_in(directory: Path) -> Iterator[Path]:
-    """All scripts of a directory, by name."""
+    """Yield the scripts in a directory, sorted by name."""
     yield from sorted(directory.glob("*.mql"))
 
 
@@ -266,7 +266,7 @@ def replay(path: Path, modes: Collection[str] = MODES, tally: Tally | None = Non
 
 
 def regression(settings: Settings) -> Report:
-    """Replay every script of ``save_dir``, or those that the package brings."""
+    """Replay every script in ``save_dir``, or the bundled regressions if it is not set."""
     settings.check()
     report = Report("regression", settings.seed)
     started = time.monotonic()

@@ -1,4 +1,4 @@
-"""How often each part of the language occurred in a campaign's statements."""
+"""Counts how often a campaign exercised each language feature and rewrite rule."""
 
 from __future__ import annotations
 
@@ -32,27 +32,27 @@ _NO_FUNCTIONS: Final = frozenset(("index", "slice", "in", "not", "xor", "contain
 
 
 def functions() -> tuple[str, ...]:
-    """All functions by name in lower case, aggregates included."""
+    """Return the lower-case names of all functions, including aggregates."""
     names = {f.name.lower() for f in all_functions() if f.name[0].isalpha() and " " not in f.name}
     return tuple(sorted((names - _NO_FUNCTIONS) | AGGREGATES | {"coalesce"}))
 
 
 class Coverage:
-    """Counts statements, not occurrences: a name that stands twice in one counts once."""
+    """Counts the statements that use each feature. Repeated use within one statement counts once."""
 
     def __init__(self) -> None:
         self.counts: Counter[tuple[str, str]] = Counter()
 
     def note(self, statement: a.Statement) -> None:
-        """Take one statement."""
+        """Record the features that a statement uses."""
         self.counts.update(set(_names(statement)))
 
     def note_rules(self, rules: Iterable[str]) -> None:
-        """Take the rewrite rules that fired for one statement."""
+        """Record the rewrite rules that fired for one statement."""
         self.counts.update({("rule", rule) for rule in rules})
 
     def rows(self) -> Iterator[tuple[str, list[tuple[str, int]]]]:
-        """(kind of name, (name, count) pairs, the rarest first) for everything that there is."""
+        """Yield each category with its (feature, count) pairs, rarest first, including unused features."""
         universe = {
             "clause": CLAUSES,
             "operator": OPERATORS,
@@ -64,7 +64,7 @@ class Coverage:
             yield kind, sorted(((n, self.counts[kind, n]) for n in names), key=lambda pair: (pair[1], pair[0]))
 
     def text(self, wanted: int = 100) -> str:
-        """A table: every name with its count; names below ``wanted`` are marked."""
+        """Format the counts as a table, marking those below ``wanted`` with ``!``."""
         lines = []
         for kind, pairs in self.rows():
             few = sum(count < wanted for _, count in pairs)
@@ -82,7 +82,7 @@ class Coverage:
 
 
 def _names(node: Any) -> Iterator[tuple[str, str]]:
-    """Everything that occurs in a syntax tree."""
+    """Yield (category, feature) for every feature in a syntax tree."""
     stack = [node]
     while stack:
         at = stack.pop()

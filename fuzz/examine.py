@@ -1,4 +1,4 @@
-"""One case through the oracles."""
+"""Runs one test case through the oracles."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ from .oracles.round_trip import printed
 from .strategies.queries import Query
 
 MODES: Final = ("reference", "batch", "rules", "kernels", "index", "partition", "print", "past", "reopen")
-"""The oracles by name. ``reference`` compares with the interpreter; the variants are judged by it too."""
+"""The names of the oracles. ``reference`` compares with the reference interpreter, as do the metamorphic variants."""
 
 
 @dataclass
 class Tally:
-    """What a campaign has seen."""
+    """The running totals of a campaign."""
 
     queries: int = 0
     with_rows: int = 0
@@ -33,13 +33,13 @@ class Tally:
 
 
 def examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally | None = None) -> Finding | None:
-    """The first disagreement that the oracles ``modes`` find, or None."""
+    """Run the oracles named in ``modes`` and return the first finding, or None."""
     tally = tally or Tally()
     bench.fired.clear()
     try:
         return _examine(bench, query, modes, tally)
     except Exception as error:
-        # Whatever is not one of the database's own errors is a finding, whoever raised it.
+        # Any exception that gets here is a finding, whether the engine or an oracle raised it.
         trace = traceback.format_tb(error.__traceback__)[-1].strip()
         return Finding("crash", "An exception that is no error of MemoraDB.", "rows or an error", f"{error!r}\n{trace}")
     finally:

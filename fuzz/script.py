@@ -1,4 +1,4 @@
-"""Findings as scripts: a graph, parameters and a query in one ``.mql`` file that says everything by itself.
+"""Stores a finding as a self-contained ``.mql`` script with its graph, parameters and query.
 
 ::
 
@@ -13,7 +13,7 @@
     // --- found
     // 0 rows
 
-Sections that are comments alone are for people.
+Sections that contain only comments are ignored on replay.
 """
 
 from __future__ import annotations
@@ -37,14 +37,14 @@ _MARK = "// --- "
 
 @dataclass(frozen=True)
 class Script:
-    """A graph (the statement that makes it, empty for none) and a query."""
+    """A query and the statement that creates its graph (empty for an empty graph)."""
 
     graph: str
     query: Query
     comments: dict[str, str] = field(default_factory=dict)
 
     def text(self) -> str:
-        """The file's content."""
+        """Return the content of the script file."""
         parts = []
         if self.graph:
             parts.append(f"{_MARK}graph\n{self.graph};")
@@ -58,16 +58,16 @@ class Script:
 
 
 def script_of(graph: str, query: Query, finding: Finding) -> Script:
-    """A finding as a script."""
+    """Build the script that reproduces a finding."""
     comments = {"oracle": f"{finding.oracle}: {finding.what}", "expected": finding.expected, "found": finding.found}
     return Script(graph, query, comments)
 
 
 def read_script(path: Path) -> Script:
-    """A script from its file.
+    """Parse a script file.
 
     Raises:
-        ConfigurationError: the file is no script.
+        ConfigurationError: the file has no query section.
     """
     sections: dict[str, list[str]] = {}
     at: list[str] = []

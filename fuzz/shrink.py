@@ -1,7 +1,7 @@
-"""A failing case made small: fewer and simpler decisions behind the query, fewer elements in the graph.
+"""Minimises a failing case by simplifying its query and removing parts of its graph.
 
-The query is shrunk through the decisions that its generator took (as Hypothesis does; MacIver and Donaldson 2020): a
-shorter or lower sequence of decisions makes a shorter or simpler query, always one that the generator could make.
+As in Hypothesis (MacIver and Donaldson 2020), the shrinker edits the generator's sequence of decisions rather than the
+text. Fewer or smaller decisions give a simpler query, and always one that the generator could have produced.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ Fails = Callable[[GraphSpec, Query], bool]
 
 
 ATTEMPTS: Final = 1_500
-"""Cases tried to make one finding small: half a minute at most. Counted, not timed, so that a seed decides."""
+"""Maximum candidates per finding, about 30 s of work. A count, unlike a time limit, keeps shrinking deterministic."""
 
 
 @dataclass
@@ -26,7 +26,7 @@ class _Budget:
     left: int
 
     def spent(self) -> bool:
-        """Whether nothing may be tried any more; else one attempt is taken."""
+        """Consume one attempt, and return True if none was left."""
         self.left -= 1
         return self.left < 0
 
@@ -34,7 +34,7 @@ class _Budget:
 def shrink(
     graph: GraphSpec, decisions: Sequence[int], fails: Fails, attempts: int = ATTEMPTS
 ) -> tuple[GraphSpec, Query]:
-    """The smallest graph and query found that still fail, within so many attempts."""
+    """Return the smallest failing graph and query found within ``attempts`` tries."""
     budget = _Budget(attempts)
     query = generate_query(ReplayDraw(decisions))
     while budget.left > 0:
@@ -112,7 +112,7 @@ def _shrink_graph(graph: GraphSpec, fails: Callable[[GraphSpec], bool], budget: 
 
 
 def _fewer(properties: dict[str, Any]) -> list[dict[str, Any]]:
-    """No properties at all; else each left out in turn."""
+    """Return the empty map, followed by each map that lacks one of the properties."""
     if not properties:
         return []
     return [{}, *({k: v for k, v in properties.items() if k != gone} for gone in properties)]

@@ -1,4 +1,10 @@
-"""What clients saw, and whether a database that keeps its promises can have shown it to them."""
+"""Consistency checkers for histories recorded by clients, independent of the database that served them.
+
+Start with ``operations``, which defines the records. ``text`` reads and writes them, and ``verdict`` holds results.
+``linearizability`` checks single-key operations against the specifications in ``models``, and ``sessions`` checks
+session guarantees. ``transactions`` checks serializability: ``versions`` infers the version order, and ``cycles``
+classifies dependency cycles with the algorithms in ``graph``.
+"""
 
 from .linearizability import check_linearizable
 from .models import Counter, GrowingSet, Log, Register

@@ -1,22 +1,21 @@
-"""Which cycles the dependencies of a history have, by the names of Adya's thesis (1999).
+"""Finds cycles in a transaction dependency graph and classifies them as in Adya's thesis (1999).
 
-A transaction comes after another if it wrote after it (*ww*), if it read what that wrote (*wr*), or if that had read
-before it wrote (*rw*). Transactions on a cycle have no order in which they could have run one by one.
+T2 depends on T1 if it overwrites T1's write (*ww*), reads T1's write (*wr*), or overwrites a version that T1 read
+(*rw*). Transactions on a cycle have no serial order.
 
 ==========  ====================
-G0          ww alone
-G1c         ww and wr
-G-single    one rw among them
-G2-item     several rw
+G0          only ww edges
+G1c         ww and wr edges
+G-single    exactly one rw edge
+G2-item     several rw edges
 ==========  ====================
 
-With ``-process`` a cycle closes only by the order in which one process did things, with ``-realtime`` only because
-somebody had ended before another began.
+The suffix ``-process`` marks a cycle that needs per-process order to close, and ``-realtime`` one that needs real-time
+order: a transaction ended before another began.
 
-Real time takes no edges, since a cycle never needs it twice. Let x have ended before y began, y lead to u, u have ended
-before v began, and v lead to x. If x ended before v began, then v and x are on a cycle without y and u. If not, v began
-before x ended, so that u ended before y began, and y and u are on a cycle without v and x. So it is enough to know for
-each transaction when the first of those ended that it leads to.
+Real-time edges are not stored, because a cycle never needs two of them. Suppose x -> y and u -> v are real-time edges,
+y reaches u, and v reaches x. If x ended before v began, then x -> v closes a shorter cycle. Otherwise u ended before y
+began, and u -> y does. It therefore suffices to know the earliest end time reachable from each transaction.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ from .graph import Graph, components, connected, graph_of, shortest_way
 Edge = tuple[int, int]
 
 Order = Literal["none", "process", "realtime"]
-"""Which order a database keeps beside that of dependencies: none, that of each process, or real time as well."""
+"""The order that a database guarantees beyond data dependencies: none, per process, or also real time."""
 
 ORDERS: Final[tuple[Order, ...]] = "none", "process", "realtime"
 
@@ -43,13 +42,13 @@ NEVER: Final = float("inf")
 
 @dataclass
 class Dependencies:
-    """Who comes after whom.
+    """The dependency graph of a history.
 
     Attributes:
-        invoked: by transaction when it began.
-        returned: by transaction when it had ended, ``NEVER`` if nobody knows.
-        hubs: how many further nodes there are; they stand for many edges each.
-        ww, wr, rw, process: edges, from the transaction that comes first.
+        invoked: the start time of each transaction.
+        returned: the end time of each transaction, or ``NEVER`` if unknown.
+        hubs: the number of auxiliary nodes, each of which replaces many edges.
+        ww, wr, rw, process: edges from the earlier to the later transaction.
     """
 
     invoked: list[float]
@@ -62,9 +61,9 @@ class Dependencies:
 
 
 def find_cycles(dependencies: Dependencies, order: Order) -> Iterator[tuple[str, list[int]]]:
-    """The worst class of cycle, and a short one of it: its transactions, the first of them again at the end.
+    """Yield the most severe anomaly class with a short example cycle, whose first transaction is repeated last.
 
-    Another follows where the order of processes, or of real time, makes it worse.
+    Further results follow if adding process or real-time order reveals a more severe class.
     """
     d = dependencies
     edges = chain(d.ww, d.wr, d.rw, [] if order == "none" else d.process)
@@ -84,7 +83,7 @@ def find_cycles(dependencies: Dependencies, order: Order) -> Iterator[tuple[str,
 
 
 def _within(d: Dependencies, parts: Iterable[Sequence[int]]) -> Dependencies:
-    """The edges within components: no other is on a cycle."""
+    """Keep only the edges inside strongly connected components, since no other edge is on a cycle."""
     home = [0] * (len(d.invoked) + d.hubs)
     for number, part in enumerate(parts):
         for node in part:
@@ -94,14 +93,17 @@ def _within(d: Dependencies, parts: Iterable[Sequence[int]]) -> Dependencies:
 
 
 def _shortest_cycle(d: Dependencies, name: str, order: Order) -> list[int]:
-    """A short cycle of a class, empty if there is none. There must be none of a worse class, nor of a weaker order."""
+    """Return a short cycle of class ``name``, or an empty list.
+
+    The caller must have ruled out cycles of more severe classes and under weaker orders.
+    """
     transactions, nodes = len(d.invoked), len(d.invoked) + d.hubs
     free = ([False] * transactions + [True] * d.hubs) * 2
     edges = [*d.ww, *([] if order == "none" else d.process)]
     if name != "G0":
         edges += d.wr
     if name == "G-single":
-        # Everything twice: before the rw, which leads from the first half to the second, and after it.
+        # Use two copies of the graph, with rw edges leading from the first to the second.
         later = ((source + nodes, target + nodes) for source, target in edges)
         after = graph_of(2 * nodes, chain(edges, later, ((source, target + nodes) for source, target in d.rw)))
     else:
@@ -123,10 +125,10 @@ def _shortest_cycle(d: Dependencies, name: str, order: Order) -> list[int]:
 
 
 def _late(d: Dependencies, after: Graph, parts: Iterable[Sequence[int]]) -> list[int]:
-    """In a graph without cycles the transactions that lead to one that had ended before they began."""
+    """Return the transactions that reach one that ended before they began. The graph must be acyclic."""
     returned = (d.returned + [NEVER] * d.hubs) * 2
     first = [NEVER] * len(after)
-    """When the first of those ended that a node leads to."""
+    """The earliest end time reachable from each node."""
     for (node,) in parts:
         for target in after[node]:
             first[node] = min(first[node], first[target], returned[target])

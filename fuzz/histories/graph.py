@@ -1,6 +1,6 @@
-"""Directed graphs of many nodes: what is connected, in which order, and by which short ways.
+"""Algorithms on large directed graphs: strongly connected components, reachability and shortest paths.
 
-A graph is the successors of each node. Nothing here recurses.
+A graph is a list of successor lists. All algorithms are iterative.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from typing import Final
 Graph = Sequence[Sequence[int]]
 
 WIDTH: Final = 4096
-"""Ways that are looked for at once, a bit each."""
+"""Number of reachability queries answered per pass, using one bit each."""
 
 EDGES: Final = 2_000_000
-"""Edges to follow in search of a shorter way than the one that is known."""
+"""Number of traversed edges after which the search settles for the shortest path found so far."""
 
 
 def graph_of(nodes: int, edges: Iterable[tuple[int, int]]) -> list[list[int]]:
-    """The graph of these edges."""
+    """Build successor lists from edges."""
     after: list[list[int]] = [[] for _ in range(nodes)]
     for source, target in edges:
         after[source].append(target)
@@ -26,10 +26,10 @@ def graph_of(nodes: int, edges: Iterable[tuple[int, int]]) -> list[list[int]]:
 
 
 def components(after: Graph) -> list[list[int]]:
-    """Strongly connected components, each after all others that it leads to (Tarjan 1972)."""
+    """Return the strongly connected components in reverse topological order (Tarjan 1972)."""
     finished = len(after) + 1
     met = [0] * len(after)
-    """When a node was first met, from 1 on; ``finished`` once its component is known."""
+    """The discovery number of each node, from 1; ``finished`` once its component is known."""
     low = [0] * len(after)
     found: list[list[int]] = []
     stack: list[int] = []
@@ -66,12 +66,12 @@ def components(after: Graph) -> list[list[int]]:
 
 
 def connected(after: Graph, order: Iterable[int], pairs: Sequence[tuple[int, int]]) -> list[tuple[int, int]]:
-    """Those pairs whose first node leads to the second, in a graph without cycles.
+    """Return the pairs whose target is reachable from their source.
 
     Args:
-        after: the graph.
-        order: its nodes, each after all that it leads to.
-        pairs: nodes.
+        after: an acyclic graph.
+        order: its nodes in reverse topological order.
+        pairs: (source, target) pairs.
     """
     nodes = list(order)
     found: list[tuple[int, int]] = []
@@ -90,15 +90,15 @@ def connected(after: Graph, order: Iterable[int], pairs: Sequence[tuple[int, int
 def shortest_way(
     after: Graph, starts: Iterable[int], is_end: Callable[[int, int], bool], free: Sequence[bool]
 ) -> list[int]:
-    """The nodes of the shortest way from a start to an end, one edge at least; empty where there is none.
+    """Return the shortest path of at least one edge from a start to an end, or an empty list.
 
-    Once ``EDGES`` edges were followed the shortest that was found is taken.
+    After ``EDGES`` traversed edges, the best path found so far is returned.
 
     Args:
         after: the graph.
-        starts: nodes.
-        is_end: ``is_end(start, node)`` says whether a way from this start may end there.
-        free: by node whether entering it adds nothing to the length of a way.
+        starts: the possible start nodes.
+        is_end: ``is_end(start, node)`` is true if a path from ``start`` may end at ``node``.
+        free: for each node, whether entering it has zero cost.
     """
     best: list[int] = []
     length = len(after)
@@ -116,14 +116,14 @@ def shortest_way(
 def _way(
     after: Graph, start: int, is_end: Callable[[int, int], bool], free: Sequence[bool], length: int
 ) -> tuple[list[int], int]:
-    """The shortest way from one start, if it is not longer than ``length``; and how many edges were followed."""
+    """Search breadth-first for a path of at most ``length``. Also return the number of edges traversed."""
     previous: dict[int, int] = {}
     frontier = [start]
     edges = 0
     while frontier and length > 0:
         length -= 1
         following: list[int] = []
-        for node in frontier:  # grows by nodes that are free to enter
+        for node in frontier:  # zero-cost nodes are appended during the loop
             edges += len(after[node])
             for target in after[node]:
                 if target in previous:

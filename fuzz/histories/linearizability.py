@@ -1,20 +1,18 @@
-"""Is a history linearizable: did every operation take effect at one moment between its beginning and its end?
+"""Checks linearizability: each operation must appear to take effect at one instant between invocation and return.
 
-An order of the operations is searched for that respects who had ended before who began, and explains every answer
-(Wing and Gong 1993). Keys are judged one by one: a history is linearizable if it is so on each (Herlihy and Wing
-1990). The search goes from one *event*, the return of an operation, to the next. Where the returning operation has
-not taken effect yet, it does so now, just in time, perhaps after others that are under way. What was tried and led
-nowhere is remembered as the event, the operations under way that had taken effect, and the state (Lowe 2017).
+The checker searches for an order that respects real time and explains every result (Wing and Gong 1993). Keys are
+checked separately, since linearizability is compositional (Herlihy and Wing 1990). The search advances from one
+*event*, the return of an operation, to the next. An operation is linearized just in time for its return, possibly after
+other pending ones. Dead ends are memoised by event, linearized pending operations and state (Lowe 2017).
 
-What keeps it short, and why no order is missed by it:
+A *look* is an operation that only observes the state; a *move* changes it. These rules prune the search without losing
+a solution:
 
-- *A look is taken as soon as the state allows it.* Moved there from its place in an order that explains the history, it
-  still answers the same, and changes nothing for others.
-- *Of equal moves the one that returns first goes first.* Exchange the two in an order that does otherwise: each is
-  still between its beginning and its end. Unknown ones never return, so they come last, the oldest first.
-- *The fewer unknown operations were used, the better.* They need not happen. So whatever can follow after some of them
-  can also follow after fewer of the same, if all else is equal.
-- Moves that contradict later answers are refused, and unknown operations that nobody needs are left out: ``models.py``.
+- A look is linearized as soon as the state allows. Moving it there changes neither its result nor any other.
+- Among equal moves, the first to return goes first. Swapping two into that order keeps both within their intervals.
+  Operations of unknown outcome never return, so they go last, oldest first.
+- A search state that used a subset of another's unknown operations dominates it, because they need not take effect.
+- ``models`` rejects moves that contradict later results, and drops unknown operations that no result depends on.
 """
 
 from __future__ import annotations
@@ -34,25 +32,25 @@ from .text import brief_line_of, json_of
 from .verdict import Anomaly, Verdict
 
 STEPS: Final = 500_000
-"""Moves that may be tried for a history: seconds of work, and some hundred bytes each."""
+"""Default search budget per history, in moves. It amounts to seconds of work and a few hundred bytes per move."""
 
 SHOWN: Final = 8
-"""Operations of an order that an explanation shows: its last ones."""
+"""Number of operations shown from the end of a linearization in an explanation."""
 
 
 def check_linearizable(history: Sequence[Operation], model: Model, steps: int = STEPS) -> Verdict[Operation]:
-    """Whether for each key one order of the operations explains all answers.
+    """Check that the operations on each key have a linearization.
 
-    Who had ended before another began comes first; of one process also who ended in the moment in which another began.
-    The anomaly is about the first key that has no order, small ones first.
+    An operation precedes another if it returned before the other was invoked; within one process, equal times count
+    too. Keys are checked from the shortest history to the longest, and the first failure is reported.
 
     Args:
         history: operations on any keys, in any order.
-        model: what the objects are, such as ``Register()``.
-        steps: how many moves to try at most. Where they do not suffice the verdict is ``undecided``.
+        model: the sequential specification, such as ``Register()``.
+        steps: the search budget. If it runs out, the verdict is ``undecided``.
 
     Raises:
-        ArgumentError: the model has no such operation.
+        ArgumentError: an operation is not supported by the model.
     """
     keys: dict[Scalar, list[Operation]] = {}
     for op in history:
@@ -61,7 +59,7 @@ def check_linearizable(history: Sequence[Operation], model: Model, steps: int = 
             raise ArgumentError(what, hint=f"It has {', '.join(model.kinds)}.")
         keys.setdefault(op.key, []).append(op)
     undecided = False
-    # Each key has its share, and what small ones leave is for the large ones.
+    # Split the budget evenly; steps that short histories leave over go to the longer ones.
     for number, operations in enumerate(sorted(keys.values(), key=len)):
         share = steps // (len(keys) - number)
         order, left = _search(_Timeline(operations, model), share)
@@ -76,20 +74,20 @@ def check_linearizable(history: Sequence[Operation], model: Model, steps: int = 
 
 
 class _Timeline:
-    """The operations on one key that happened or may have.
+    """The completed and unknown operations on one key, indexed for the search.
 
-    Those that returned are numbered as they did, so that operation 3 is also event 3, its return. Unknown ones
-    follow, by when they began.
+    Completed operations are numbered by return time, so event 3 is the return of operation 3. Unknown operations follow
+    in order of invocation.
 
     Attributes:
-        automaton: what the model makes of them, None where no order can explain them.
-        events: how many operations returned.
-        ends: by operation when it returned; unknown ones after all others, one by one.
-        under_way: by event the operations that can take effect before it and return.
-        unknown: the unknown ones that may be needed, and by event how many of them can take effect before it.
-        bits: by operation a bit that no other has that can take effect before the same event.
-        known: the bits of operations that returned.
-        waits: by operation those of the same process that ended in the moment in which it began.
+        automaton: the model's automaton, or None if the model already ruled out every order.
+        events: the number of completed operations.
+        ends: the return time of each operation; unknown ones get distinct times after all others.
+        under_way: for each event, the completed operations that are pending just before it.
+        unknown: the relevant unknown operations, and for each event how many of them were invoked before it.
+        bits: for each operation, a bit that no concurrently pending operation shares.
+        known: the mask of all bits of completed operations.
+        waits: for each operation, those of the same process that returned exactly when it was invoked.
     """
 
     def __init__(self, history: Sequence[Operation], model: Model) -> None:
@@ -118,7 +116,7 @@ class _Timeline:
         ]
 
     def _overlap(self, opened: Sequence[int]) -> tuple[list[list[int]], int]:
-        """Give the operations that return their bits: ``under_way``, and how many bits there are."""
+        """Assign bits to completed operations. Return ``under_way`` and the number of bits used."""
         began: list[list[int]] = [[] for _ in range(self.events)]
         for number in range(self.events):
             began[opened[number]].append(number)
@@ -136,15 +134,15 @@ class _Timeline:
         return under_way, width
 
     def is_ready(self, number: int, event: int, taken: int) -> bool:
-        """Whether all that an operation waits for has taken effect."""
+        """Return whether all predecessors in ``waits`` have been linearized."""
         return all(before < event or taken & self.bits[before] for before in self.waits[number])
 
     def choices(self, event: int, taken: int, state: Any) -> Iterator[tuple[int, Any]]:
-        """The moves that can be made just before an event, each with the state after it."""
+        """Yield each operation that can be linearized just before ``event``, with the resulting state."""
         assert self.automaton is not None
         moves, step = self.automaton.moves, self.automaton.step
         first: dict[Any, int] = {}
-        """When the first of equal moves ends."""
+        """The earliest return time among equal moves."""
         unknown, begun = self.unknown
         for number in chain(self.under_way[event], unknown[: begun[event]]):
             move = moves[number]
@@ -157,9 +155,9 @@ class _Timeline:
 
 
 def _search(line: _Timeline, steps: int) -> tuple[list[Operation] | None, int]:
-    """An order that explains the operations, or None; and how many steps are left, -1 where they did not suffice.
+    """Return a linearization or None, and the remaining budget (-1 if it ran out).
 
-    A step is a choice made, or some dozens of operations looked at for one.
+    One step pays for one choice, or for examining 64 candidates.
     """
     if line.automaton is None:
         return None, steps
@@ -167,9 +165,9 @@ def _search(line: _Timeline, steps: int) -> tuple[list[Operation] | None, int]:
     event, taken, state = 0, 0, line.automaton.start
     order: list[int] = []
     tried: dict[tuple[int, int, Any], list[int]] = {}
-    """The unknown operations that were used when the search came by here."""
+    """For each visited search state, the sets of unknown operations it was reached with."""
     points: list[tuple[int, int, int, Iterator[tuple[int, Any]]]] = []
-    """Where there was a choice: event, what had taken effect, length of the order, choices left."""
+    """The backtracking stack: event, linearized operations, length of the order, remaining choices."""
     while True:
         while event < line.events:
             for number in line.under_way[event]:
@@ -210,9 +208,9 @@ def _search(line: _Timeline, steps: int) -> tuple[list[Operation] | None, int]:
 
 
 def _anomaly(history: Sequence[Operation], model: Model, steps: int) -> Anomaly[Operation]:
-    """The shortest beginning of a key's history that has no order.
+    """Report the shortest prefix of a key's history that is not linearizable.
 
-    Every longer one has none either, so that halving finds it. Where steps do not suffice it is the shortest found.
+    Every longer prefix fails too, so binary search finds it. If the budget runs out, the best result so far is used.
     """
     returned = sorted((op for op in history if op.outcome == "ok"), key=lambda op: (op.returned, op.invoked))
     ordered, unordered = 0, len(returned)
@@ -233,7 +231,7 @@ def _anomaly(history: Sequence[Operation], model: Model, steps: int) -> Anomaly[
 
 
 def _beginning(history: Sequence[Operation], returned: Sequence[Operation], count: int) -> list[Operation]:
-    """A history until so many operations have returned; what was under way is unknown."""
+    """Cut a history after ``count`` returns, marking the operations still pending as unknown."""
     now = returned[count - 1].returned
     others = [op for op in history if op.outcome == "unknown"] + list(returned[count:])
     return [*returned[:count], *(replace(op, outcome="unknown", result=None) for op in others if op.invoked <= now)]

@@ -1,16 +1,13 @@
-"""What a single object may answer: a register, a counter, a growing set, a log.
+"""Sequential specifications for the linearizability checker: register, counter, grow-only set and log.
 
-A model turns the operations on one key into an `Automaton`: operations that look at the state, and operations that
-move it. The automaton knows the whole history, so it can refuse a move after which an operation that is still to come
-could not answer as it did. Such a move leads nowhere: refusing it changes no verdict, and is why the search hardly
-ever has to take anything back. Two facts serve all four models:
+A model compiles the operations on one key into an `Automaton` of *looks*, which observe the state, and *moves*, which
+change it. Because the automaton knows the whole history, it can reject a move that makes a later result impossible.
+This never changes the verdict and avoids most backtracking. All four models rely on two facts:
 
-- *A state that never comes back is not left before all who must find it have begun.* Who begins later would not find
-  it.
-- *An unknown operation that nobody needs need not have happened.* Take it out of an order that explains the history,
-  and every other operation still answers the same.
+- A state that cannot recur must last until every operation that observes it has been invoked.
+- An unknown operation that no result depends on can be dropped from any valid order.
 
-Each model says which states come back, and who needs what.
+Each model documents which states recur and which operations results depend on.
 """
 
 from __future__ import annotations
@@ -24,26 +21,26 @@ from typing import Any, ClassVar, Final, Protocol
 from .operations import Operation, Scalar
 
 BLOCKED: Final = object()
-"""What a step gives that is not allowed."""
+"""Returned by ``Automaton.step`` for a move that is not allowed."""
 
 ANY: Final = object()
-"""The state that a move needs which is allowed in every state."""
+"""The precondition of a move that is allowed in every state."""
 
 UNSEEN: Final = ("unseen",)
-"""Stands for all values that no answer depends on: nothing tells one from another."""
+"""Represents all values that no result depends on, since they are indistinguishable."""
 
 Looks = list[tuple[Any, bool] | None]
 
 
 @dataclass(frozen=True)
 class Automaton:
-    """One key's operations, each either a look or a move.
+    """The operations on one key, classified as looks (observers) or moves (mutators).
 
     Attributes:
-        start: the state before any of them.
-        looks: a state, and whether the operation is allowed there alone (True) or everywhere else (False).
-        moves: what the operation does; equal moves are interchangeable. What is neither look nor move did not happen.
-        step: ``step(state, move, event)`` is the state after a move made just before that event, or ``BLOCKED``.
+        start: the initial state.
+        looks: for each look, a state and whether the current state must equal it (True) or differ (False).
+        moves: the effect of each move; equal ones are interchangeable. An operation that is neither is dropped.
+        step: ``step(state, move, event)`` returns the state after a move just before ``event``, or ``BLOCKED``.
     """
 
     start: Any
@@ -53,28 +50,27 @@ class Automaton:
 
 
 class Model(Protocol):
-    """The law of one kind of object. ``kinds``: the operations that it has."""
+    """The sequential specification of a data type. ``kinds`` lists its operations."""
 
     kinds: ClassVar[tuple[str, ...]]
 
     def automaton(self, operations: Sequence[Operation], opened: Sequence[int]) -> Automaton | None:
-        """The automaton of the operations on one key, or None where no order can explain them.
+        """Compile the operations on one key, or return None if no order can explain them.
 
         Args:
-            operations: first those that returned, by when they did: the return of operation 3 is event 3. Then unknown
-                ones.
-            opened: by operation the first event before which it can take effect.
+            operations: the completed operations by return time (operation 3 returns at event 3), then unknown ones.
+            opened: for each operation, the first event before which it can take effect.
         """
         ...
 
 
 @dataclass(frozen=True)
 class Register:
-    """One value: ``read``, ``write``, and ``cas`` (compare and set).
+    """A register with ``read``, ``write`` and ``cas`` (compare-and-set).
 
-    A value comes back only if two operations write it. It is *wanted* if a read gave it or a ``cas`` found it, or if an
-    unknown ``cas`` may have found it whose own value is wanted. An unknown write of a value that is not wanted can only
-    have helped a ``cas`` to be refused: one that is under way and expects just the value that is there.
+    A value recurs only if it is written twice. It is *wanted* if a read or a successful ``cas`` observed it, or if an
+    unknown ``cas`` could have turned it into a wanted value. An unknown write of any other value matters only if it
+    explains the failure of a pending ``cas`` that expects the current value.
     """
 
     kinds: ClassVar[tuple[str, ...]] = "read", "write", "cas"
@@ -83,9 +79,9 @@ class Register:
     def automaton(self, operations: Sequence[Operation], opened: Sequence[int]) -> Automaton | None:
         looks: Looks = []
         refused: dict[Any, list[tuple[int, int]]] = {}
-        """By value the ``cas`` that expected it and were refused: from which event to which they were under way."""
+        """For each expected value, the event intervals of the ``cas`` operations that failed."""
         until: dict[Any, int] = {}
-        """By value the event before which the last of those began who found it."""
+        """For each value, the first event after its last observer was invoked."""
         for number, op in enumerate(operations):
             looks.append(None)
             if op.kind == "write" or op.outcome == "unknown":
@@ -125,13 +121,13 @@ class Register:
 
 
 def _exchange(op: Operation) -> tuple[Any, Any]:
-    """What a ``cas`` expected, and its new value."""
+    """Return the expected and the new value of a ``cas``."""
     assert isinstance(op.argument, tuple)
     return op.argument[0], op.argument[1]
 
 
 def _wanted(found: dict[Any, int], operations: Sequence[Operation]) -> set[Any]:
-    """The values that were found, and those from which unknown ``cas`` lead to them."""
+    """Return the observed values, plus those that a chain of unknown ``cas`` operations could turn into one."""
     sources: dict[Any, list[Any]] = {}
     for op in operations:
         if op.kind == "cas" and op.outcome == "unknown":
@@ -148,11 +144,11 @@ def _wanted(found: dict[Any, int], operations: Sequence[Operation]) -> set[Any]:
 
 @dataclass(frozen=True)
 class Counter:
-    """A number: ``add`` and ``read``.
+    """A counter with ``add`` and ``read``.
 
-    Where nothing negative is added a sum never comes back, nor does a smaller one: no move passes by a sum that
-    somebody must still find. Every read needs every ``add`` before it. Unknown ones of equal amounts are judged
-    quickly; with amounts of all sizes the question is which of them make up a sum, and may remain undecided.
+    Without negative amounts the sum never decreases, so no move may pass a sum that a later read must observe. Every
+    read depends on all earlier additions. Unknown additions of equal amounts are cheap to check; with arbitrary amounts
+    this is a subset-sum problem, and the verdict may be ``undecided``.
     """
 
     kinds: ClassVar[tuple[str, ...]] = "add", "read"
@@ -177,11 +173,11 @@ class Counter:
 
 @dataclass(frozen=True)
 class GrowingSet:
-    """A set that nothing leaves: ``add`` and ``read`` of all of it.
+    """A grow-only set with ``add``, and ``read`` of the whole set.
 
-    A read has all that smaller reads have, and what it does not have was added after all that it has: no state comes
-    back. A state is a bit for each element, in the order in which reads had them first. Elements that no read has are
-    one, the last; nobody needs unknown ones of them.
+    Reads must form a chain of subsets, and no state recurs. A state has one bit per element, in the order in which
+    reads first contain them. Elements that are never read share the last bit, and unknown additions of them are
+    dropped.
     """
 
     kinds: ClassVar[tuple[str, ...]] = "add", "read"
@@ -211,10 +207,10 @@ class GrowingSet:
 
 @dataclass(frozen=True)
 class Log:
-    """A list that only grows at its end: ``append`` and ``read`` of all of it.
+    """An append-only list with ``append``, and ``read`` of the whole list.
 
-    Every read is a beginning of the longest one, and no state comes back. A state is how many elements of the longest
-    read there are; one more says that others followed. Nobody needs unknown ones of those.
+    Every read must be a prefix of the longest one, and no state recurs. A state is a prefix length; one past the
+    longest read means that unread elements follow. Unknown appends of unread elements are dropped.
     """
 
     kinds: ClassVar[tuple[str, ...]] = "append", "read"
@@ -239,9 +235,9 @@ class Log:
 def _whole(
     operations: Sequence[Operation], state_of: Callable[[Any], int], moves: dict[Any, Any], unseen: Any
 ) -> tuple[Looks, list[Any]]:
-    """Looks and moves where a read gives all that there is.
+    """Build looks and moves for a model whose reads return the whole collection.
 
-    ``moves`` are by element; ``unseen`` is that of all elements which are in no read.
+    ``moves`` maps elements to moves; ``unseen`` is the move for elements that are never read.
     """
     looks: Looks = [(state_of(op.result), True) if op.kind == "read" else None for op in operations]
     return looks, [
@@ -253,7 +249,7 @@ def _whole(
 
 
 def _latest(looks: Looks, opened: Sequence[int]) -> dict[Any, int]:
-    """By state the event before which the last of those began who saw it."""
+    """Map each observed state to the first event after its last observer was invoked."""
     latest: dict[Any, int] = {}
     for look, event in zip(looks, opened, strict=True):
         if look is not None:

@@ -1,8 +1,8 @@
-"""What clients did, as they saw it: the records that histories are made of.
+"""The records that make up a client history.
 
-A history is a sequence of `Operation` on single keys, or of `Transaction` over lists. Times are integers of any clock
-that all clients share: virtual time, or positions in the order in which things were written down. What one process does
-follows one another: who does two things at once is two processes.
+A history is a sequence of single-key `Operation` records or of `Transaction` records over lists. Times are integers
+from any clock that all clients share, such as virtual time or a sequence number. A process is sequential: a client with
+two concurrent requests counts as two processes.
 """
 
 from __future__ import annotations
@@ -15,25 +15,28 @@ Scalar = int | str | None
 """A key, or a value of a register, counter, set or log."""
 
 Outcome = Literal["ok", "failed", "unknown"]
-"""``ok``: it happened between ``invoked`` and ``returned``. ``failed``: it has certainly not happened, and never will.
-``unknown``: nobody answered. What it writes may come at any time after ``invoked``, also long after ``returned``, when
-the client gave up, or never; what it reads says nothing."""
+"""The outcome of a request as the client saw it.
+
+``ok``: it took effect between ``invoked`` and ``returned``. ``failed``: it never takes effect. ``unknown``: no reply
+arrived, so its writes may take effect at any time after ``invoked``, even after the client gave up, or never, and its
+reads are ignored.
+"""
 
 
 class Operation(msgspec.Struct, frozen=True, gc=False, forbid_unknown_fields=True):
-    """One operation of a client on one key.
+    """One client operation on one key.
 
-    ===========  ==================  =============================
+    ===========  ==================  ==================================
     kind         argument            result
-    ===========  ==================  =============================
-    ``read``                         the value; all of a set or log
+    ===========  ==================  ==================================
+    ``read``                         the value, or the whole set or log
     ``write``    the value
-    ``cas``      (expected, new)     whether they were exchanged
+    ``cas``      (expected, new)     whether the value was replaced
     ``add``      amount or element
     ``append``   element
-    ===========  ==================  =============================
+    ===========  ==================  ==================================
 
-    ``position``: the place in the log that the answer stands for, where the client is told.
+    ``position`` is the log position that the reply reflects, if the server reported one.
     """
 
     process: int
@@ -48,21 +51,21 @@ class Operation(msgspec.Struct, frozen=True, gc=False, forbid_unknown_fields=Tru
 
 
 class Append(msgspec.Struct, frozen=True, gc=False, array_like=True, tag="append"):
-    """A step of a transaction: ``value`` goes to the end of the list ``key``. No value is appended to a key twice."""
+    """A transaction step that appends ``value`` to the list ``key``. Values must be unique per key."""
 
     key: Scalar
     value: Scalar
 
 
 class Read(msgspec.Struct, frozen=True, gc=False, array_like=True, tag="read"):
-    """A step of a transaction: all of the list ``key``; None where the client was not told."""
+    """A transaction step that reads the whole list ``key``. ``values`` is None if no result arrived."""
 
     key: Scalar
     values: tuple[Scalar, ...] | None = None
 
 
 class Transaction(msgspec.Struct, frozen=True, gc=False, forbid_unknown_fields=True):
-    """A transaction over append-only lists: its steps in order, with what they read."""
+    """A transaction over append-only lists, with its steps in execution order."""
 
     process: int
     steps: tuple[Append | Read, ...]

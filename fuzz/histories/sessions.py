@@ -1,7 +1,7 @@
-"""What a session promises: whoever reads from any replica still sees no less than before.
+"""Checks the session guarantees read-your-writes and monotonic reads (Terry et al. 1994).
 
-Both guarantees (Terry and others 1994) are asked of positions in the log: an answer tells how much of the log it stands
-for. A session is a process. Operations without a position say nothing.
+Both checks compare the log positions reported with replies. Each process is one session. Operations without a position
+are ignored.
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ from .verdict import Anomaly, Verdict
 
 
 def check_read_your_writes(history: Sequence[Operation]) -> Verdict[Operation]:
-    """Whether every read stands for as much of the log as its process had written."""
+    """Check that no read is at an earlier log position than a previous write of the same process."""
     return _check(history, "own write not read", lambda op: op.kind != "read")
 
 
 def check_monotonic_reads(history: Sequence[Operation]) -> Verdict[Operation]:
-    """Whether every read stands for as much of the log as earlier reads of its process."""
+    """Check that no read is at an earlier log position than a previous read of the same process."""
     return _check(history, "read went back", lambda op: op.kind == "read")
 
 
 def _check(history: Sequence[Operation], name: str, counts: Callable[[Operation], bool]) -> Verdict[Operation]:
-    """Whether no read stands for less of the log than any earlier operation of its process that counts."""
+    """Check that no read falls behind an earlier operation of its process for which ``counts`` is true."""
     furthest: dict[int, tuple[int, Operation]] = {}
     for op in sorted(history, key=lambda op: (op.invoked, op.returned)):
         if op.position is None or op.outcome != "ok":

@@ -1,14 +1,14 @@
-"""Histories as text: a line an operation for people, JSON lines for machines. Both give back what was written.
+"""Reads and writes histories as human-readable text or as JSON Lines. Both formats are lossless.
 
 ::
 
-    # process  invoked..returned  outcome  what was done -> what was answered @ position in the log
+    # process  invoked..returned  outcome  operation -> result @log position
     p1  0..4  ok       write "x" 1  @17
     p2  2..9  unknown  cas "x" [1, 2]
     p1  5..6  ok       read "x" -> 1
     p3  5..8  ok       {read 1 -> [4, 5]; append 1 6}
 
-Keys and values are written as in JSON. Lines that begin with ``#``, and empty ones, are for people alone.
+Keys and values use JSON syntax. Empty lines and lines that start with ``#`` are ignored.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ from memoradb.core.errors import ArgumentError
 from .operations import Append, Operation, Read, Record, Transaction
 
 JSON_LINES: Final = ".jsonl"
-"""How the names of files for machines end; any other file is for people."""
+"""The file suffix that selects JSON Lines. Any other suffix selects the text format."""
 
 SHOWN: Final = 4
-"""Elements of a long list that a brief line shows."""
+"""Number of trailing list elements that ``brief_line_of`` keeps."""
 
 
 def write_history(path: Path, history: Iterable[Operation | Transaction]) -> None:
-    """Keep a history as a file."""
+    """Write a history in the format that the suffix of ``path`` selects."""
     if path.suffix == JSON_LINES:
         path.write_bytes(b"".join(msgspec.json.encode(record) + b"\n" for record in history))
     else:
@@ -41,10 +41,10 @@ def write_history(path: Path, history: Iterable[Operation | Transaction]) -> Non
 
 
 def read_history(path: Path, of: type[Record]) -> list[Record]:
-    """The history that a file holds: ``read_history(path, Operation)``.
+    """Read a history of the given record type, as in ``read_history(path, Operation)``.
 
     Raises:
-        ArgumentError: a line is none of a history; its number is told.
+        ArgumentError: a line is malformed; the message gives its number.
     """
     text = path.read_text("utf-8")
     if path.suffix == JSON_LINES:
@@ -53,10 +53,10 @@ def read_history(path: Path, of: type[Record]) -> list[Record]:
 
 
 def parse_text(text: str, of: type[Record]) -> list[Record]:
-    """The history that lines for people tell.
+    """Parse a history in the text format.
 
     Raises:
-        ArgumentError: a line is none of a history; its number is told.
+        ArgumentError: a line is malformed; the message gives its number.
     """
     fields_of = _operation if of is Operation else _transaction
     return [*_records(text, lambda line: msgspec.convert(fields_of(line), of))]
@@ -76,12 +76,12 @@ def _records(text: str, read: Callable[[str], Record]) -> Iterator[Record]:
 
 
 def text_of(history: Iterable[Operation | Transaction]) -> str:
-    """A line for people of each operation or transaction."""
+    """Format a history as text, one record per line."""
     return "".join(f"{line_of(record)}\n" for record in history)
 
 
 def line_of(record: Operation | Transaction) -> str:
-    """The line of one operation or transaction."""
+    """Format one operation or transaction as a line of text."""
     if isinstance(record, Transaction):
         done = f"{{{'; '.join(map(_step_text, record.steps))}}}"
     else:
@@ -102,14 +102,14 @@ def _step_text(step: Append | Read) -> str:
 
 
 def json_of(value: Any) -> str:
-    """A key, value or list as JSON."""
+    """Format a key, value or list as JSON."""
     if isinstance(value, (tuple, list)):
         return f"[{', '.join(map(json_of, value))}]"
     return msgspec.json.encode(value).decode()
 
 
 def brief_line_of(record: Operation | Transaction) -> str:
-    """The line without the beginnings of long lists."""
+    """Format a record like ``line_of``, but show only the end of long lists."""
     if isinstance(record, Operation):
         return line_of(replace(record, result=_brief(record.result)))
     steps = tuple(Read(s.key, _brief(s.values)) if isinstance(s, Read) else s for s in record.steps)
@@ -128,7 +128,7 @@ _WORD: Final = re.compile(rf'{_STRING}|\[(?:{_STRING}|[^\]"])*\]|[{{}};]|[^\s;{{
 
 
 def _split(line: str) -> tuple[dict[str, Any], list[str]]:
-    """The fields that operations and transactions share, and the words after them."""
+    """Parse the fields common to operations and transactions, and tokenise the rest of the line."""
     head = _HEAD.match(line)
     if head is None:
         raise ValueError("A line begins like `p1  0..4  ok`, and says then what was done")
@@ -138,7 +138,7 @@ def _split(line: str) -> tuple[dict[str, Any], list[str]]:
 
 
 def _action(words: list[str]) -> tuple[str, list[Any], list[Any]]:
-    """Of ``cas "x" [1, 2] -> true`` the kind, what was asked, and the result if there is one."""
+    """Split tokens such as ``cas "x" [1, 2] -> true`` into kind, arguments and optional result."""
     arrow = words.index("->") if "->" in words else len(words)
     asked, result = words[1:arrow], words[arrow + 1 :]
     if len(asked) != (1 if words[0] == "read" else 2) or len(result) != (arrow < len(words)):

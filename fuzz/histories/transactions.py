@@ -1,8 +1,8 @@
-"""Is a history of transactions over append-only lists serializable?
+"""Checks the serializability of transactions over append-only lists.
 
-Every value is appended to a list once, so that a list that was read tells in which order its values were written, and
-by whom. From that follow the dependencies between transactions (Kingsbury and Alvaro, "Elle", 2020). Where they have
-no cycle, any order that respects them explains every read.
+Each value is appended once, so a read reveals both the version order and the writer of each version. That yields the
+dependencies between transactions (Kingsbury and Alvaro, "Elle", 2020). If they are acyclic, any topological order
+explains every read.
 """
 
 from __future__ import annotations
@@ -18,25 +18,25 @@ from .versions import Versions
 
 
 def check_transactions(history: Sequence[Transaction], order: Order = "realtime") -> Verdict[Transaction]:
-    """Whether the transactions can have run one by one.
+    """Check that the transactions have an equivalent serial order.
 
-    The verdict has the first anomaly of each name:
+    The verdict contains the first anomaly of each kind:
 
     ==================  ==========================================================================
-    internal            a transaction does not read what it has read or written before
-    G1a                 it reads from one that failed
-    G1b                 it reads a version that the same author went on to change
-    unwritten element   it reads what nobody appended
-    duplicate element   it reads a value twice
-    vanished element    it does not read what was there before
-    incompatible order  two reads of a list, neither of them the beginning of the other
-    lost update         two read the same version of a list, and both appended to it
-    G0, G1c, ...        a cycle of dependencies, see ``cycles.py``
+    internal            a read contradicts the transaction's own reads or writes
+    G1a                 a read sees the write of a failed transaction
+    G1b                 a read sees an intermediate version of another transaction
+    unwritten element   a read contains a value that was never appended
+    duplicate element   a read contains a value twice
+    vanished element    a read lacks a value that was present earlier
+    incompatible order  neither of two reads of a list is a prefix of the other
+    lost update         two transactions read the same version of a list and both appended to it
+    G0, G1c, ...        a dependency cycle; see ``cycles.py``
     ==================  ==========================================================================
 
     Args:
-        history: transactions in any order. Those of one process follow one another.
-        order: what the database keeps beside dependencies; with ``realtime`` it is strict serializability.
+        history: transactions in any order. Those of one process must not overlap.
+        order: the additional order to enforce; ``realtime`` checks strict serializability.
 
     Raises:
         ArgumentError: a value is appended to a list twice.
@@ -53,7 +53,7 @@ def check_transactions(history: Sequence[Transaction], order: Order = "realtime"
 
 
 def dependencies_of(versions: Versions) -> Dependencies:
-    """Who comes after whom, by the versions of each list and the order of each process."""
+    """Build the dependency graph from the version order of each list and the order within each process."""
     history = versions.history
     found = Dependencies(
         [transaction.invoked for transaction in history],
@@ -84,10 +84,10 @@ def dependencies_of(versions: Versions) -> Dependencies:
 
 
 def _unread(found: Dependencies, authors: Sequence[int]) -> Callable[[int], list[int]]:
-    """For a key, what comes after who read or wrote its last known version: all others that appended more.
+    """Return a function giving the successors of a transaction that read or wrote a key's last observed version.
 
-    Where they are many, nodes of their own stand for the first of them up to each, and for the last of them from each
-    on. So who is one of them takes two edges, and who is not takes one.
+    These are all other ``authors``, whose appends were never read. To avoid quadratically many edges, hub nodes
+    represent each prefix and suffix of ``authors``. An author then needs two edges, and any other transaction one.
     """
     if len(authors) < 2:
         return lambda transaction: [author for author in authors if author != transaction]
@@ -114,7 +114,7 @@ def _unread(found: Dependencies, authors: Sequence[int]) -> Callable[[int], list
 
 
 def _report_cycle(versions: Versions, name: str, cycle: Sequence[int]) -> None:
-    """A cycle with a reason for each of its steps."""
+    """Report a cycle with an explanation of each edge."""
     lines = ["These have no order."]
     for place, (first, second) in enumerate(pairwise(cycle), 2):
         a, b = versions.history[first], versions.history[second]
@@ -129,7 +129,7 @@ def _report_cycle(versions: Versions, name: str, cycle: Sequence[int]) -> None:
 
 
 def _reasons(versions: Versions, first: int, second: int) -> Iterator[tuple[str, str]]:
-    """Why lists say that one transaction comes before another: kinds of dependency, each with a sentence."""
+    """Yield the kind and an explanation of each data dependency from ``first`` to ``second``."""
     before, after = _by_key(versions.history[first]), _by_key(versions.history[second])
     for key in before:
         if key not in after or key not in versions.order:
@@ -149,7 +149,7 @@ def _reasons(versions: Versions, first: int, second: int) -> Iterator[tuple[str,
 
 
 def _by_key(transaction: Transaction) -> dict[Scalar, tuple[tuple[Scalar, ...] | None, list[Scalar]]]:
-    """What a transaction read of each list first, and what it appended."""
+    """Map each key to the transaction's first read of it and the values it appended."""
     found: dict[Scalar, tuple[tuple[Scalar, ...] | None, list[Scalar]]] = {}
     for step in transaction.steps:
         read, wrote = found.get(step.key, (None, []))
@@ -162,7 +162,7 @@ def _by_key(transaction: Transaction) -> dict[Scalar, tuple[tuple[Scalar, ...] |
 
 
 def _report_lost_update(versions: Versions) -> None:
-    """Two that read the same version of a list and appended to it: one of them overwrote what it did not know."""
+    """Report the first two transactions that read the same version of a list and both appended to it."""
     for key, reads in versions.reads.items():
         writers = set(versions.authors[key]).union(versions.unread[key])
         by_version: dict[int, int] = {}

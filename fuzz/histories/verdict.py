@@ -1,4 +1,4 @@
-"""What a checker says about a history."""
+"""The result types of the history checkers."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from .operations import Record
 
 @dataclass(frozen=True)
 class Anomaly(Generic[Record]):
-    """Something that cannot have happened if promises were kept.
+    """A violation of a consistency guarantee.
 
     Attributes:
-        name: what the literature calls it.
-        explanation: lines for people.
-        evidence: the part of the history that shows it.
+        name: its name in the literature.
+        explanation: a human-readable description.
+        evidence: the records that demonstrate it.
     """
 
     name: str
@@ -25,10 +25,9 @@ class Anomaly(Generic[Record]):
 
 @dataclass(frozen=True)
 class Verdict(Generic[Record]):
-    """Whether a history can have happened.
+    """The result of checking a history.
 
-    It is ``invalid`` where it cannot: ``anomalies`` say why. It is ``undecided`` where the checker was not given enough
-    steps.
+    If it is ``invalid``, ``anomalies`` explains why. ``undecided`` means that the search budget ran out.
     """
 
     answer: Literal["valid", "invalid", "undecided"]

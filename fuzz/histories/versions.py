@@ -1,9 +1,9 @@
-"""What reads tell about append-only lists: who wrote which version, in which order; and what no order explains.
+"""Infers the version order of append-only lists from reads, and reports the anomalies that need no cycle search.
 
-The longest list that was read is the order of its versions, and every other read is a beginning of it.
+The longest read of a list defines its version order; every other read must be a prefix of it.
 
-An unknown transaction counts as committed if a committed one read what it wrote. Otherwise it need not have happened:
-nobody would have noticed.
+A transaction of unknown outcome counts as committed if a committed one read its writes. Otherwise it is treated as
+aborted, which no read contradicts.
 """
 
 from __future__ import annotations
@@ -24,17 +24,17 @@ NOBODY: Final = -1
 
 
 class Versions:
-    """The versions of all lists. Transactions are known by their places in the history.
+    """The version orders of all lists. Transactions are identified by their index in the history.
 
     Attributes:
         history: the transactions.
-        committed: by transaction whether it did.
-        order: by key all elements that were read and whose authors committed. A key that nobody read, or whose reads
-            contradict one another, is neither here nor below.
-        authors: by key who appended each element of ``order``.
-        unread: by key who committed and appended what nobody read.
-        reads: by key how many elements of others were read, and by whom.
-        anomalies: by name the first of each.
+        committed: whether each transaction committed.
+        order: for each key, the committed elements that were read. Keys without reads, or with contradictory reads,
+            are omitted here and below.
+        authors: for each key, the writer of each element of ``order``.
+        unread: for each key, the committed writers of elements that were never read.
+        reads: for each key, pairs of (length read, excluding the reader's own appends; reader).
+        anomalies: the first anomaly of each name.
     """
 
     def __init__(self, history: Sequence[Transaction]) -> None:
@@ -46,7 +46,7 @@ class Versions:
         self.reads: dict[Scalar, list[tuple[int, int]]] = {}
         self.anomalies: dict[str, Anomaly[Transaction]] = {}
         self._readers: dict[Scalar, int] = {}
-        """By key who read the longest list."""
+        """For each key, the transaction that read the longest list."""
         self._appended = _appended(history)
         self._find_longest()
         for number, transaction in enumerate(history):
@@ -56,7 +56,7 @@ class Versions:
             self._attribute(key)
 
     def report(self, name: str, explanation: str, *numbers: int) -> None:
-        """Keep an anomaly if it is the first of its name; the transactions that show it follow the explanation."""
+        """Record an anomaly with the transactions ``numbers`` as evidence, unless one of that name exists."""
         if name not in self.anomalies:
             shown = (f"  T{number}  {brief_line_of(self.history[number])}" for number in numbers)
             evidence = tuple(self.history[number] for number in numbers)
@@ -65,7 +65,7 @@ class Versions:
     def _find_longest(self) -> None:
         """Find the longest read of each key.
 
-        By it an unknown transaction may turn out to have committed. Then its own reads count too.
+        A read can prove that an unknown transaction committed, whose reads then count too, so this runs to a fixpoint.
         """
         fresh = [number for number, committed in enumerate(self.committed) if committed]
         unknown = any(transaction.outcome == "unknown" for transaction in self.history)
@@ -85,9 +85,9 @@ class Versions:
                         fresh.append(author)
 
     def _read(self, number: int, transaction: Transaction) -> None:
-        """Hold the reads of a transaction against one another, its own appends, and the longest read."""
+        """Check a transaction's reads against each other, its own appends, and the longest read."""
         found: dict[Scalar, Values | None] = {}
-        """By key what others had written; None once the transaction contradicts itself."""
+        """For each key, the elements written by other transactions; None after an internal anomaly."""
         own: dict[Scalar, Values] = {}
         for step in transaction.steps:
             key = step.key
@@ -110,7 +110,7 @@ class Versions:
                 self.reads.setdefault(key, []).append((len(others), number))
 
     def _contradict(self, key: Scalar, number: int, values: Values) -> None:
-        """Report a read that is not a beginning of the longest one, and forget the key."""
+        """Report a read that is not a prefix of the longest one, and exclude the key from further checks."""
         reader = self._readers[key]
         reads = [(self.history[reader], self.order[key]), (self.history[number], values)]
         for (first, before), (second, after) in (reads, reads[::-1]):
@@ -129,7 +129,7 @@ class Versions:
         self.reads.pop(key, None)
 
     def _attribute(self, key: Scalar) -> None:
-        """Find who wrote the versions of a key, and what was read that nobody should have seen."""
+        """Find the writer of each version of a key, and report reads of invalid or intermediate versions."""
         by, values, name = self._appended.get(key, {}), self.order[key], json_of(key)
         seen = set(values)
         if len(seen) < len(values):
@@ -142,7 +142,7 @@ class Versions:
             if author == NOBODY or not self.committed[author]:
                 self._report_author(key, place, author)
                 authors[place] = NOBODY
-        if NOBODY in authors:  # goes on as if what should not be there were not
+        if NOBODY in authors:  # continue without the invalid elements
             known = [0, *accumulate(author != NOBODY for author in authors)]
             self.reads[key] = [(known[length], reader) for length, reader in self.reads.get(key, ())]
             self.order[key] = values = tuple(v for v, author in zip(values, authors, strict=True) if author != NOBODY)
@@ -165,7 +165,7 @@ class Versions:
             self.report("G1a", f"{value} was read from {name}, but its author failed.", author, reader)
 
     def _in_own_order(self, key: Scalar, by: dict[Scalar, int], places: dict[Scalar, int]) -> bool:
-        """Whether the appends of each transaction were read in the order in which it made them, and the first ones."""
+        """Check that the observed appends of each transaction are a prefix of its appends, in order."""
         if len(set(by.values())) == len(by):
             return True
         own: dict[int, list[Scalar]] = {}
@@ -188,7 +188,7 @@ class Versions:
 
 
 def _appended(history: Sequence[Transaction]) -> dict[Scalar, dict[Scalar, int]]:
-    """By key and value who appended it."""
+    """Map each key and value to the transaction that appended it."""
     appended: dict[Scalar, dict[Scalar, int]] = {}
     for number, transaction in enumerate(history):
         for step in transaction.steps:

@@ -1,1 +1,6 @@
-"""What must hold for every query."""
+"""Test oracles, which decide whether the result of a generated query is correct.
+
+Start with ``agreement``, which compares the engine with the interpreter in ``reference/``. ``engine`` runs a query on
+both, and ``outcomes`` normalises their results. ``metamorphic`` reruns a query in ways that must not change its result.
+``round_trip`` checks printing and encoding.
+"""

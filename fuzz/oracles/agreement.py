@@ -1,10 +1,10 @@
-"""Engine and reference interpreter must agree: the oracle of all generated queries.
+"""Differential testing of the engine against the reference interpreter.
 
-Where they differ, the difference may be legal: which rows an unordered LIMIT keeps, the order inside collect, which of
-1 and 1.0 stands for a group. The reference is then run again with everything that is open shuffled. If the engine's
-answer turns up, or the reference's own answers differ among themselves and the engine's is like one of them, they
-agree. An engine may also compute what nothing reads, and fail there: so may the reference when asked to be eager. If
-the reference always answers the same, the engine is wrong (or the reference is).
+Some differences are legal: the rows that an unordered LIMIT keeps, the order inside ``collect``, or whether 1 or 1.0
+represents a group. On a mismatch, the reference is therefore rerun with all unspecified orders shuffled. The engine's
+result is accepted if a rerun reproduces it, or if the reruns vary and one matches it up to order. The engine may also
+fail on a value that is never used; the reference's eager mode reproduces that. If the reference always gives the same,
+different result, one of the two has a bug.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ from .reference.run import Exhausted
 
 SHUFFLES: Final = 24
 SHUFFLES_OF_SIMILAR: Final = 400
-"""Tried where answers differ in an order alone: one that only a twentieth of all shuffles shows is not missed."""
+"""Number of reruns when results differ only in order: enough to hit an order that one shuffle in 20 produces."""
 
 _DELETED: Final = {"DeleteConnectedNode at runtime", "EntityNotFound at runtime"}
-"""A statement that deletes a connected node fails at its end, or before where a pattern happens upon that node."""
+"""Equivalent errors: deleting a connected node fails at the end of the statement, or earlier if a pattern reads it."""
 
 
 class Verdict(Enum):
-    """How a comparison ended."""
+    """The result of comparing the engine with the reference."""
 
     AGREED = "agreed"
     SOME_ORDER = "agreed in some order"
@@ -39,7 +39,7 @@ class Verdict(Enum):
 
 @dataclass
 class Finding:
-    """A disagreement: which oracle found it, and both answers."""
+    """A mismatch, with the oracle that found it and both results."""
 
     oracle: str
     what: str
@@ -47,12 +47,12 @@ class Finding:
     found: str
 
     def text(self) -> str:
-        """For people."""
+        """Format the finding for a report."""
         return f"{self.what}\nexpected: {self.expected}\nfound: {self.found}"
 
 
 class Comparison:
-    """One query on one graph: the reference's answer, and the judgement of any number of others."""
+    """Caches the reference's results for one query on one graph, and checks engine results against them."""
 
     def __init__(self, bench: Bench, prepared: Prepared) -> None:
         self._bench = bench
@@ -62,7 +62,7 @@ class Comparison:
         self.expected = bench.reference(prepared)
 
     def judge(self, found: Outcome) -> Verdict:
-        """Whether ``found`` is a right answer."""
+        """Decide whether ``found`` is a legal result of the query."""
         if same(self.expected, found) or {self.expected.error, found.error} == _DELETED:
             return Verdict.AGREED
         if found.error is not None and same(self._eager(), found):

@@ -1,4 +1,4 @@
-"""Both sides of a comparison: the database and the reference interpreter, over the same generated graph."""
+"""Runs queries on the database and on the reference interpreter over the same generated graph."""
 
 from __future__ import annotations
 
@@ -40,26 +40,26 @@ CHANGES: Final = (
     "CREATE INDEX fuzz_later FOR (n:A) ON (n.x)",
     "MATCH (n:B) WITH n LIMIT 2 CREATE (n)-[:R]->(n)",
 )
-"""What happens after the moment that the oracle of the past looks back at."""
+"""Statements that the ``past`` oracle runs after the transaction that it then queries with AS OF."""
 
 NOW_NS: Final = 1_715_936_400_000_000_000
-"""Every clock of a campaign stands still at 17 May 2024, 9:00 UTC."""
+"""The fixed time of all clocks in a campaign: 17 May 2024, 09:00 UTC."""
 
 TIMEOUT_MS: Final = 10_000
 STEPS_MAX: Final = 150_000
-"""What the reference interpreter may try on one query: a fraction of a second."""
+"""Maximum nodes and relationships that the reference interpreter visits per query; a fraction of a second."""
 
 
 @dataclass(frozen=True)
 class Prepared:
-    """A query parsed once for all oracles; None where it does not parse."""
+    """A query parsed once for all oracles. ``statement`` is None if it has a syntax error."""
 
     query: Query
     statement: a.Statement | None
 
     @staticmethod
     def of(query: Query) -> Prepared:
-        """Parse it."""
+        """Parse a query, tolerating syntax errors."""
         try:
             return Prepared(query, parse(query.text))
         except MemoraDBError:
@@ -67,10 +67,13 @@ class Prepared:
 
 
 class Bench:
-    """One graph in the engine and in the reference interpreter, with the same ids. ``fired``: rules seen to fire."""
+    """One graph loaded into both the engine and the reference interpreter, with identical ids.
+
+    ``fired`` collects the rewrite rules that were applied.
+    """
 
     def __init__(self, graph: str, path: str | None = None) -> None:
-        """``graph``: the statement that makes it; not run again where ``path`` holds it already."""
+        """Open a database and run the CREATE statement ``graph``, unless ``path`` already contains nodes."""
         self.graph = graph
         self.fired: set[str] = set()
         self._changed: tuple[Bench, int] | None = None
@@ -95,17 +98,17 @@ class Bench:
         if self._changed is not None:
             self._changed[0].close()
 
-    # --- the past
+    # --- time travel
 
     def changed(self) -> tuple[Bench, int]:
-        """Another bench with the same graph, on which more was written since, and the transaction to look back at."""
+        """Return a copy of this bench with ``CHANGES`` applied, and the last transaction before them."""
         if self._changed is None:
             other = Bench(self.graph)
             self._changed = other, other.write_on()
         return self._changed
 
     def write_on(self) -> int:
-        """Change the graph, its schema too; the number of the last transaction before that, 0 where there is none."""
+        """Apply ``CHANGES``, and return the number of the preceding transaction, or 0 if there is none."""
         storage = self.database.storage
         before = storage.history.commit_at(storage.position)
         for statement in CHANGES:
@@ -118,7 +121,7 @@ class Bench:
     # --- the engine
 
     def engine(self, query: Query, options: Options | None = None) -> Outcome:
-        """What the database answers. What it writes is looked at and rolled back."""
+        """Run a query on the database. After a write, record the resulting graph and roll back."""
         options = options or Options()
         options.timeout_ms = TIMEOUT_MS
         if not query.writes:
@@ -154,7 +157,7 @@ class Bench:
         return [tuple(map(self.known.form, row)) for row in rows]
 
     def fired_rules(self, query: Query) -> tuple[str, ...]:
-        """The rewrite rules that the query's plan went through, noted in ``fired``; none where it does not compile."""
+        """Return the rewrite rules applied to a query (none if it fails to compile), and add them to ``fired``."""
         try:
             rules = self.database.query_engine.prepare(query.text, self.database.snapshot()).plan.rules
         except MemoraDBError:
@@ -165,10 +168,10 @@ class Bench:
     # --- the reference
 
     def reference(self, prepared: Prepared, shuffle: random.Random | None = None, eager: bool = False) -> Outcome:
-        """What the reference interpreter answers; its graph stays as it was.
+        """Run a query on the reference interpreter. Writes go to a copy of the graph.
 
         Raises:
-            Exhausted: there was too much to try.
+            Exhausted: the query exceeded ``STEPS_MAX``.
         """
         query = prepared.query
         graph = self._plain.copy() if query.writes else self._plain
@@ -181,7 +184,7 @@ class Bench:
             )
         except MemoraDBError as error:
             return Outcome(_error(error))
-        # New elements sort by ids, which depend on the order of rows: after a write only the bag of rows is sure.
+        # New elements sort by id, which depends on row order, so after a write rows are compared as a multiset.
         keys = None if query.writes else answer.keys
         outcome = Outcome(None, answer.columns, self._forms(answer.rows), keys, None, answer.rows)
         if query.writes:
@@ -193,7 +196,7 @@ _WHOLE = ("MATCH (n) RETURN n", "MATCH ()-[r]->() RETURN r")
 
 
 def whole(graph: PlainGraph) -> tuple[list[Node], list[Relationship]]:
-    """All elements of a plain graph as they are handed out."""
+    """Return all nodes and relationships of a graph as result values."""
     from memoradb.core.values import NodeRef, RelationshipRef
 
     nodes = [graph.value(NodeRef(n)) for n in graph.nodes]

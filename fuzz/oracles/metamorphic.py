@@ -1,12 +1,12 @@
-"""Metamorphic oracles: the same answer must come whichever way it is asked.
+"""Metamorphic oracles, which rerun a query under variations that must not change its result.
 
-* batch bounds 1, 2, 3 (16K is the usual);
-* each rewrite rule off, and all of them;
-* vectorised kernels on every batch, and on none;
-* indexes made, and dropped again;
-* the database closed and opened again;
-* asked as of a transaction after which the graph went on changing, by option and in the text;
-* ternary-logic partitioning (Rigger and Su 2020): rows where p is true, false and null together are all rows.
+* Batch sizes of 1, 2 and 3 rows instead of 16K.
+* Each rewrite rule disabled, and all of them.
+* Vectorised kernels forced on, and off.
+* Indexes created, and dropped again.
+* The database closed and reopened.
+* AS OF a transaction that later writes followed, given as an option and in the text.
+* Ternary logic partitioning (Rigger and Su 2020): the rows where p is true, false and null add up to all rows.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from .engine import Bench, Prepared
 from .outcomes import Outcome
 
 PLAIN: Final = tuple(name for name in switches() if not name.startswith(KERNEL))
-"""What is off in the plainest plan."""
+"""The switches to disable for an unoptimised plan."""
 
 Variants = Iterator[tuple[str, Outcome]]
 
@@ -57,13 +57,13 @@ INDEXES: Final = (
 
 
 def batch_bounds(bench: Bench, query: Query) -> Variants:
-    """The answer does not depend on the size of a batch."""
+    """Run the query with very small batch sizes."""
     for rows in BATCH_ROWS:
         yield f"with batches of {rows}", bench.engine(query, Options(batch_rows=rows))
 
 
 def rules_off(bench: Bench, query: Query) -> Variants:
-    """The answer does not depend on any rule or physical alternative: those that fired are off one by one, then all."""
+    """Run the query with each rule that fired disabled in turn, then without any rule or physical alternative."""
     fired = dict.fromkeys(bench.fired_rules(query))
     for rule in fired:
         yield f"without {rule}", bench.engine(query, Options(disabled_rules=(rule,)))
@@ -72,13 +72,13 @@ def rules_off(bench: Bench, query: Query) -> Variants:
 
 
 def kernels(bench: Bench, query: Query) -> Variants:
-    """The answer does not depend on whether kernels or scalar semantics compute it."""
+    """Run the query with vectorised kernels forced on, then off."""
     yield "with kernels everywhere", bench.engine(query, Options(kernels="always"))
     yield "without kernels", bench.engine(query, Options(kernels="never"))
 
 
 def indexes(bench: Bench, query: Query) -> Variants:
-    """The answer does not depend on indexes."""
+    """Run the query after creating indexes, and again after dropping them."""
     for statement in INDEXES:
         bench.database.execute(statement)
     try:
@@ -92,7 +92,7 @@ def indexes(bench: Bench, query: Query) -> Variants:
 
 
 def reopened(bench: Bench, query: Query) -> Variants:
-    """The answer does not depend on closing and opening the database, nor does its state."""
+    """Run the query on a closed and reopened database, whose state hash must be unchanged."""
     path = tempfile.mkdtemp(prefix="memoradb-fuzz-")
     try:
         first = Bench(bench.graph, path)
@@ -111,7 +111,7 @@ def reopened(bench: Bench, query: Query) -> Variants:
 
 
 def past(bench: Bench, query: Query) -> Variants:
-    """The answer does not depend on what was written after the moment that it is asked for."""
+    """Run the query AS OF the original state, on a copy that has since been modified."""
     other, transaction = bench.changed()
     yield from _looking_back(other, query, transaction)
 
@@ -134,7 +134,7 @@ VARIANTS: Final[dict[str, Callable[[Bench, Query], Variants]]] = {
 
 
 def partitioning(bench: Bench, prepared: Prepared) -> Finding | None:
-    """Rows with p, NOT p and p IS NULL are the rows without p: of MATCH, WHERE and RETURN without aggregates."""
+    """Check that the filters p, NOT p and p IS NULL partition the rows of a plain MATCH ... WHERE p RETURN query."""
     body = None if prepared.statement is None else prepared.statement.body
     if not isinstance(body, a.SingleQuery) or len(body.clauses) != 2:
         return None

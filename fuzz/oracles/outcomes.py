@@ -1,7 +1,7 @@
-"""What a statement did, in a form that two executions can be compared by.
+"""Normalises the result of a statement so that two executions can be compared.
 
-Rows are a bag, in runs of equal sort keys where ORDER BY decides; an element that was there before is known by its id,
-a new one by what it holds. Floats are rounded to eleven digits, since the order of a sum is open (DESIGN 4.3).
+Rows are compared as a multiset, or under ORDER BY as a sequence of multisets with equal sort keys. Existing elements
+are identified by id and new ones by content. Floats are rounded to 11 digits because summation order is unspecified.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from memoradb.core.values import Node, Path, Relationship, Value
 
 @dataclass
 class Outcome:
-    """One execution. ``error``: the class and phase of the error, else None. ``graph``: after a write, its form."""
+    """The result of one execution. ``error`` is an error's class and phase; ``graph`` is a fingerprint after writes."""
 
     error: str | None = None
     columns: tuple[str, ...] = ()
@@ -28,7 +28,7 @@ class Outcome:
     shown: list[tuple[Value, ...]] = field(default_factory=list)
 
     def text(self, most: int = 12) -> str:
-        """For people: the error, or the rows."""
+        """Format the error, or the first ``most`` rows."""
         if self.error is not None:
             return self.error
         lines = [", ".join(map(_show, row)) for row in self.shown[:most]]
@@ -55,13 +55,13 @@ def _show(value: Value) -> str:
 
 @dataclass(frozen=True)
 class Known:
-    """The ids of the elements that were there before the statement."""
+    """The ids of the elements that existed before the statement."""
 
     nodes: frozenset[int]
     relationships: frozenset[int]
 
     def form(self, value: Value, loose: bool = False) -> Any:
-        """A hashable form, equal for equal values of equal types. ``loose``: lists as bags, 1 the same as 1.0."""
+        """Return a hashable, type-aware key for a value. With ``loose``, list order is ignored and 1 equals 1.0."""
         match value:
             case None | bool() | str():
                 return (type(value).__name__, value)
@@ -90,10 +90,10 @@ class Known:
                 return (type(value).__name__, str(value))
 
     def graph(self, nodes: Sequence[Node], relationships: Sequence[Relationship]) -> Any:
-        """A form of a whole graph, equal for graphs that differ in the ids of new elements alone.
+        """Return a fingerprint of a graph that does not depend on the ids of new elements.
 
-        Nodes are told apart by what they hold and, twice over, by what they are joined to: enough for graphs that small
-        queries make, though not for every pair of graphs.
+        It uses two rounds of colour refinement. That suffices for the graphs that small queries create, but it is not a
+        full isomorphism test.
         """
         marks = {n.id: hash(self.form(n)) for n in nodes}
         joined: dict[int, list[tuple[Relationship, bool]]] = {n.id: [] for n in nodes}
@@ -111,7 +111,7 @@ class Known:
 
 
 def same(expected: Outcome, found: Outcome) -> bool:
-    """Whether two outcomes agree; ``keys`` of either say which rows must come in which order."""
+    """Return whether two outcomes are equal, enforcing the row order given by the sort keys of either."""
     if expected.error != found.error or expected.columns != found.columns or expected.graph != found.graph:
         return False
     keys = expected.keys if expected.keys is not None else found.keys
@@ -133,9 +133,9 @@ def _runs_agree(expected: list[Any], found: list[Any], keys: list[Any] | None) -
 
 
 def _decided(keys: Sequence[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
-    """As much of each sort key as decides: up to the first part whose rows differ in the last digits of a float alone.
+    """Truncate each sort key after the first component in which rows differ only by float rounding.
 
-    Which of them comes first is open, and with it what the later parts decide.
+    The order of such rows is unspecified, so later components cannot constrain it.
     """
     rounded = [tuple(map(_rounded, key)) for key in keys]
     exact: dict[tuple[Any, ...], set[Any]] = {}
@@ -153,7 +153,7 @@ def _rounded(part: Any) -> Any:
 
 
 def similar(known: Known, expected: Outcome, found: Outcome) -> bool:
-    """Whether two outcomes agree but for the order of rows and in lists, and 1 against 1.0."""
+    """Return whether two outcomes are equal when ignoring row order, list order, and 1 versus 1.0."""
     if expected.error != found.error or expected.columns != found.columns or expected.graph != found.graph:
         return False
     return _loose(known, expected.shown) == _loose(known, found.shown)

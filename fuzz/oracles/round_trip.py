@@ -1,4 +1,4 @@
-"""Round trips: what is written and read again is the same."""
+"""Round-trip oracles for the statement printer and the value encoding."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from .engine import Prepared
 
 
 def printed(prepared: Prepared) -> Finding | None:
-    """A statement printed and parsed is the same tree."""
+    """Check that printing and reparsing a statement gives the same syntax tree."""
     if prepared.statement is None:
         return None
     text = print_statement(prepared.statement)
@@ -27,7 +27,7 @@ def printed(prepared: Prepared) -> Finding | None:
 
 
 def encoded(value: Any) -> Finding | None:
-    """A value encoded and decoded is the same; so is one written as a literal and read by the parser's own rules."""
+    """Check that encoding and decoding a value preserves both its bytes and its literal form."""
     stored = encode(value)
     again = decode(stored)
     if encode(again) == stored and text_of(again) == text_of(value):

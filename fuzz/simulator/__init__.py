@@ -1,4 +1,7 @@
-"""A whole cluster in one process: the real core and storage, and time, network, disks and chance that a seed decides.
+"""Deterministic simulation of a Raft cluster: the real consensus and storage code on simulated machines.
 
-``cluster`` is the place to start reading.
+A seed determines all timing, network behaviour and disk faults. Start with ``cluster``, which runs one ``scenario`` of
+``faults`` and checks the ``invariants``. ``schedule``, ``network`` and ``node`` simulate time, links and machines. A
+node keeps its state in a ``host``: ``memory_host`` or ``storage_host``. ``clients`` and ``operator`` issue requests and
+membership changes. ``campaign`` runs many seeds and shrinks failures, which ``recorder`` renders.
 """

@@ -1,4 +1,4 @@
-"""Many seeds, one after another; what fails is made small, told and drawn."""
+"""Runs the simulator over many seeds, and shrinks and reports the failures."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ from .scenario import Scenario
 from .schedule import SECOND
 
 SHRINKING: Final = 4_000_000
-"""Events of the runs that may be spent on making a failure smaller: two minutes or so."""
+"""Budget for shrinking one failure, in simulated events; about two minutes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A run that broke a promise, with as few faults as were needed for it."""
+    """A failing scenario, with the reduced set of faults that reproduces it."""
 
     scenario: Scenario
     kept: tuple[int, ...] | None
-    """Which of the seed's faults are left; None: all."""
+    """The indexes of the faults that remain after shrinking, or None for all."""
     error: str
 
     @property
     def command(self) -> str:
-        """What runs it again."""
+        """The command line that reproduces the failure."""
         kept = "" if self.kept is None else f" --keep {','.join(map(str, self.kept)) or 'none'}"
         return (
             f"memoradb fuzz cluster --seed {self.scenario.seed} --seeds 1{' --storage' * self.scenario.storage}{kept}"
@@ -40,28 +40,28 @@ class Failure:
 
 @dataclass(slots=True)
 class Tally:
-    """What a campaign has done so far."""
+    """The running totals of a campaign."""
 
     seeds: int = 0
     events: int = 0
     simulated: int = 0
-    """Microseconds."""
+    """Total virtual time in microseconds."""
     cpu: float = 0.0
     storage: int = 0
-    """How many ran with the real storage engine."""
+    """Number of seeds that ran with the real storage engine."""
     faults: Counter[str] = field(default_factory=Counter)
     marks: Counter[str] = field(default_factory=Counter)
-    """How often each event of a member occurred: rare paths must be among them."""
+    """Occurrences of each Raft event, which show whether rare code paths were reached."""
     requests: int = 0
     failures: list[Failure] = field(default_factory=list)
 
     @property
     def missing(self) -> list[str]:
-        """Events of members that have not occurred yet."""
+        """The Raft events that have not occurred yet."""
         return [event.name.lower().replace("_", " ") for event in Event if not self.marks[event.name]]
 
     def text(self) -> str:
-        """For people."""
+        """Format the totals for the terminal."""
         hours = self.simulated / SECOND / 3600
         rate = self.events / self.cpu if self.cpu else 0
         faults = ", ".join(f"{count:,} {kind}" for kind, count in self.faults.most_common())
@@ -73,9 +73,9 @@ class Tally:
 
 
 def run(case: Scenario, recorder: Recorder | None = None) -> tuple[Cluster, str | None]:
-    """One run, and what was wrong with it.
+    """Run a scenario, and return the cluster and the error message, if any.
 
-    Any error counts: a member that raises is as broken as one that lies.
+    Any exception counts as a failure, not only a violated invariant.
     """
     cluster = Cluster(case, recorder)
     try:
@@ -86,7 +86,7 @@ def run(case: Scenario, recorder: Recorder | None = None) -> tuple[Cluster, str 
 
 
 def campaign(cases: Iterable[Scenario], ends: Callable[[], bool] = lambda: False) -> Iterator[Tally]:
-    """Run one after another until ``ends`` says so; the tally after each of them."""
+    """Run scenarios until ``ends`` returns True, yielding the tally after each."""
     tally = Tally()
     for case in cases:
         if ends():
@@ -107,7 +107,7 @@ def campaign(cases: Iterable[Scenario], ends: Callable[[], bool] = lambda: False
 
 
 def shrink(case: Scenario, error: str) -> Failure:
-    """Leave out faults, many at once and then fewer, for as long as something is still wrong (Zeller 1999)."""
+    """Minimise the faults of a failing scenario by delta debugging (Zeller 1999)."""
     kept = tuple(range(len(case.faults)))
     size = max(1, len(kept) // 2)
     left = SHRINKING
@@ -128,7 +128,7 @@ def shrink(case: Scenario, error: str) -> Failure:
 
 
 def tell(failure: Failure, directory: Path) -> list[Path]:
-    """Run a failure again and write down what happened: as text, and as a picture of its end."""
+    """Replay a failure, and write its event log and an SVG diagram of its last moments to ``directory``."""
     recorder = Recorder()
     case = failure.scenario if failure.kept is None else failure.scenario.keeping(failure.kept)
     cluster, error = run(case, recorder)

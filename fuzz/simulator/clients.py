@@ -1,4 +1,4 @@
-"""Clients of a simulated cluster: they write, read, lose answers, ask again elsewhere, and note what they saw."""
+"""Simulated clients, which read and write, retry on other nodes, and record their history."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ if TYPE_CHECKING:
     from .cluster import Cluster
 
 PATIENCE_US: Final = 400 * MILLISECOND
-"""How long a client waits for an answer before it asks again."""
+"""Timeout of a request, in microseconds."""
 KEYS: Final = 5
 REPEATED: Final = 0.1
-"""Part of the writes that arrive again after their answers."""
+"""Probability that a client's last write is delivered again after it was acknowledged."""
 
 
 class Client:
-    """One after another: a request, its answer, a moment's rest."""
+    """A sequential client that pauses briefly between requests."""
 
     def __init__(self, id: int, seed: int, cluster: Cluster, pause_us: int) -> None:
         self.id = id
@@ -32,20 +32,20 @@ class Client:
         self._cluster = cluster
         self._pause_us = pause_us
         self._number = 0
-        """Of the newest write."""
+        """The sequence number of the latest write."""
         self._count = 0
         self._attempt = 0
         self._node = 0
         self._current: Operation | None = None
         self._written: Command | None = None
-        """Its newest write: answered before the next request begins, or forgotten."""
+        """The latest write, kept for duplicate delivery. None after the session expired."""
         self.answered = 0
-        """When it asked for what it was answered last."""
+        """The invocation time of the last request that got a reply."""
         cluster.schedule.after(self._delay(), self._begin)
 
     @property
     def is_waiting(self) -> bool:
-        """Whether it has asked for something."""
+        """Whether a request is outstanding."""
         return self._current is not None
 
     def _delay(self) -> int:
@@ -58,7 +58,7 @@ class Client:
         leader = self._cluster.leader
         if self._written and leader and chance(self._seed, self.id, self._count, -3) < REPEATED:
             with suppress(ConsensusError):
-                leader.write(self._written, lambda _: None)  # the network brings it once more
+                leader.write(self._written, lambda _: None)  # simulate a late duplicate
         key = int(chance(self._seed, self.id, self._count, -1) * KEYS)
         now = self._cluster.schedule.now
         if chance(self._seed, self.id, self._count, -2) < 0.5:
@@ -70,7 +70,7 @@ class Client:
         self._try(None)
 
     def _try(self, _: None) -> None:
-        """Ask some node; by and by the leader is found."""
+        """Send the current request to the presumed leader, or to a random node."""
         wanted = self._current
         assert wanted is not None
         self._attempt += 1
@@ -101,7 +101,7 @@ class Client:
             self._node = error.leader
             self._cluster.schedule.after(20 * MILLISECOND, self._again, attempt)
         except OutcomeUnknown:
-            # It was forgotten: what became of the request is not known, and another session begins.
+            # The session expired, so the outcome is unknown. Continue in a new session.
             self._note("unknown")
             self.id, self._number, self._written = self.id + 1_000, 0, None
         except ConsensusError:
@@ -112,11 +112,11 @@ class Client:
             self._try(None)
 
     def _give_up(self, attempt: int) -> None:
-        """No answer: nobody knows what became of it. Ask another."""
+        """Handle a timeout by abandoning a read, or by retrying a write on a random node."""
         if attempt == self._attempt and self._current is not None:
             self._node = 0
             if self._current.kind == "read":
-                self._note("unknown")  # a read can be forgotten
+                self._note("unknown")  # a read has no effect, so it needs no retry
             else:
                 self._try(None)
 
@@ -130,7 +130,7 @@ class Client:
             self._note("ok", position=answer)
 
     def _note(self, outcome: Outcome, **more: Any) -> None:
-        """The request is over; after a moment comes the next."""
+        """Record the current request in the history and schedule the next one."""
         assert self._current is not None
         now = self._cluster.schedule.now
         self._cluster.history.append(msgspec.structs.replace(self._current, returned=now, outcome=outcome, **more))

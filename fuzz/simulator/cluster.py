@@ -1,8 +1,8 @@
-"""A cluster of simulated machines, its clients, its operator, and what goes wrong. The place to start reading.
+"""Runs one scenario on a simulated cluster, in three phases.
 
-safety      faults come and go while clients write and read; every event is held against the invariants
-liveness    a majority is healed, the rest stays as it is: everything that clients wait for must happen soon
-agreement   all are healed: soon everybody has the same state, and what clients saw can be explained
+safety      Faults are injected while clients read and write. The invariants are checked after every event.
+liveness    Only a majority is healed. Every client must then make progress within a deadline.
+agreement   All nodes are healed. Their states must converge, and the client history must be linearizable.
 """
 
 from __future__ import annotations
@@ -36,21 +36,21 @@ from .schedule import MILLISECOND, SECOND, Schedule
 from .storage_host import StorageHost
 
 REST: Final = 100 * MILLISECOND
-"""How often nodes do what is due now and then."""
+"""Interval of periodic maintenance on the nodes, in microseconds."""
 STRANGERS: Final = 1 << 20
-"""Clients from this number on write once."""
+"""The first client id used by ``write_once``."""
 PATIENCE: Final = 30 * SECOND
-"""How long a healed majority may take for whatever clients wait for."""
+"""Deadline for progress after healing, in microseconds."""
 
 
 class Cluster:
-    """Some nodes that are one group."""
+    """One simulated Raft group with its network, clients and operator."""
 
     def __init__(self, scenario: Scenario, recorder: Recorder | None = None) -> None:
         self.scenario = scenario
         self.schedule = Schedule()
         self.marks: Counter[str] = Counter()
-        """How often each event of a member occurred."""
+        """Occurrences of each Raft event."""
         self._recorder = recorder
         if recorder is not None:
             recorder.now = lambda: self.schedule.now
@@ -58,18 +58,18 @@ class Cluster:
         self.network = Network(scenario.seed, self.schedule, scenario.weather, witness)
         self.watch = Invariants(self.network.nodes)
         self.history: list[Operation] = []
-        """What clients saw."""
+        """The operations that clients observed."""
         self.undecided = 0
-        """Whether their history was too much to judge."""
+        """Nonzero if the linearizability check ran out of budget."""
         self.requests = 0
         self.is_ending = False
         self.nodes = self.network.nodes
         self.faults: dict[str, int] = {}
-        """How many of each kind have happened."""
+        """The number of injected faults of each kind."""
         self._gone: set[int] = set()
-        """Numbers of nodes whose disks are lost."""
+        """The ids of nodes that lost their disks."""
         self._forgetful: set[int] = set()
-        """Those whose disks were damaged, and who may not have everything again."""
+        """The ids of nodes that may not have recovered from disk damage yet."""
         begins = Configuration(tuple(range(1, scenario.size + 1)))
         for id in begins.voters:
             self._add(id, begins)
@@ -99,7 +99,7 @@ class Cluster:
     def _mark(self, event: Event, *_: object) -> None:
         self.marks[event.name] += 1
         if event is Event.LEADS:
-            # Who leads now, and who led before, may both believe that they do: somebody looks at both.
+            # The old leader may not have stepped down yet. Read from both to catch stale reads.
             for moment in (REST // 50, REST // 5, REST):
                 self.schedule.after(moment, self._look_around)
 
@@ -114,7 +114,7 @@ class Cluster:
         self.history.append(msgspec.structs.replace(asked, result=tuple(found), returned=self.schedule.now))
 
     def write_once(self, node: Node, count: int) -> None:
-        """So many clients that nobody saw before ask a node for a write each, all at once, and never again."""
+        """Send ``count`` concurrent writes to a node, each from a new client that never retries."""
         now, history = self.schedule.now, self.history
         for _ in range(count):
             self.requests += 1
@@ -137,17 +137,17 @@ class Cluster:
 
     @property
     def events(self) -> int:
-        """Messages delivered, timers that fired, completions of the disk and requests of clients."""
+        """The total number of delivered messages, fired timers, disk completions and client requests."""
         return self.requests + sum(node.events for node in self.nodes.values())
 
     @property
     def reachable(self) -> list[Node]:
-        """Those that run."""
+        """The nodes that are up."""
         return [node for node in self.nodes.values() if node.is_up]
 
     @property
     def leader(self) -> Node | None:
-        """The node that leads in the latest term, if it runs."""
+        """The running, unpaused leader with the highest term, if any."""
         found = [node for node in self.reachable if node.member.core.role is Role.LEADER and not node.is_paused]
         return max(found, key=lambda node: node.member.core.term, default=None)
 
@@ -167,34 +167,34 @@ class Cluster:
             self.schedule.after(fault.length, lambda _: end())
 
     def stop(self, id: int, luck: float) -> None:
-        """A machine loses power, if it has any."""
+        """Crash a node if it is up. See ``Host.crash`` for ``luck``."""
         if self.nodes[id].is_up:
             self._note(id, "STOPS")
             self.nodes[id].stop(luck)
 
     def fall(self, id: int, length: int) -> None:
-        """It stops, and comes back after a moment."""
+        """Crash a node and restart it after ``length`` microseconds."""
         if self.nodes[id].is_up:
             self.stop(id, self.nodes[id].chance(100) / 100)
             self.schedule.after(length, lambda _: self.start(id))
 
     def start(self, id: int) -> None:
-        """It has power again."""
+        """Restart a stopped node, unless its disk is lost."""
         node = self.nodes[id]
         if not node.is_up and id not in self._gone:
             self._note(id, "STARTS")
             node.start()
 
     def can_lose(self, id: int) -> bool:
-        """The atlas: whether enough is left when this node's disk forgets something.
+        """Return whether the group survives a loss of data on this node's disk.
 
-        Of each half of the configuration a majority must have all that it should; then any majority of them that elects
-        a leader has a member with each entry that was committed. And all must know what it means that one forgot.
+        In every voter set that may be in effect, a majority must stay intact, so that any election quorum includes a
+        holder of each committed entry. All nodes must also use the message format that can report data loss.
         """
         newest = max((node for node in self.nodes.values() if node.life), key=lambda node: node.member.core.log.applied)
         members = (newest, *(self.nodes[member] for member in newest.member.core.configuration.members))
         if any(node.member.core.log.newest_snapshot() is None for node in members):
-            return False  # nobody can tell
+            return False  # the possible configurations cannot be determined
         known = {configuration for node in members for configuration in _believable(node)}
         halves = {half for configuration in known for half in (configuration.voters, configuration.outgoing)}
         halves.add(self.operator.next.voters)
@@ -202,33 +202,33 @@ class Cluster:
         return id not in self._gone and is_known and all(self.has_whole_majority(voters, but=id) for voters in halves)
 
     def has_whole_majority(self, voters: tuple[int, ...], but: int = 0) -> bool:
-        """Whether most of them, without ``but``, have all that they had promised."""
+        """Return whether the intact voters other than ``but`` form a majority."""
         return not voters or len([v for v in voters if v != but and self._is_whole(v)]) > len(voters) // 2
 
     def _is_whole(self, id: int) -> bool:
-        """Whether a node has all that it had promised."""
+        """Return whether a node still has everything that it acknowledged."""
         node = self.nodes[id]
         if id in self._forgetful and node.is_up and not node.host.doubts:
-            self._forgetful.discard(id)  # and it will know that after a restart
+            self._forgetful.discard(id)  # its recovery is recorded on disk
         return id not in self._gone and id not in self._forgetful
 
     def damage(self, id: int, luck: float) -> None:
-        """A machine stops, and its disk forgets something."""
+        """Shut a node down cleanly and corrupt its disk."""
         self.stop(id, 1.0)
         if self.nodes[id].host.damage(luck):
             self._forgetful.add(id)
 
     def want(self, voters: tuple[int, ...], level: float) -> None:
-        """An operator wants these voters, of those that there are."""
+        """Start a membership change to these voters, skipping nodes whose disks are lost."""
         self.operator.want(tuple(id for id in voters if id not in self._gone), level)
 
     def lose(self, id: int) -> None:
-        """A machine stops, and its disk is gone."""
+        """Stop a node permanently, as if its disk were destroyed."""
         self.stop(id, 0.0)
         self._gone.add(id)
 
     def replace(self, id: int) -> None:
-        """A new member takes the place of one whose disk is lost."""
+        """Add a new node, and make it a voter in place of one whose disk is lost."""
         new = max(self.nodes) + 1
         self._add(new, None)
         self.operator.want((*(v for v in self.operator.wanted if v != id), new))
@@ -236,19 +236,19 @@ class Cluster:
     # --- the run
 
     def run(self) -> None:
-        """All three phases.
+        """Run the safety, liveness and agreement phases.
 
         Raises:
-            Violation: something is not as it must be.
+            Violation: a check failed.
         """
         self.schedule.run(self.scenario.length)
         self._check_liveness()
         self._check_agreement()
 
     def _majority(self, chosen: list[int]) -> list[int]:
-        """Nodes that can go on alone: these, and as few more as can elect a leader, for which they must be whole.
+        """Extend ``chosen`` by just enough intact nodes to elect a leader.
 
-        Each of them may know of another configuration, and must win a majority of the one that it knows.
+        Nodes may have different configurations, and each needs a majority in its own.
         """
         chosen = list(chosen)
         known = [self.nodes[id].member.core.configuration for id in chosen]
@@ -264,14 +264,14 @@ class Cluster:
         return chosen
 
     def _heal(self, ids: list[int]) -> None:
-        """These nodes run, and hear each other."""
+        """Start these nodes, clear their faults, and repair the links between them."""
         self.network.heal(ids)
         for id in ids:
             self.start(id)
             self.nodes[id].heal()
 
     def _check_liveness(self) -> None:
-        """Some majority is healed: soon each client has had an answer to something that it asked after that."""
+        """Heal a majority, and check that every client completes a new request in time."""
         began = self.schedule.now
         able = [node for node in self.nodes.values() if node.id not in self._gone]
         newest = max(able, key=lambda node: node.member.core.log.applied)
@@ -281,19 +281,19 @@ class Cluster:
         for id in rest[: self.scenario.seed % 3]:
             self.stop(id, 1.0)
         if rest and self.leader is not None:
-            self.leader.ask(lambda core: core.transfer(rest[0]))  # a mistake, maybe
+            self.leader.ask(lambda core: core.transfer(rest[0]))  # a transfer that may never complete
         while not all(client.answered > began for client in self.clients):
             if self.schedule.now - began > PATIENCE:
                 raise Violation(f"A healed majority did nothing for {PATIENCE // SECOND} s.")
             self.schedule.run(self.schedule.now + REST)
-            # A change of members that had begun may go on, and need others than the one before it.
+            # A membership change in progress may alter which nodes form a majority.
             needed = self._majority(chosen)
             if len(needed) > len(chosen):
                 chosen = needed
                 self._heal(chosen)
 
     def _check_agreement(self) -> None:
-        """Everybody is healed, and nobody asks for anything: soon all members have the same state."""
+        """Heal all nodes, stop new requests, and check that the members converge in time."""
         self.is_ending = True
         self._heal([id for id in self.nodes if id not in self._gone])
         began = self.schedule.now
@@ -319,11 +319,11 @@ class Cluster:
         return True
 
     def _check_history(self) -> None:
-        """What clients saw can be explained by one order, and what they were told is written is there."""
+        """Check that the client history is linearizable and that no acknowledged write is lost."""
         leader = self.leader
         assert leader is not None
         now = self.schedule.now
-        # As if somebody looked once more: what was acknowledged must be there to the end, and once.
+        # A final read of each key verifies that every acknowledged write is present exactly once.
         last = [
             Operation(0, "read", key, result=tuple(leader.host.read(key)), invoked=now + key, returned=now + key)
             for key in range(KEYS)
@@ -335,7 +335,7 @@ class Cluster:
 
 
 def _believable(node: Node) -> Iterator[Configuration]:
-    """The configurations that a member may go by: after a restart it may know less of what is committed."""
+    """Yield the configurations that a node may use, given that a restart can lower its commit index."""
     core = node.member.core
     yield core.configuration
     snapshot = core.log.newest_snapshot()

@@ -1,7 +1,6 @@
-"""What goes wrong in a simulated cluster: each fault begins at some time, lasts for a while, and can be left out.
+"""The faults that the simulator injects. Each has a start and a duration, and can be omitted while shrinking.
 
-The *atlas* keeps a run survivable: of each fault that takes something away for good it knows whether enough is left.
-What a majority could not survive would prove nothing.
+Faults that destroy data first consult ``Cluster.can_lose``, because a run beyond Raft's fault tolerance proves nothing.
 """
 
 from __future__ import annotations
@@ -25,16 +24,16 @@ if TYPE_CHECKING:
 
 
 class Fault(msgspec.Struct, frozen=True, gc=False, array_like=True):
-    """One fault."""
+    """A scheduled fault. ``kind`` is a key of ``KINDS``."""
 
     kind: str
     at: int
-    """Microseconds from the start."""
+    """The start time, in microseconds from the beginning of the run."""
     length: int
     nodes: tuple[int, ...] = ()
-    """Whom it strikes."""
+    """The ids of the affected nodes."""
     level: float = 0.0
-    """How bad it is, from 0 to 1."""
+    """The severity, from 0 to 1."""
 
     def __str__(self) -> str:
         whom = f" of {', '.join(map(str, self.nodes))}" if self.nodes else ""
@@ -42,7 +41,7 @@ class Fault(msgspec.Struct, frozen=True, gc=False, array_like=True):
 
 
 Action: TypeAlias = "Callable[[Cluster, Fault], Callable[[], None] | None]"
-"""Begins a fault; what it returns ends it."""
+"""A function that injects a fault and may return a callback that ends it."""
 
 KINDS: Final[dict[str, Action]] = {}
 
@@ -68,31 +67,31 @@ def _cut(cluster: Cluster, links: Iterable[tuple[int, int]]) -> Callable[[], Non
 
 
 def _sides(cluster: Cluster, nodes: tuple[int, ...]) -> list[tuple[int, int]]:
-    """From each of these nodes to each other one."""
+    """Return the links from ``nodes`` to all other nodes."""
     return [(node, other) for node in nodes for other in cluster.nodes if other not in nodes]
 
 
 def _isolate(cluster: Cluster, *nodes: int) -> Callable[[], None]:
-    """These nodes and the others do not hear each other."""
+    """Cut the links between ``nodes`` and all other nodes, in both directions."""
     sides = _sides(cluster, nodes)
     return _cut(cluster, [*sides, *((other, node) for node, other in sides)])
 
 
 @_kind
 def partition(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Some nodes and the others do not hear each other."""
+    """Partition the affected nodes from the rest of the cluster."""
     return _isolate(cluster, *fault.nodes)
 
 
 @_kind
 def deafness(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Some nodes are heard, and hear nothing."""
+    """Drop messages from the rest of the cluster to the affected nodes."""
     return _cut(cluster, [(other, node) for node, other in _sides(cluster, fault.nodes)])
 
 
 @_kind
 def muteness(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Some nodes hear, and are not heard."""
+    """Drop messages from the affected nodes to the rest of the cluster."""
     return _cut(cluster, _sides(cluster, fault.nodes))
 
 
@@ -110,25 +109,25 @@ def _change_links(cluster: Cluster, name: str, change: float) -> Callable[[], No
 
 @_kind
 def loss(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Messages get lost, up to a third of them."""
+    """Drop up to a third of all messages."""
     return _change_links(cluster, "loss", fault.level / 3)
 
 
 @_kind
 def repetition(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Messages arrive twice, up to half of them, the second time late."""
+    """Duplicate up to half of all messages, delivering the copy late."""
     return _change_links(cluster, "repeat", fault.level / 2)
 
 
 @_kind
 def delay(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Messages take up to a tenth of a second, and overtake each other."""
+    """Add up to 100 ms of base latency to all links, which also reorders messages."""
     return _change_links(cluster, "delay_us", int(fault.level * SECOND / 10))
 
 
 @_kind
 def lag(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """The leader hears everything late, up to a second, and soon nobody hears it: it may long believe that it leads."""
+    """Delay the leader's incoming messages by up to a second, then drop its outgoing ones, to create a stale leader."""
     leader = cluster.leader
     late = (leader.id,) if leader is not None else fault.nodes
     sides = _sides(cluster, late)
@@ -150,9 +149,10 @@ def lag(cluster: Cluster, fault: Fault) -> Callable[[], None]:
 
 @_kind
 def exile(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
-    """The leader is alone, with clients that go on writing: what it has too much must go when it is found again.
+    """Isolate the leader and send it writes, which it must truncate when it rejoins.
 
-    Its disk may not have all of it by then. Soon after it is started again: nothing of it may come back.
+    Its disk may be slow, so that some are still unsynced. It restarts right after the truncation, and the truncated
+    entries must not reappear.
     """
     leader = cluster.leader
     if leader is None:
@@ -172,7 +172,7 @@ def exile(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
 
 @_kind
 def coup(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
-    """The leader is alone, the others are started again, and one of them wants to lead: promises must outlive that."""
+    """Isolate the leader, restart the others and force an election. Votes and leases must survive the restart."""
     leader = cluster.leader
     if leader is None:
         return None
@@ -191,7 +191,7 @@ def coup(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
 
 @_kind
 def crash(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Machines lose power, and come back."""
+    """Cut the power of the affected nodes, and restart them when the fault ends."""
     for id in fault.nodes:
         cluster.stop(id, fault.level)
 
@@ -204,7 +204,7 @@ def crash(cluster: Cluster, fault: Fault) -> Callable[[], None]:
 
 @_kind
 def pause(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Processes get no processor; what is sent to them waits."""
+    """Suspend the affected processes. Their incoming messages are queued."""
     for id in fault.nodes:
         cluster.nodes[id].pause()
 
@@ -228,13 +228,13 @@ def _trouble(cluster: Cluster, fault: Fault) -> Callable[[], None]:
 
 @_kind
 def drift(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Clocks run up to a fifth too fast or too slow."""
+    """Make the affected clocks run up to 20 % fast or slow."""
     return _trouble(cluster, fault)
 
 
 @_kind
 def upgrade(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """A machine stops in good order, and comes back with the newest program."""
+    """Shut a node down cleanly, and restart it with the current software version."""
     (id,) = fault.nodes
     cluster.stop(id, 1.0)
     cluster.nodes[id].format, cluster.nodes[id].config = FORMAT, cluster.scenario.config
@@ -250,12 +250,12 @@ AMBUSHES: Final = (
     Event.CONFIGURED,
     Event.SNAPSHOT_RESTORED,
 )
-"""Moments after which a member has something to remember, or others have something to learn from it."""
+"""Raft events that change state which a member must persist or announce."""
 
 
 @_kind
 def ambush(cluster: Cluster, fault: Fault) -> None:
-    """Each of some nodes stops soon after it did something that matters, and comes back at once."""
+    """Crash each affected node right after a critical Raft event, and restart it quickly."""
     event = AMBUSHES[int(fault.level * len(AMBUSHES))]
     for id in fault.nodes:
         cluster.nodes[id].ambush = (event, partial(cluster.fall, id, fault.length // 10))
@@ -263,7 +263,7 @@ def ambush(cluster: Cluster, fault: Fault) -> None:
 
 @_kind
 def siege(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Whoever is elected is soon cut off for a while, maybe before anybody has its first entry (paper, Figure 8)."""
+    """Briefly isolate each new leader, possibly before it replicates its first entry (Raft paper, Figure 8)."""
 
     def arm(node: Node) -> None:
         node.ambush = (Event.LEADS, partial(strike, node))
@@ -287,13 +287,13 @@ def siege(cluster: Cluster, fault: Fault) -> Callable[[], None]:
 
 @_kind
 def slow_disk(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """Syncs take up to half a second."""
+    """Make syncs take up to half a second."""
     return _trouble(cluster, fault)
 
 
 @_kind
 def failing_sync(cluster: Cluster, fault: Fault) -> Callable[[], None]:
-    """The next sync fails: the process stops for good, and is started again later."""
+    """Fail a node's next sync, which stops its process until the fault ends."""
     (id,) = fault.nodes
     cluster.nodes[id].fails_to_sync = True
     return lambda: cluster.start(id)
@@ -301,7 +301,7 @@ def failing_sync(cluster: Cluster, fault: Fault) -> Callable[[], None]:
 
 @_kind
 def damage(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
-    """A machine stops, and something that was durable is gone when it comes back: once, until that can be mended."""
+    """Stop a node and corrupt its durable data, provided that the group can tolerate the loss."""
     (id,) = fault.nodes
     if not cluster.nodes[id].is_up or not cluster.can_lose(id):
         return None
@@ -311,7 +311,7 @@ def damage(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
 
 @_kind
 def lost_disk(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
-    """A machine stops and never comes back with what it had: a new member takes its place."""
+    """Destroy a node's disk if the group can tolerate it, and later replace the node by a new member."""
     (id,) = fault.nodes
     if not cluster.can_lose(id):
         return None
@@ -319,12 +319,12 @@ def lost_disk(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
     return lambda: cluster.replace(id)
 
 
-# --- what operators do
+# --- operator actions
 
 
 @_kind
 def transfer(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
-    """The leader is asked to hand over, and may not hear what comes of it."""
+    """Request a leadership transfer. Above level 0.5, also drop the old leader's incoming messages."""
     leader = cluster.leader
     if leader is None:
         return None
@@ -334,7 +334,7 @@ def transfer(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
 
 @_kind
 def members(cluster: Cluster, fault: Fault) -> None:
-    """Members come and go."""
+    """Change the set of voters to the affected nodes."""
     cluster.want(fault.nodes, fault.level)
 
 
@@ -348,6 +348,6 @@ MISTAKES: Final[tuple[Callable[[RaftCore], object], ...]] = (
 
 @_kind
 def mistake(cluster: Cluster, fault: Fault) -> None:
-    """Somebody asks nodes for what is not theirs to do, or not now."""
+    """Send the affected nodes an administrative request that may be invalid in their current state."""
     for id in fault.nodes:
         cluster.nodes[id].ask(MISTAKES[int(fault.level * len(MISTAKES))])

@@ -1,4 +1,4 @@
-"""What a node's member runs on: a disk that outlives the process, and the state that follows the log."""
+"""The interface between a simulated node and its disk and state machine."""
 
 from __future__ import annotations
 
@@ -13,39 +13,39 @@ if TYPE_CHECKING:
 
 
 class Command(msgspec.Struct, frozen=True, gc=False, array_like=True):
-    """A client's request: append a value to the list of a key."""
+    """A client request to append a value to the list of a key."""
 
     client: int
     number: int
-    """Of the client's requests, from 1 on."""
+    """The client's sequence number, starting at 1."""
     key: int
     value: int
 
 
 class Host(Protocol):
-    """One of these belongs to each node."""
+    """The disk and state machine of one node. The disk survives restarts."""
 
     member: Member
 
     @property
     def doubts(self) -> bool:
-        """Whether the disk says that something is missing, maybe."""
+        """Whether the disk is marked as possibly having lost data."""
         ...
 
     def start(self, node: Node) -> None:
-        """Begin a process on what the disk has."""
+        """Recover from the disk and create ``member``."""
         ...
 
     def crash(self, luck: float) -> None:
-        """The machine stops; ``luck``, from 0 to 1, decides how much survives of what was not synced.
+        """Simulate a power loss. ``luck``, from 0 to 1, controls how much unsynced data survives.
 
-        1: it stops in good order. What is damaged after that is always found out; after a crash damage of the last
-        records cannot be told from a write that was torn.
+        A value of 1 is a clean shutdown, after which corruption is always detected. After a crash, corruption of the
+        last records is indistinguishable from a torn write.
         """
         ...
 
     def damage(self, luck: float) -> bool:
-        """Something that was durable is lost; the process is not running. Whether there was anything to lose."""
+        """Corrupt durable data while the process is down. Return False if there was nothing to corrupt."""
         ...
 
     def sync(self) -> None:
@@ -53,21 +53,21 @@ class Host(Protocol):
         ...
 
     def write(self, command: Command) -> int:
-        """Propose a command, once; returns the index that must be applied before it may be answered.
+        """Propose a command unless it is a duplicate. Return the index that must be applied before replying.
 
         Raises:
-            ConsensusError: not here, or not now.
+            ConsensusError: this node is not the leader, or cannot accept the proposal now.
         """
         ...
 
     def read(self, key: int) -> list[int]:
-        """The list of a key, as of what is applied."""
+        """Return the list of a key in the applied state."""
         ...
 
     def rest(self) -> None:
-        """Do what is due now and then: checkpoints."""
+        """Run periodic maintenance, such as checkpoints."""
         ...
 
     def state_hash(self) -> bytes:
-        """A hash of the state as of what is applied: equal wherever that is equal."""
+        """Return a hash of the applied state, for comparing replicas."""
         ...

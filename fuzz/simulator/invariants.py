@@ -1,12 +1,12 @@
-"""What must be true of a Raft group after every event, checked where something has changed (paper, Figure 3).
+"""Raft's safety invariants (paper, Figure 3), checked incrementally after every event.
 
-election safety         one leader a term, by the votes of a majority, whom all others follow
-leader completeness     a new leader has all that was committed in earlier terms
-commitment              a majority's disks have it, and the newest entry of it is of the leader's own term (5.4.2)
-reads                   they see all that was committed when they were asked for
-state machine safety    one entry is committed at an index, and all machines are equal after it
-durability              who restarts remembers its promises: votes, terms, entries; nothing committed is taken back, and
-                        nothing that was cut off comes back
+election safety         A term has at most one leader, elected by a majority, and no node follows another.
+leader completeness     A new leader has every entry committed in earlier terms.
+commitment              A leader commits only up to an entry of its own term that a majority has on disk (5.4.2).
+reads                   A read sees every entry committed before it was requested.
+state machine safety    Only one entry is committed per index, and all state machines are equal after applying it.
+durability              Votes, terms and acknowledged entries survive a restart. Committed entries are never
+                        retracted, and truncated entries never reappear.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ class Violation(AssertionError):
 
 
 def _is_majority(members: Collection[int], configuration: Configuration) -> bool:
-    """Of both halves of a configuration."""
+    """Return whether ``members`` contains a majority of both the incoming and the outgoing voters."""
     halves = (configuration.voters, configuration.outgoing)
     return all(not half or 2 * len([v for v in half if v in members]) > len(half) for half in halves)
 
 
 class _Seen:
-    """What was last seen of a node."""
+    """The last observed state of a node."""
 
     __slots__ = ("acknowledged", "committed", "configuration", "leader", "promised", "role", "term")
 
@@ -45,13 +45,13 @@ class _Seen:
         self.committed = 0
         self.configuration = configuration
         self.promised = 0
-        """The latest term in which it promised something."""
+        """The latest term in which the node granted a vote or replied to AppendEntries."""
         self.acknowledged = 0
-        """The last entry that it said to have in that term."""
+        """The highest index that the node acknowledged in that term."""
 
 
 class Invariants:
-    """Of one group."""
+    """Observes all nodes of a group and raises Violation when an invariant is broken."""
 
     def __init__(self, nodes: Mapping[int, Node]) -> None:
         self._nodes = nodes
@@ -60,14 +60,14 @@ class Invariants:
         self.committed: dict[int, Entry] = {}
         """Every entry that was ever committed, by index."""
         self._newest: dict[int, int] = {}
-        """The highest index of them by the term in which it was seen first."""
+        """For each term, the highest index first seen committed during it."""
         self._leaders: dict[int, int] = {}
         self._votes: dict[tuple[int, int], int] = {}
         self._hashes: dict[int, bytes] = {}
         self._seen: dict[int, _Seen] = {}
 
     def started(self, node: Node) -> None:
-        """A node was started on what its disk has."""
+        """Check that a restarted node kept its term, vote and acknowledged entries."""
         core, seen = node.member.core, self._seen.get(node.id)
         fresh = self._seen[node.id] = _Seen(core.configuration)
         if seen is None:
@@ -92,7 +92,7 @@ class Invariants:
                 )
 
     def sent(self, message: PeerMessage) -> None:
-        """A message leaves a node."""
+        """Record the vote or acknowledgement in an outgoing message, and check for double votes."""
         if isinstance(message, AppendReply):
             seen = self._seen[message.sender]
             if message.term != seen.promised:
@@ -110,7 +110,7 @@ class Invariants:
                 )
 
     def look(self, node: Node) -> None:
-        """Something happened to a node."""
+        """Check a node's commit index, role and leader after it handled an event."""
         core, seen = node.member.core, self._seen[node.id]
         committed = core.log.committed
         if committed != seen.committed:
@@ -132,12 +132,12 @@ class Invariants:
                 raise Violation(f"Node {node.id} follows {core.leader} in term {core.term}, in which {leader} leads.")
 
     def _agree(self, node: Node, index: int, before: Configuration) -> None:
-        """A leader counted who has an entry."""
+        """Check that a leader was allowed to advance its commit index to ``index``."""
         core = node.member.core
         term = core.log.term(index)
         if term is None or term != core.term:
             raise Violation(f"Node {node.id} committed entry {index} of term {term} by itself in term {core.term}.")
-        # The entry may change the members, and be applied already.
+        # The entry may be a membership change that is already applied, so accept either configuration.
         if not (self._has_majority(index, term, before) or self._has_majority(index, term, core.configuration)):
             raise Violation(f"Node {node.id} committed entry {index}, which no majority has on disk.")
 
@@ -146,7 +146,7 @@ class Invariants:
         return _is_majority({voter for voter in voters if self._holds(voter, index, term)}, configuration)
 
     def _holds(self, voter: int, index: int, term: int) -> bool:
-        """Whether a node's disk has an entry, or had it before it was damaged."""
+        """Return whether a node has an entry on disk. A node that has lost data is assumed to have had it."""
         member = self._nodes[voter].member
         log = member.core.log
         if member.core.losses or log.base_index >= index:
@@ -175,18 +175,18 @@ class Invariants:
         leader = self._leaders.setdefault(core.term, node.id)
         if leader != node.id:
             raise Violation(f"Nodes {leader} and {node.id} both lead in term {core.term}.")
-        # A candidate that wins late may have missed what leaders of later terms have committed meanwhile.
+        # A candidate that wins late may lack entries committed in later terms, so only earlier terms count.
         newest = max([index for term, index in self._newest.items() if term < core.term], default=0)
-        # Equal at one index means equal before it: the last one tells of all.
+        # By the Log Matching property, comparing the last entry suffices.
         if newest and newest > core.log.base_index and core.log.term(newest) != self.committed[newest].term:
             raise Violation(f"Node {node.id} leads in term {core.term} without the committed entry {newest}.")
 
     def read(self, node: Node, index: int, newest: int) -> None:
-        """A read is answered that was asked for when ``newest`` was committed."""
+        """Check that a read reflects ``newest``, the highest index committed when it was requested."""
         if min(index, node.member.core.log.applied) < newest:
             raise Violation(f"Node {node.id} answers a read as of entry {index}; {newest} was committed before it.")
 
     def applied(self, node: Node, index: int, hashed: bytes) -> None:
-        """A node's machine has an entry, and this hash."""
+        """Check that all nodes have the same state hash after applying ``index``."""
         if self._hashes.setdefault(index, hashed) != hashed:
             raise Violation(f"Node {node.id} has another state after entry {index} than others had.")

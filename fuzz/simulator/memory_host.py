@@ -1,4 +1,4 @@
-"""A host without storage, for volume: log and state are Python lists, and the newest snapshot is kept whole."""
+"""A fast host without the storage engine. Log and state are Python lists, and a snapshot is a single blob."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from .node import Node
 
 PREPARING_US: Final = 50 * MILLISECOND
-"""How long a new snapshot cannot be sent yet."""
+"""Microseconds until a new snapshot is ready to be sent."""
 
 _encode = msgspec.msgpack.Encoder().encode
 _decode = msgspec.msgpack.Decoder(Command).decode
@@ -36,22 +36,22 @@ class _State(msgspec.Struct, array_like=True):
 
 
 class MemoryHost:
-    """Appends values to lists."""
+    """A host whose state machine appends values to in-memory lists."""
 
     member: Member
 
     def __init__(self, begins: Configuration | None, compact: int) -> None:
-        """An empty disk.
+        """Create a host with an empty disk.
 
         Args:
-            begins: the group is new, and these are its members; None: it is not, and this one joins it.
-            compact: applied entries after which a snapshot takes the place of the log.
+            begins: the initial configuration of a new group, or None to join an existing one.
+            compact: the number of applied entries between log compactions.
         """
         self._compact = compact
         first = int(begins is not None)
         self.log = MemoryLogStore(first)
         self._saved = Snapshot(first, 0, begins or Configuration(), _encode(_State({}, Sessions().encode(), b"")))
-        """The newest durable state."""
+        """The latest durable snapshot."""
         self._ready_at = self._losses = 0
         self.doubts = False
 
@@ -109,7 +109,7 @@ class MemoryHost:
         self._applied, self._term, self._members = snapshot.index, snapshot.term, snapshot.configuration
 
     def apply(self, entries: Sequence[Entry], configuration: Configuration) -> None:
-        """See ``StateMachine``."""
+        """Apply committed entries, and report the state hash after each to the invariant checker."""
         lists, sessions, hashed = self._lists, self._sessions, self._hash
         for entry in entries:
             done = b""
@@ -125,17 +125,17 @@ class MemoryHost:
         self._applied, self._term, self._members = entries[-1].index, entries[-1].term, configuration
 
     def missing(self, snapshot: Snapshot) -> list[str]:
-        """See ``StateMachine``: snapshots are whole."""
+        """Return no files, since these snapshots are self-contained."""
         return []
 
     def part(self, name: str, offset: int, size: int) -> None:
-        """See ``StateMachine``."""
+        """Do nothing, since these snapshots have no separate files to send."""
 
     def keep(self, name: str, content: bytes) -> None:
-        """See ``StateMachine``."""
+        """Do nothing, since these snapshots have no separate files to store."""
 
     def restore(self, snapshot: Snapshot) -> None:
-        """See ``StateMachine``."""
+        """Replace the state and the log by a snapshot."""
         self._load(snapshot)
         self.log.reset(snapshot.index, snapshot.term)
         self._saved = snapshot
@@ -143,15 +143,13 @@ class MemoryHost:
     # --- as an EntryStore
 
     def entries(self, first: int, last: int, size: int) -> Sequence[Entry]:
-        """See ``raft.log.EntryStore``."""
         return self.log.entries(first, last, size)
 
     def term(self, index: int) -> int:
-        """See ``raft.log.EntryStore``."""
         return self.log.term(index)
 
     def snapshot(self) -> Snapshot | None:
-        """See ``raft.log.EntryStore``. A new one cannot be sent at once."""
+        """Return the latest snapshot, or None while it is still being prepared."""
         return self._saved if self._node.schedule.now >= self._ready_at else None
 
     # --- clients

@@ -1,6 +1,6 @@
-"""The network between simulated machines: it delays, loses, doubles and reorders, and links break in one direction.
+"""A simulated network that delays, drops, duplicates and reorders messages over one-way links.
 
-Messages travel as bytes, in the newest format that both ends know.
+Messages are serialised in the newest format that both ends support.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ if TYPE_CHECKING:
     from .node import Node
 
 DELAY_US: Final = 500
-"""What a message takes at least; on a quiet network twice that at most."""
+"""Minimum latency in microseconds. Without faults, latency is at most twice this."""
 
 LATEST: Final = SECOND
-"""How much later a message may arrive a second time; most do soon."""
+"""Maximum extra delay of a duplicate, in microseconds. Most duplicates arrive much sooner."""
 
 STORM: Final = 100_000
-"""Messages between two rests of the cluster that no members with a reason send."""
+"""Number of messages per maintenance interval above which the run fails as a message storm."""
 
 REPORTED: Final = 0.1
-"""Part of the messages whose fate their sender is told, if they are snapshots or the link is cut."""
+"""Probability that the sender gets a delivery report for a snapshot, or for a message on a cut link."""
 
 Witness: TypeAlias = Callable[[PeerMessage, int, int | None], None]
-"""Is shown each message, when it was sent, and when it arrives, which may be never."""
+"""A callback that receives each message with its send time and arrival time (None if lost)."""
 
 
 def _tell_unreachable(to: int, core: RaftCore) -> None:
@@ -45,27 +45,27 @@ def _tell_arrived(to: int, core: RaftCore) -> None:
 
 
 class Conditions:
-    """How a link is. Chances are between 0 and 1."""
+    """The state of a one-way link. ``loss`` and ``repeat`` are probabilities."""
 
     __slots__ = ("cut", "delay_us", "loss", "repeat", "sent")
 
     def __init__(self, loss: float = 0.0, repeat: float = 0.0) -> None:
         self.cut = 0
-        """How many faults hold it shut."""
+        """The number of active faults that cut this link."""
         self.loss = loss
         self.repeat = repeat
         self.delay_us = DELAY_US
         self.sent = 0
-        """How many messages were given to it."""
+        """The number of messages sent on this link."""
 
 
 class Network:
-    """Carries messages between nodes, which are found by number."""
+    """Carries messages between nodes, addressed by id."""
 
     def __init__(
         self, seed: int, schedule: Schedule, weather: tuple[float, float] = (0.0, 0.0), witness: Witness | None = None
     ) -> None:
-        """``weather``: what part of the messages is lost, and what part arrives twice, while nothing else is wrong."""
+        """Create a network. ``weather`` gives the baseline probabilities of loss and of duplication."""
         self.sent = 0
         self._limit = STORM
         self.nodes: dict[int, Node] = {}
@@ -79,31 +79,31 @@ class Network:
 
     @property
     def trace(self) -> str:
-        """A hash of every message that arrived, and when: equal for equal runs."""
+        """A hash of all delivered messages and their arrival times, used to verify determinism."""
         return self._trace.hexdigest()
 
     def link(self, sender: int, to: int) -> Conditions:
-        """From one node to another."""
+        """Return the link from ``sender`` to ``to``, creating it on first use."""
         found = self._links.get((sender, to))
         if found is None:
             found = self._links[sender, to] = Conditions(*self._weather)
         return found
 
     def heal(self, nodes: list[int]) -> None:
-        """Links between these nodes are good from now on, whatever faults still go on."""
+        """Replace the links between these nodes by perfect ones, overriding active faults."""
         for sender in nodes:
             for to in nodes:
                 self._links[sender, to] = Conditions()
 
     def rest(self) -> None:
-        """Some time has passed."""
+        """Start a new interval for the detection of message storms."""
         self._limit = self.sent + STORM
 
     def send(self, message: PeerMessage) -> None:
-        """Bring a message to its node, some time, maybe.
+        """Schedule the delivery of a message, subject to the link's loss, delay and duplication.
 
         Raises:
-            Violation: the members do nothing but talk.
+            Violation: more than ``STORM`` messages were sent in one interval.
         """
         self.sent += 1
         if self.sent > self._limit:
@@ -112,12 +112,12 @@ class Network:
         link = self.link(sender, to)
         link.sent += 1
         luck = chance(self._seed, sender, to, link.sent)
-        # Below 1: the network keeps a copy, which arrives late, even where the message itself is lost.
+        # If this is below 1, a duplicate arrives late, even if the original is lost.
         copy = chance(self._seed, to, sender, link.sent) / link.repeat if link.repeat else 1.0
         is_lost = link.cut > 0 or luck < link.loss
         receiver = self.nodes.get(to)
         if receiver is None:
-            return  # it was told of a member that is yet to be
+            return  # the addressed member does not exist yet
         delay = link.delay_us + int(luck * link.delay_us)
         late = delay + int(copy**4 * LATEST)
         self.lost += is_lost
@@ -137,7 +137,7 @@ class Network:
 
     def _deliver(self, letter: tuple[Conditions, Node, bytes, bool]) -> None:
         link, receiver, data, is_quick = letter
-        if link.cut and is_quick:  # what is on its way for longer may be past the cut
+        if link.cut and is_quick:  # the slower half of in-flight messages survives a new cut
             self.lost += 1
             return
         self.delivered += 1

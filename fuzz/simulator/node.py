@@ -1,4 +1,4 @@
-"""A simulated machine: its clock, its sockets, and the process that runs a member while it is up."""
+"""A simulated machine, which drives one Raft member with timers, messages and disk completions."""
 
 from __future__ import annotations
 
@@ -27,17 +27,17 @@ if TYPE_CHECKING:
 TICK: Final = 10 * MILLISECOND
 SYNC: Final = 2 * MILLISECOND
 DRIFT: Final = 0.4
-"""How far the fastest clock may be from the slowest, as a part of the right pace."""
+"""The spread between the fastest and the slowest clock, as a fraction of the nominal rate."""
 SLOWEST_SYNC: Final = 500 * MILLISECOND
 
 Written: TypeAlias = Callable[[int], None]
-"""Hears the index where a write stands."""
+"""A callback that receives the log index of a completed write."""
 Seen: TypeAlias = Callable[[list[int]], None]
-"""Hears what was read."""
+"""A callback that receives the result of a read."""
 
 
 class Node:
-    """One machine. It is the clock of what runs on it."""
+    """One simulated machine. It also implements ``Clock`` for the code that runs on it."""
 
     def __init__(
         self,
@@ -57,68 +57,65 @@ class Node:
         self.watch = watch
         self._observer = observer
         self.tick_us = TICK
-        """Its clock's tick: longer or shorter where the clock is wrong."""
+        """The length of a tick in microseconds, including clock drift."""
         self.sync_us = SYNC
         self._troubles: list[Fault] = []
         self.fails_to_sync = False
-        """The next sync fails."""
+        """Whether the next sync will fail."""
         self.ambush: tuple[Event, Callable[[], None]] | None = None
-        """What happens to it soon after an event."""
+        """A Raft event, and a fault to inject shortly after its next occurrence."""
         self.is_up = self.is_paused = False
         self.format = FORMAT
-        """The newest format of messages that its program knows."""
+        """The newest message format that this node's software supports."""
         self.life = 0
-        """How often it was started."""
+        """The number of times this node was started."""
         self.events = 0
-        """Messages, timers and disk completions that did something."""
+        """The number of messages, timers and disk completions that caused work."""
         self._seed = seed
         self._network = network
         self._backlog: list[PeerMessage] = []
-        """What waits in its sockets while it is paused."""
+        """The messages that arrived while the node was paused."""
         self._ticked_at = 0
         self._timer_at = NEVER
         self._is_syncing = False
         self.remembered = 0
-        """Up to where it knows after a restart what is committed, at least."""
+        """A lower bound on the commit index after a restart."""
         self._applied = self._applied_before = 0
-        """How much was applied when the newest sync began, and the one before: what was written between knows that."""
+        """The applied index at the start of the last two syncs. Writes between them record the earlier one."""
         self._chances = 0
         self._waiting: list[tuple[int, int, Written]] = []
-        """Index, term and who waits for it, by index."""
+        """Pending writes as (index, term, callback), sorted by index."""
         self._reading: dict[bytes, tuple[int, int, Seen]] = {}
-        """By context: the key, what was committed when it was asked for, and who waits."""
+        """Pending reads by context, as (key, highest committed index at request time, callback)."""
 
     def observer(self, event: Event, *facts: object) -> None:
-        """Hears what its member does."""
+        """Forward a Raft event to the cluster's observer, and trigger a matching ``ambush``."""
         self._observer(event, *facts)
         if self.ambush is not None and self.ambush[0] is event:
             (_, strike), self.ambush = self.ambush, None
-            # At once: before anybody hears of it.
+            # A delay of 0 injects the fault before any other node learns of the event.
             self.schedule.after(self.chance(3 * SYNC) if self.chance(3) else 0, lambda _: strike())
 
     def chance(self, limit: int) -> int:
-        """A number below ``limit``."""
+        """Return a deterministic pseudo-random integer in ``range(limit)``."""
         self._chances += 1
         return int(chance(self._seed, self.id, self._chances) * limit)
 
     # --- as a Clock
 
     def now_ns(self) -> int:
-        """See ``Clock``."""
         return self.schedule.now * 1_000
 
     def monotonic_ns(self) -> int:
-        """See ``Clock``."""
         return self.schedule.now * 1_000
 
     def sleep(self, ns: int) -> None:
-        """See ``Clock``."""
         raise AssertionError("a member never sleeps")
 
-    # --- life
+    # --- lifecycle
 
     def start(self) -> None:
-        """Run a member on what the disk has."""
+        """Start the member from the state on disk."""
         self.life += 1
         self.is_up, self.is_paused = True, False
         self._ticked_at = self.schedule.now
@@ -132,7 +129,7 @@ class Node:
         self._after()
 
     def stop(self, luck: float = 0.0) -> None:
-        """The machine stops; ``luck`` decides what survives of what was not synced."""
+        """Crash the machine. ``luck`` controls how much unsynced data survives."""
         self.is_up = False
         self._backlog.clear()
         self._waiting.clear()
@@ -140,11 +137,11 @@ class Node:
         self.host.crash(luck)
 
     def pause(self) -> None:
-        """The process gets no processor."""
+        """Suspend the process."""
         self.is_paused = True
 
     def resume(self) -> None:
-        """It goes on, and finds what has arrived meanwhile."""
+        """Resume the process and deliver the queued messages."""
         if not self.is_up or not self.is_paused:
             return
         self.is_paused = False
@@ -155,24 +152,24 @@ class Node:
         self._after()
 
     def heal(self) -> None:
-        """Nothing is wrong with it any more."""
+        """Clear all clock and disk faults, and resume the process."""
         self._troubles.clear()
         self.tick_us, self.sync_us, self.fails_to_sync = TICK, SYNC, False
         self.resume()
 
     def trouble(self, fault: Fault) -> None:
-        """Its clock or its disk is not as it should be."""
+        """Apply a clock-drift or slow-disk fault."""
         self._troubles.append(fault)
         self._set_pace()
 
     def mend(self, fault: Fault) -> None:
-        """That is over, if it is not already."""
+        """End a clock-drift or slow-disk fault if it is still active."""
         if fault in self._troubles:
             self._troubles.remove(fault)
             self._set_pace()
 
     def _set_pace(self) -> None:
-        """The newest fault of a kind counts: two wrong clocks are not a worse one."""
+        """Recompute tick and sync times. Faults do not add up: the latest of each kind wins."""
         drift = slowness = 0.0
         for fault in self._troubles:
             if fault.kind == "drift":
@@ -182,10 +179,10 @@ class Node:
         self.tick_us = TICK + int(drift * DRIFT * TICK)
         self.sync_us = SYNC + int(slowness * SLOWEST_SYNC)
 
-    # --- what happens to it
+    # --- event handling
 
     def receive(self, message: PeerMessage) -> None:
-        """The network has brought something."""
+        """Deliver a message to the member. It is queued if the node is paused, and dropped if it is down."""
         if not self.is_up:
             return
         if self.is_paused:
@@ -204,7 +201,7 @@ class Node:
 
     def _on_timer(self, _: None) -> None:
         if self.schedule.now != self._timer_at or not self.is_up:
-            return  # it was set anew since
+            return  # the timer was rescheduled, or the node is down
         self._timer_at = NEVER
         if self.is_paused:
             return
@@ -224,7 +221,7 @@ class Node:
         self._is_syncing = False
         self.remembered = self._applied_before
         if self.fails_to_sync:
-            # What was to be written may be there or not, and no later sync would tell: the process must stop.
+            # After a failed sync the disk's content is unknown and retrying proves nothing, so the process must stop.
             self.fails_to_sync = False
             self.stop(self.chance(100) / 100)
             return
@@ -233,7 +230,7 @@ class Node:
         self._after()
 
     def _after(self) -> None:
-        """Send, sync, answer, set the timer, and hold everything against the rules."""
+        """Finish an event: send messages, start a sync, check invariants, reply to clients and set the timer."""
         member = self.member
         outbox = member.outbox
         if outbox:
@@ -257,14 +254,14 @@ class Node:
             self.schedule.after(due - self.schedule.now, self._on_timer)
 
     def rest(self) -> None:
-        """Do what is due now and then."""
+        """Run the host's periodic maintenance if the process is running."""
         if self.is_up and not self.is_paused:
             self.host.rest()
 
     # --- operators
 
     def ask(self, what: Callable[[RaftCore], object]) -> None:
-        """Ask its member for something, which it may refuse."""
+        """Run an administrative action on the Raft core, ignoring a refusal."""
         if not self.is_up or self.is_paused:
             return
         self._pass_time()
@@ -274,10 +271,10 @@ class Node:
         self._after()
 
     def change(self, change: Change) -> None:
-        """Change the members of the group.
+        """Propose a membership change.
 
         Raises:
-            ConsensusError: not here, or not now.
+            ConsensusError: this node is not the leader, or cannot accept the change now.
         """
         self._pass_time()
         try:
@@ -288,22 +285,22 @@ class Node:
     # --- clients
 
     def write(self, command: Command, done: Written) -> None:
-        """Append a value; ``done`` hears where it stands, or never anything.
+        """Propose a write. ``done`` receives its log index on success, and is otherwise never called.
 
         Raises:
-            ConsensusError: not here, or not now.
+            ConsensusError: this node is not the leader, or cannot accept the proposal now.
         """
         self._pass_time()
         try:
             index, term = self.host.write(command), self.member.core.term
-            # Who waits for what an earlier term did not commit waits for nothing. An answer may be an old one.
+            # Waiters of earlier terms never get a reply. A retry may return an old index, hence the sorted insert.
             self._waiting = [item for item in self._waiting if item[1] == term]
             insort(self._waiting, (index, term, done), key=itemgetter(0))
         finally:
             self._after()
 
     def _answer_writes(self) -> None:
-        """Whoever waited for an entry that is applied has it, if it is still the one that stood there."""
+        """Acknowledge applied writes, provided that this node still leads the term in which it proposed them."""
         core = self.member.core
         waiting, applied = self._waiting, core.log.applied
         self._waiting = [item for item in waiting if item[0] > applied]
@@ -313,7 +310,7 @@ class Node:
                     done(index)
 
     def read(self, key: int, done: Seen) -> None:
-        """``done`` hears the list of a key with all that was acknowledged before now, or never anything."""
+        """Start a linearizable read. ``done`` receives the key's list on success, and is otherwise never called."""
         self._pass_time()
         context = (self._chances << 8 | self.id).to_bytes(8, "little")
         self._chances += 1

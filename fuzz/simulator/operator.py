@@ -1,4 +1,4 @@
-"""Whoever changes the members of a simulated group, as an operator would: step by step, and again until it is done."""
+"""A simulated administrator that changes the group's membership step by step, with retries."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ RETRY: Final = 20 * MILLISECOND
 
 
 class Operator:
-    """Wants certain nodes to be the voters, and works on it."""
+    """Keeps steering the group towards a target set of voters."""
 
     def __init__(self, cluster: Cluster, voters: tuple[int, ...]) -> None:
         self._cluster = cluster
         self.wanted = voters
         self.next = Configuration(voters)
-        """Where the step that was asked for last leads to."""
+        """The configuration that the last proposed change leads to."""
         self._patience = 0
-        """How long a joint configuration is kept; 0: the leader leaves it by itself."""
+        """Microseconds left to stay in a joint configuration. With 0, the leader leaves it automatically."""
         self._is_working = False
 
     def want(self, voters: tuple[int, ...], level: float = 0.0) -> None:
-        """These are to be the voters. ``level`` decides whether joint configurations are kept for a while."""
+        """Set the target voters. A ``level`` above 0.5 prolongs joint configurations."""
         self.wanted = tuple(sorted(voters))
         self._patience = int(max(0.0, level - 0.5) * SECOND)
         if not self._is_working:
@@ -36,7 +36,7 @@ class Operator:
             self._work(None)
 
     def _work(self, _: None) -> None:
-        """Never ends: what a leader says is done may be undone, or done otherwise, by the next."""
+        """Propose the next change. This repeats forever, because a new leader may discard an accepted proposal."""
         self._cluster.schedule.after(RETRY, self._work)
         leader = self._cluster.leader
         if leader is not None:
@@ -53,15 +53,15 @@ class Operator:
                     leader.change(change)
                     self.next = following
             except ConsensusError:
-                pass  # not now: another change is on its way, or another leader comes
+                pass  # another change or a leadership transfer is in progress; retry later
 
     def _next(self, now: Configuration) -> Change | None:
-        """The next step; None when everything is as it should be."""
+        """Return the next change towards the target, or None if it is reached."""
         if now.is_joint:
             return Change()
         wanted = self.wanted
         new = [id for id in wanted if id not in now.members]
-        if new:  # whoever is new catches up first
+        if new:  # a new node first catches up as a learner
             return Change(tuple(MemberStep(Operation.ADD_LEARNER, id) for id in new[:1]))
         promoted = [MemberStep(Operation.ADD_VOTER, id) for id in wanted if id in now.learners]
         removed = [MemberStep(Operation.REMOVE, id) for id in now.members if id not in wanted]

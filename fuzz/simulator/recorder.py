@@ -1,4 +1,4 @@
-"""What happened in a run, for people: a line for each event, and a picture of who said what to whom when."""
+"""Records a simulation and renders it as an event log or a space-time diagram."""
 
 from __future__ import annotations
 
@@ -24,26 +24,26 @@ from .schedule import MILLISECOND, SECOND
 
 @dataclass(frozen=True, slots=True)
 class Letter:
-    """A message on its way."""
+    """A message with its send and arrival times."""
 
     message: PeerMessage
     sent: int
     arrived: int | None
-    """None: never."""
+    """The arrival time, or None if the message was lost."""
 
 
 @dataclass(slots=True)
 class Recorder:
-    """Notes down what nodes, network and faults do."""
+    """Collects the Raft events, messages and faults of a run."""
 
     now: Callable[[], int] = lambda: 0
-    """The virtual time; the cluster that is watched sets it."""
+    """Returns the virtual time. The observed cluster sets this."""
     notes: list[tuple[int, int, str]] = field(default_factory=list)
-    """Time, node (0: none), and what happened."""
+    """Events as (time, node id, description). Node 0 means the whole cluster."""
     letters: list[Letter] = field(default_factory=list)
 
     def observer(self, node: int, also: Observer) -> Observer:
-        """Hears the events of one node's core, and tells ``also``."""
+        """Return an observer that records a node's Raft events and forwards them to ``also``."""
 
         def observe(event: Event, *facts: object) -> None:
             also(event, *facts)
@@ -53,17 +53,17 @@ class Recorder:
         return observe
 
     def note(self, node: int, what: str) -> None:
-        """Something happened now."""
+        """Record an event at the current virtual time."""
         self.notes.append((self.now(), node, what))
 
     def witness(self, message: PeerMessage, sent: int, arrived: int | None) -> None:
-        """See ``network.Witness``."""
+        """Record a message. This is the network's ``Witness`` callback."""
         self.letters.append(Letter(message, sent, arrived))
 
     # --- as text
 
     def text(self, since: int = 0) -> str:
-        """Everything from some time on, in order, a line each."""
+        """Format all events and messages from time ``since`` on, in chronological order."""
         lines = [(time, f"node {node}: {what}" if node else what) for time, node, what in self.notes]
         for letter in self.letters:
             fate = "lost" if letter.arrived is None else f"arrives {_time(letter.arrived)}"
@@ -76,12 +76,12 @@ class Recorder:
     # --- as a picture
 
     def picture(self, since: int, until: int) -> str:
-        """A space-time diagram (Lamport 1978) as SVG: time goes down, each node is a line, each message an arrow."""
+        """Draw a space-time diagram (Lamport 1978) as SVG, with time running down and one vertical line per node."""
         shown = [letter for letter in self.letters if since <= letter.sent <= until]
         notes = [note for note in self.notes if since <= note[0] <= until and note[1]]
         nodes = sorted({letter.message.sender for letter in shown} | {node for _, node, _ in notes})
         across = {node: LEFT + i * COLUMN for i, node in enumerate(nodes)}
-        # Time is stretched where much happens: each moment with something in it has a row.
+        # The time axis is not linear: each distinct event time gets one row.
         moments = sorted({time for time, _, _ in notes} | {t for x in shown for t in (x.sent, x.arrived or x.sent)})
         down = {time: TOP + i * ROW for i, time in enumerate(moments)}
         height = TOP + len(moments) * ROW + ROW
@@ -131,7 +131,7 @@ def _arrow(letter: Letter, across: dict[int, int], down: dict[int, int]) -> str:
 
 
 def describe(message: PeerMessage) -> str:
-    """A message in a line."""
+    """Summarise a message in one line."""
     name = type(message).__name__
     match message:
         case AppendEntries():
@@ -162,4 +162,4 @@ def _time(time: int) -> str:
 
 
 SHOWN: Final = 500 * MILLISECOND
-"""How much of the end of a run a picture shows."""
+"""Microseconds at the end of a run that its diagram covers."""

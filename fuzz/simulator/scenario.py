@@ -1,7 +1,7 @@
-"""What happens in one run, decided by its seed: how large the cluster is, how it is set up, and everything that fails.
+"""Derives the cluster size, configuration and fault schedule of a run from a seed.
 
-Each seed draws its own ranges first, so that some runs have one kind of trouble only, and much of it (swarm testing,
-Groce and others 2012).
+Each seed first picks a subset of fault kinds and a rate, so some runs stress a single kind heavily (swarm testing,
+Groce et al. 2012).
 """
 
 from __future__ import annotations
@@ -18,40 +18,40 @@ from .schedule import MILLISECOND, SECOND
 
 ONE_NODE: Final = frozenset(("failing sync", "damage", "lost disk", "transfer", "upgrade"))
 RARE: Final = {"damage": 0.3, "lost disk": 0.2, "members": 0.7}
-"""Kinds that take much and are to happen less often."""
+"""Probability of keeping a drawn fault, for the disruptive kinds that should be rarer."""
 WEATHERS: Final = ((0.0, 0.0), (0.0, 0.0), (0.05, 0.0), (0.1, 0.3), (0.3, 0.5), (0.0, 0.5))
 LONG: Final = 0.02
-"""Part of the runs that are long and busy; the others are over soon, so that there are many of them."""
+"""Fraction of runs that are long and busy. The rest are short, so that a campaign covers many seeds."""
 STORAGE_EVERY: Final = 8
-"""One seed in so many runs with the real storage engine, which takes several times longer."""
+"""Seeds divisible by this number use the real storage engine, which is several times slower."""
 
 
 class Scenario(msgspec.Struct, frozen=True):
-    """One run."""
+    """The parameters of one simulation run. Times are in microseconds."""
 
     seed: int
     storage: bool = False
-    """With the real storage engine."""
+    """Whether nodes use the real storage engine."""
     size: int = 3
     clients: int = 3
     pause_us: int = 20 * MILLISECOND
     length: int = 20 * SECOND
     compact: int = 200
-    """Applied entries after which a snapshot takes the place of the log."""
+    """The number of applied entries between log compactions."""
     config: Config = Config()
     older: int = 0
-    """So many of the first nodes run an older program at first: other messages, and elections without asking first."""
+    """The number of nodes that start on an older version, with the first message format and without pre-vote."""
     faults: tuple[Fault, ...] = ()
     weather: tuple[float, float] = (0.0, 0.0)
-    """See ``Network``."""
+    """The baseline probabilities of message loss and duplication."""
 
     def keeping(self, numbers: tuple[int, ...]) -> Scenario:
-        """The same with some of the faults only."""
+        """Return a copy with only the faults at the given indexes."""
         return msgspec.structs.replace(self, faults=tuple(self.faults[i] for i in numbers))
 
 
 def scenario(seed: int, storage: bool | None = None) -> Scenario:
-    """The run that belongs to a seed; ``storage`` None: the seed decides that, too."""
+    """Generate the scenario of a seed. If ``storage`` is None, the seed also selects the host."""
     choice = random.Random(seed)
     if storage is None:
         storage = seed % STORAGE_EVERY == 0

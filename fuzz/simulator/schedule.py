@@ -1,4 +1,4 @@
-"""Virtual time: what happens next, and when. Nothing waits, so that a day passes in minutes."""
+"""A discrete-event scheduler. Virtual time jumps to the next event, so simulations never sleep."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ Action: TypeAlias = Callable[[Any], None]
 
 SECOND: Final = 1_000_000
 MILLISECOND: Final = 1_000
-"""Times are in microseconds."""
+"""All simulator times are in microseconds."""
 
 
 class Schedule:
-    """Calls actions in the order of their times, and those of one time in the order in which they were planned."""
+    """Runs actions in time order, breaking ties by the order in which they were scheduled."""
 
     def __init__(self) -> None:
         self.now = 0
@@ -22,12 +22,12 @@ class Schedule:
         self._count = 0
 
     def after(self, delay: int, action: Action, argument: Any = None) -> None:
-        """Call ``action`` with ``argument`` in so many microseconds."""
+        """Schedule ``action(argument)`` to run after ``delay`` microseconds."""
         self._count += 1
         heappush(self._planned, (self.now + delay, self._count, action, argument))
 
     def run(self, until: int) -> None:
-        """Let time pass."""
+        """Advance virtual time to ``until``, running all actions that become due."""
         planned = self._planned
         while planned and planned[0][0] <= until:
             self.now, _, action, argument = heappop(planned)
@@ -39,10 +39,10 @@ _MASK: Final = (1 << 64) - 1
 
 
 def chance(seed: int, *place: int) -> float:
-    """A number in [0, 1) that depends on its arguments alone (Steele, Lea, Flood 2014: SplitMix64).
+    """Hash the arguments to a pseudo-random number in [0, 1) with SplitMix64 (Steele, Lea and Flood 2014).
 
-    What happens to one message does not depend on how many there were before elsewhere: when one fault is left out of a
-    run, the others stay as they are.
+    Unlike a shared random stream, this makes a message's fate independent of traffic on other links, so removing one
+    fault while shrinking leaves the other draws unchanged.
     """
     value = seed
     for number in place:

@@ -1,1 +1,6 @@
-"""Generators of values, graphs and queries."""
+"""Random generators of values, graphs and queries.
+
+Start with ``drawing``, the source of all random decisions. ``values`` and ``graphs`` generate data. ``queries``
+assembles statements from ``expressions``, ``patterns``, ``projections`` and ``updates``. ``vocabulary`` holds the names
+that graphs and queries share, and ``given`` wraps the generators for Hypothesis.
+"""

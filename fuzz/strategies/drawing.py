@@ -1,8 +1,8 @@
-"""One interface for every decision that a generator takes, whoever takes it.
+"""The interface through which generators make random decisions.
 
-A generator asks a ``Draw`` for whole numbers in a range and nothing else, so the same generator serves a seeded random
-campaign (fast), the replay of recorded decisions (shrinking), and Hypothesis (``given``). Every range is laid out with
-the simplest choice first: lower decisions make simpler cases.
+A generator only ever requests bounded integers from a ``Draw``. The same generator therefore works with a fast seeded
+source, with recorded decisions during shrinking, and with Hypothesis. In every range, smaller integers must give
+simpler cases.
 """
 
 from __future__ import annotations
@@ -15,22 +15,22 @@ T = TypeVar("T")
 
 
 class Draw:
-    """A source of decisions."""
+    """A source of random decisions. Subclasses implement ``integer``."""
 
     def integer(self, low: int, high: int) -> int:
-        """A whole number from ``low`` to ``high``, both included."""
+        """Draw an integer between ``low`` and ``high``, inclusive."""
         raise NotImplementedError
 
     def chance(self, percent: int) -> bool:
-        """True in so many of a hundred cases; False is the simple choice."""
+        """Return True with a probability of ``percent`` %. Shrinks towards False."""
         return self.integer(0, 99) >= 100 - percent
 
     def choice(self, options: Sequence[T]) -> T:
-        """One of ``options``; the first is the simplest."""
+        """Pick one of ``options``. Shrinks towards the first."""
         return options[self.integer(0, len(options) - 1)]
 
     def weighted(self, options: Sequence[tuple[int, T]]) -> T:
-        """One of ``options``, each as likely as its weight says; the first is the simplest."""
+        """Pick from (weight, option) pairs in proportion to the weights. Shrinks towards the first."""
         at = self.integer(0, sum(weight for weight, _ in options) - 1)
         for weight, option in options:
             if at < weight:
@@ -39,28 +39,28 @@ class Draw:
         raise AssertionError("weights are positive")
 
     def some(self, options: Sequence[T], most: int) -> list[T]:
-        """Up to ``most`` different ones of ``options``, in their order."""
+        """Pick up to ``most`` distinct options, preserving their order."""
         left = list(range(len(options)))
         taken = [left.pop(self.integer(0, len(left) - 1)) for _ in range(self.integer(0, min(most, len(options))))]
         return [options[i] for i in sorted(taken)]
 
 
 class RandomDraw(Draw):
-    """Decisions of a seeded generator, recorded."""
+    """Draws from a seeded generator and records the decisions for shrinking."""
 
     def __init__(self, seed: str) -> None:
         self._random = random.Random(seed)
         self.decisions: list[int] = []
 
     def integer(self, low: int, high: int) -> int:
-        # random() is several times faster than randint(), and generators decide a hundred times a query.
+        # random() is several times faster than randint(), and a query takes about a hundred draws.
         value = low + int(self._random.random() * (high - low + 1))
         self.decisions.append(value - low)
         return value
 
 
 class ReplayDraw(Draw):
-    """Recorded decisions, cut to the range at hand; the simplest ones when they run out."""
+    """Replays recorded decisions, clamped to the requested range. Once they run out, it returns the lower bound."""
 
     def __init__(self, decisions: Sequence[int]) -> None:
         self._decisions = decisions

@@ -1,8 +1,7 @@
-"""Expressions of a wanted kind, as text: every operator, function family and form that an expression may have.
+"""Generates the text of typed expressions, covering every operator, function family and syntactic form.
 
-Kinds keep nearly all of them free of errors, so that queries return rows; a *wild* generator ignores kinds now and
-then, for the errors that must agree too. Parentheses are left out where the grammar's tiers allow it, so that
-precedence is tested.
+Tracking types (*kinds*) keeps most expressions free of errors, so that queries return rows. A *wild* generator
+occasionally ignores them to test that errors agree too. Optional parentheses are often omitted to test precedence.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ if TYPE_CHECKING:
     from .patterns import Patterns
 
 Env = Mapping[str, Kind]
-"""Variables in sight with their kinds."""
+"""The kind of each variable in scope."""
 
 SCALARS: Final = ("int", "str", "bool", "float")
 LISTS: Final = ("list of int", "list of str", "list of float")
@@ -40,7 +39,7 @@ ANY: Final = (*SCALARS, *LISTS, *TEMPORALS, "duration", "point", "map", "list of
 
 
 class Expressions:
-    """Draws expressions. ``patterns`` is set by the query generator: subqueries and pattern forms need it."""
+    """Generates expressions. ``patterns``, needed for subqueries and pattern expressions, is set by ``Patterns``."""
 
     patterns: Patterns
 
@@ -49,7 +48,7 @@ class Expressions:
         self._wild = wild
         self._fresh = 0
         self.reading = True
-        """Whether what is drawn may look at the graph around: not where an update's own effects would show in it."""
+        """Whether expressions may traverse the graph. False inside updates, which could see their own effects."""
         self._makers: dict[Kind, tuple[tuple[int, Callable[[Kind, Env, int], str]], ...]] = {
             "int": ((4, self._arithmetic), (4, self._call), (2, self._component), (1, self._count), (1, self._reduce)),
             "float": ((3, self._arithmetic), (6, self._call)),
@@ -65,14 +64,14 @@ class Expressions:
         }
 
     def name(self, stem: str) -> str:
-        """A name that this query has not used."""
+        """Return a variable name that is unique within the query."""
         self._fresh += 1
         return f"{stem}{self._fresh}"
 
     # --- entry points
 
     def expression(self, kind: Kind, env: Env, depth: int = 2) -> str:
-        """An expression of ``kind``; ``any``, ``list``, ``num``, ``scalar`` stand for several."""
+        """Generate an expression of ``kind``. ``any``, ``list``, ``num`` and ``scalar`` are unions of kinds."""
         draw = self.draw
         match kind:
             case "num":
@@ -101,7 +100,7 @@ class Expressions:
         return self._call(kind, env, depth) if FUNCTIONS.get(kind) and draw.chance(30) else self._leaf(kind, env)
 
     def predicate(self, env: Env, depth: int = 2, patterns: bool = True) -> str:
-        """A condition; ``patterns``: a pattern may stand as one."""
+        """Generate a boolean expression. ``patterns`` allows pattern predicates."""
         draw = self.draw
         if depth > 0 and draw.chance(35):
             left, right = self.predicate(env, depth - 1, patterns), self.predicate(env, depth - 1, patterns)
@@ -119,7 +118,7 @@ class Expressions:
         return self._condition("bool", env, depth)
 
     def where(self, env: Env, depth: int = 2, patterns: bool = True) -> str:
-        """A condition for WHERE: most are made to hold on many rows, lest few queries return any."""
+        """Generate a WHERE condition, biased towards true so that most queries return rows."""
         condition = self.predicate(env, depth, patterns)
         match self.draw.weighted(((12, 0), (25, 1), (25, 2), (38, 3))):
             case 0:
@@ -151,7 +150,7 @@ class Expressions:
         return held[0] if held else "null"
 
     def _property(self, kind: Kind | None, env: Env) -> str | None:
-        """``variable.key`` where ``key`` holds values of ``kind`` (any key for None)."""
+        """Generate a property access of ``kind`` (any if None), or return None if none is possible."""
         elements = [name for name, of in env.items() if of in ELEMENTS]
         keys = [key for key, of in KEYS.items() if kind is None or of == kind]
         if not elements or not keys:
@@ -166,11 +165,11 @@ class Expressions:
         return f"property({element}, '{key}')" if self.draw.chance(3) else f"{element}.{key}"
 
     def mixed(self, env: Env) -> str:
-        """A value whose type only running shows."""
+        """Generate an expression of any type, preferably one that is known only at run time."""
         return self._property(None, env) or self.expression("any", env, 1)
 
     def about(self, env: Env) -> tuple[str, Kind] | None:
-        """A function of a path, relationship or node in sight, with its kind; None where there are none."""
+        """Generate a function call on a path or element in scope, with its kind; None if there is none."""
         draw = self.draw
         forms: list[tuple[str, Kind]] = []
         for name, kind in env.items():
@@ -190,13 +189,13 @@ class Expressions:
         return draw.choice(forms) if forms else None
 
     def volatile(self) -> tuple[str, Kind]:
-        """What differs each time, wrapped so that the answer does not."""
+        """Generate a call to a volatile function, wrapped so that the result is deterministic."""
         return self.draw.choice((("rand() < 1", "bool"), ("size(randomUUID())", "int"), ("timestamp() > 0", "bool")))
 
     # --- any kind
 
     def _wrapped(self, kind: Kind, env: Env, depth: int) -> str:
-        """Forms that give a value of whatever kind stands inside."""
+        """Generate a form such as CASE or coalesce(), whose kind is that of its operands."""
         draw, inner = self.draw, lambda: self.expression(kind, env, depth - 1)
         match draw.integer(0, 6):
             case 0:
@@ -232,7 +231,7 @@ class Expressions:
         return f"{name}({', '.join(self.expression(k, env, depth - 1) for k in kinds)})"
 
     def _possible(self, kind: Kind, env: Env) -> bool:
-        """Whether anything of ``kind`` but null can be had: elements and paths come from variables only."""
+        """Return whether a non-null value of ``kind`` is available. Elements and paths need a variable in scope."""
         if kind.removeprefix("list of ") in ("node", "rel", "path"):
             return any(of.removeprefix("list of ") == kind.removeprefix("list of ") for of in env.values())
         return True
@@ -339,7 +338,7 @@ class Expressions:
                 return self._leaf("bool", env) if draw.chance(50) else self._call("bool", env, depth)
 
     def _identity(self, env: Env) -> str | None:
-        """Ids are compared, never shown: those of new elements are arbitrary."""
+        """Generate an identity comparison. Ids are never returned, because those of new elements are arbitrary."""
         elements = [name for name, of in env.items() if of in ELEMENTS]
         if not elements:
             return None

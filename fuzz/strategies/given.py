@@ -1,4 +1,4 @@
-"""The generators as Hypothesis strategies."""
+"""Wraps the generators as Hypothesis strategies."""
 
 from __future__ import annotations
 
@@ -20,19 +20,19 @@ class _HypothesisDraw(Draw):
 
 @st.composite
 def graphs(draw: st.DrawFn, smallest: int = 1, largest: int = 8) -> GraphSpec:
-    """Small graphs of ``smallest`` to ``largest`` nodes."""
+    """Generate graphs with ``smallest`` to ``largest`` nodes."""
     return generate_graph(_HypothesisDraw(draw), smallest, largest)
 
 
 @st.composite
 def queries(draw: st.DrawFn) -> Query:
-    """Queries over the vocabulary of these graphs."""
+    """Generate queries over the labels, types and keys that ``graphs`` uses."""
     return generate_query(_HypothesisDraw(draw))
 
 
 @st.composite
 def values(draw: st.DrawFn) -> object:
-    """Values of every type that a property can have, and lists and maps of them."""
+    """Generate property values of every type, including lists, and maps."""
     source = _HypothesisDraw(draw)
     kind: Kind = source.choice(tuple(VALUES))
     return generate_value(source, kind)

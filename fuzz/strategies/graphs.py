@@ -1,4 +1,4 @@
-"""Small graphs with everything that breaks engines: self-loops, parallel edges, missing values, NaN, mixed types."""
+"""Generates small graphs rich in edge cases: self-loops, parallel relationships, missing values, NaN, mixed types."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ _FLOATS: Final = (1.0, 0.5, 2.0, -1.5, 4.0)
 
 @dataclass(frozen=True)
 class GraphSpec:
-    """Nodes as (labels, properties); relationships as (source, target, type, properties), ends by position."""
+    """A graph of (labels, properties) nodes and (source index, target index, type, properties) relationships."""
 
     nodes: tuple[tuple[tuple[str, ...], dict[str, Any]], ...]
     relationships: tuple[tuple[int, int, str, dict[str, Any]], ...]
 
     def statement(self) -> str:
-        """One CREATE that makes the graph, its nodes in order; empty for the empty graph."""
+        """Return a CREATE statement that builds the graph in node order, or an empty string for an empty graph."""
         parts = [f"(n{i}{_labels(labels)}{_map(props)})" for i, (labels, props) in enumerate(self.nodes)]
         parts += [f"(n{a})-[:{name_text(type)}{_map(props)}]->(n{b})" for a, b, type, props in self.relationships]
         return "CREATE " + ",\n       ".join(parts) if parts else ""
 
     def without_node(self, gone: int) -> GraphSpec:
-        """The graph without one node and what is incident to it."""
+        """Return a copy without the node at index ``gone`` and its relationships."""
         nodes = tuple(n for i, n in enumerate(self.nodes) if i != gone)
         kept = tuple(r for r in self.relationships if gone not in r[:2])
         return GraphSpec(nodes, tuple((a - (a > gone), b - (b > gone), t, p) for a, b, t, p in kept))
@@ -50,8 +50,8 @@ def _properties(draw: Draw, percent: int) -> dict[str, Any]:
 
 
 def generate_graph(draw: Draw, smallest: int = 1, largest: int = 8) -> GraphSpec:
-    """A graph of ``smallest`` to ``largest`` nodes and at most twice as many relationships."""
-    # The larger of two, since most patterns do not match in the smallest graphs.
+    """Generate a graph with ``smallest`` to ``largest`` nodes and at most twice as many relationships."""
+    # Take the larger of two draws, since most patterns do not match in very small graphs.
     count = max(draw.integer(smallest, largest), draw.integer(smallest, largest))
     nodes = tuple(
         (tuple(x for x in LABELS if draw.chance(45)), {**_properties(draw, 60), ID_KEY: i}) for i in range(count)

@@ -1,4 +1,4 @@
-"""Patterns: in MATCH, as predicates, in comprehensions and subqueries."""
+"""Generates patterns for MATCH clauses, predicates, comprehensions and subqueries."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from .vocabulary import LABELS, TYPES
 
 @dataclass
 class Matched:
-    """Patterns as text; the variables they bring; ``size``: a rough count of the rows each input row becomes."""
+    """A generated pattern: its text, the variables it binds, and its estimated matches per input row."""
 
     text: str
     new: dict[str, Kind] = field(default_factory=dict)
@@ -20,7 +20,7 @@ class Matched:
 
 
 class Patterns:
-    """Draws patterns."""
+    """Generates patterns over the variables in scope."""
 
     def __init__(self, draw: Draw, expressions: Expressions) -> None:
         self.draw = draw
@@ -30,7 +30,7 @@ class Patterns:
     # --- clauses
 
     def patterns(self, env: Env, most: int = 2) -> Matched:
-        """What stands after MATCH: one or more paths; later ones often start where an earlier one was."""
+        """Generate the paths of a MATCH. Later paths often start at a node of an earlier one."""
         found = Matched("")
         parts = []
         for _ in range(1 if self.draw.chance(75) else self.draw.integer(1, most)):
@@ -53,7 +53,7 @@ class Patterns:
         return path
 
     def _shortest(self, env: Env) -> Matched | None:
-        """A shortest path between two nodes that are bound before."""
+        """Generate a shortest path between bound nodes, or return None if fewer than two are in scope."""
         nodes = [name for name, kind in env.items() if kind == "node"]
         if len(nodes) < 2:
             return None
@@ -66,7 +66,7 @@ class Patterns:
     # --- paths
 
     def path(self, env: Env, hops: int, naming: bool, plain: bool = False) -> Matched:
-        """A path of so many hops. ``naming``: it may bring names; ``plain``: no lengths, maps or WHERE."""
+        """Generate a path. ``naming`` allows new variables; ``plain`` excludes variable lengths, maps and WHERE."""
         scope = dict(env)
         found = Matched("")
         found.text = self._node(scope, found, naming, plain, True)
@@ -144,14 +144,14 @@ class Patterns:
     # --- in expressions
 
     def predicate(self, env: Env) -> str | None:
-        """A pattern as a condition: it starts at a bound node and brings no names."""
+        """Generate a pattern predicate from a bound node, or return None if no node is in scope."""
         if "node" not in env.values():
             return None
         path = self._anchored(env, False)
         return f"exists({path.text})" if self.draw.chance(25) else path.text
 
     def _anchored(self, env: Env, naming: bool) -> Matched:
-        """A short path from a bound node, or from any where none is bound."""
+        """Generate a path of one or two hops, starting at a bound node if there is one."""
         nodes = [name for name, kind in env.items() if kind == "node"]
         found = Matched(f"({self.draw.choice(nodes)})" if nodes else "()")
         scope = dict(env)
@@ -161,7 +161,7 @@ class Patterns:
         return found
 
     def comprehension(self, kind: Kind, env: Env) -> str:
-        """``[(a)-->(b) WHERE p | x]``."""
+        """Generate a pattern comprehension, such as ``[(a)-->(b) WHERE p | x]``."""
         path = self._anchored(env, True)
         name = ""
         if self.draw.chance(15):
@@ -173,7 +173,7 @@ class Patterns:
         return f"[{name}{path.text}{where} | {self.expressions.expression(kind, scope, 1)}]"
 
     def subquery(self, word: str, env: Env, kind: Kind = "int") -> str:
-        """``EXISTS { }``, ``COUNT { }``, ``COLLECT { }``."""
+        """Generate a subquery expression. ``word`` is EXISTS, COUNT or COLLECT."""
         draw = self.draw
         path = self._anchored(env, True)
         scope = {**env, **path.new}

@@ -1,4 +1,4 @@
-"""WITH and RETURN: items, aggregates, DISTINCT, ORDER BY, SKIP, LIMIT."""
+"""Generates WITH and RETURN clauses with aggregates, DISTINCT, ORDER BY, SKIP and LIMIT."""
 
 from __future__ import annotations
 
@@ -31,23 +31,23 @@ _AGGREGATES: tuple[tuple[str, Kind, Kind], ...] = (
 
 
 class Projections:
-    """Draws projections."""
+    """Generates projections over the variables in scope."""
 
     def __init__(self, draw: Draw, expressions: Expressions) -> None:
         self.draw = draw
         self.expressions = expressions
         self.cutting = True
-        """Whether SKIP and LIMIT may stand: not after a write, since new elements sort by arbitrary ids."""
+        """Whether SKIP and LIMIT are allowed. False after a write, since new elements sort by arbitrary ids."""
 
     def plain_items(self, env: Env) -> str:
-        """One to three items without aggregates, each with a name."""
+        """Generate one to three aliased items without aggregates."""
         items = []
         for _ in range(self.draw.integer(1, 3)):
             items.append(f"{self._value(env)[0]} AS {self.expressions.name('c')}")
         return ", ".join(items)
 
     def returning(self, env: Env) -> str:
-        """RETURN and all that may follow it."""
+        """Generate a RETURN clause with optional ORDER BY, SKIP and LIMIT."""
         draw = self.draw
         if env and draw.chance(8):
             names = sorted(env)
@@ -60,7 +60,7 @@ class Projections:
         return f"RETURN {'DISTINCT ' if distinct else ''}{text}{self._page(shown, list(named), visible)}"
 
     def passing(self, env: Env) -> tuple[str, dict[str, Kind], float]:
-        """(WITH and its WHERE, the names after it, how many rows come of one)."""
+        """Generate a WITH clause. Return its text, the new scope, and the estimated output rows per input row."""
         draw = self.draw
         if env and draw.chance(15):
             where = f" WHERE {self.expressions.where(env, 1)}" if draw.chance(50) else ""
@@ -93,7 +93,7 @@ class Projections:
         return self.expressions.expression(kind, env, 2), kind
 
     def _items(self, env: Env, aliased: bool) -> tuple[list[tuple[str, str]], dict[str, Kind], bool]:
-        """((column, text) of each item, kinds of the columns that have names, whether any aggregates)."""
+        """Generate items. Return (column, text) pairs, the kinds of named columns, and whether any aggregates."""
         draw = self.draw
         items: list[tuple[str, str]] = []
         named: dict[str, Kind] = {}
@@ -139,7 +139,7 @@ class Projections:
         return call, kind
 
     def _page(self, shown: list[str], names: list[str], visible: Env) -> str:
-        """ORDER BY, SKIP and LIMIT. What is cut is nearly always ordered by all that is shown, so that it is sure."""
+        """Generate ORDER BY, SKIP and LIMIT. For determinism, a limited result is nearly always totally ordered."""
         draw = self.draw
         if not names or not draw.chance(30):
             return f" LIMIT {draw.integer(0, 8)}" if self.cutting and draw.chance(1) else ""

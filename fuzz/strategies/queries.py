@@ -1,4 +1,4 @@
-"""Whole queries: chains of reading clauses, writes, subqueries, UNION, and a projection at the end."""
+"""Generates complete queries from reading clauses, updates, subqueries, UNION and a final projection."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from .values import Kind, generate_value
 from .vocabulary import ID_KEY, PARAMETERS, VECTOR_KEY, WORDS
 
 ROWS_MAX = 400.0
-"""A rough bound of the rows that a generated query passes on: the reference interpreter tries everything."""
+"""Approximate limit on the intermediate rows of a query, since the reference interpreter matches by brute force."""
 
 
 @dataclass(frozen=True)
 class Query:
-    """A statement and its parameters. ``writes``: it may change the graph."""
+    """A statement with its parameters. ``writes`` is true if it may change the graph."""
 
     text: str
     parameters: dict[str, Any] = field(default_factory=dict)
@@ -29,14 +29,14 @@ class Query:
 
 @dataclass
 class State:
-    """Where a query under construction stands: the names in sight and about how many rows there are."""
+    """The scope and the estimated row count of a query under construction."""
 
     env: dict[str, Kind] = field(default_factory=dict)
     rows: float = 1.0
 
 
 def generate_query(draw: Draw) -> Query:
-    """Any query."""
+    """Generate a query of a random form, with values for its parameters."""
     wild = draw.chance(3)
     expressions = Expressions(draw, wild)
     generator = _Queries(draw, expressions)
@@ -68,14 +68,14 @@ class _Queries:
     # --- forms of queries
 
     def reading(self) -> Query:
-        """Reading clauses and RETURN."""
+        """Generate reading clauses followed by RETURN."""
         state = State()
         clauses = self._clauses(state, self.draw.weighted(((4, 1), (4, 2), (2, 3), (1, 4))))
         clauses.append(self.projections.returning(state.env))
         return Query("\n".join(clauses))
 
     def union(self) -> Query:
-        """Two or three queries with the same columns."""
+        """Generate a UNION of two or three branches."""
         draw = self.draw
         kinds = [draw.choice((*SCALARS, "any", "node")) for _ in range(draw.integer(1, 2))]
         parts = []
@@ -88,7 +88,7 @@ class _Queries:
         return Query(f"\n{word}\n".join(parts))
 
     def partitioned(self) -> Query:
-        """MATCH, WHERE and plain items: what can be partitioned by the predicate."""
+        """Generate a plain MATCH ... WHERE ... RETURN, the form that the partitioning oracle needs."""
         state = State()
         match = f"MATCH {self._matched(state)}"
         predicate = self.expressions.where(state.env)
@@ -96,7 +96,7 @@ class _Queries:
         return Query(f"{match} WHERE {predicate}\nRETURN {items}")
 
     def nearest(self) -> Query:
-        """The nodes most similar to a vector: what an index can find."""
+        """Generate a nearest-neighbour query that a vector index could serve."""
         draw = self.draw
         key = f"n.{VECTOR_KEY}"
         items = ", ".join(draw.some(("n.x AS x", "n.s AS s", f"{key} AS v"), 3) or ["n"])
@@ -108,7 +108,7 @@ class _Queries:
         return "$near" if self.draw.chance(60) else self.draw.choice(WORDS["vector"])
 
     def grouped(self) -> Query:
-        """Groups by what identifies a node, and counts of what is never null: what facts about the graph make cheap."""
+        """Generate an aggregation that exercises the rewrites based on unique keys and non-null values."""
         draw = self.draw
         path = self.patterns.path({"n": "node"}, draw.integer(0, 2), True, True)
         env = {"n": "node", **path.new}
@@ -121,7 +121,7 @@ class _Queries:
         return Query(f"MATCH (n:A)\nMATCH {text}\nRETURN {items}")
 
     def writing(self) -> Query:
-        """Reading clauses, updating clauses, and sometimes RETURN."""
+        """Generate reading clauses, then updating clauses, and usually a RETURN."""
         draw = self.draw
         state = State()
         clauses = self._clauses(state, draw.integer(0, 2)) if draw.chance(85) else []
@@ -138,7 +138,7 @@ class _Queries:
     # --- clauses
 
     def _clauses(self, state: State, count: int) -> list[str]:
-        """So many reading clauses; ``state`` follows them."""
+        """Generate ``count`` reading clauses, updating ``state``."""
         draw = self.draw
         clauses: list[str] = []
         for i in range(count):
@@ -193,7 +193,7 @@ class _Queries:
         return text
 
     def _call(self, state: State) -> str:
-        """A procedure: one of the engine's own, or one that the campaign registers on both sides."""
+        """Generate a call to a built-in procedure, or to one that the campaign registers."""
         draw = self.draw
         if draw.chance(15):
             return "CALL fuzz.nothing()"
@@ -212,7 +212,7 @@ class _Queries:
         return f"{'OPTIONAL ' if draw.chance(10) else ''}{text}{where}"
 
     def _subquery(self, state: State) -> str:
-        """CALL { }, with a list of imports or an importing WITH, or without any."""
+        """Generate a CALL subquery with an import list, an importing WITH, or no imports."""
         draw = self.draw
         imported = draw.some(list(state.env), 2)
         inner = State({name: state.env[name] for name in imported}, state.rows)

@@ -1,7 +1,7 @@
-"""Updating clauses whose effect does not depend on the order of rows.
+"""Generates updating clauses whose effect does not depend on row order.
 
-Two rows may update the same element, so a SET reads nothing but the element it writes, parameters and constants; and no
-update looks at the graph around, where it might see what it did for the row before.
+Two rows may update the same element, so a SET reads only that element, parameters and constants. Expressions in updates
+never traverse the graph, where they could see the effects of earlier rows.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ _KEYS = ("x", "y", "s", "b", "l")
 
 
 class Updates:
-    """Draws updating clauses."""
+    """Generates updating clauses over the variables in scope."""
 
     def __init__(self, draw: Draw, expressions: Expressions) -> None:
         self.draw = draw
         self.expressions = expressions
 
     def clause(self, env: dict[str, Kind]) -> str:
-        """One clause; ``env`` gains what it makes."""
+        """Generate one updating clause, and update ``env`` to the scope after it."""
         draw = self.draw
         elements = [n for n, k in env.items() if k in ("node", "rel")]
         makers = [(4, self._create), (4, self._merge)]
@@ -75,7 +75,7 @@ class Updates:
         return f" {{{', '.join(entries)}}}" if entries else ""
 
     def _merge(self, env: dict[str, Kind]) -> str:
-        """One node by a property, or a relationship between nodes."""
+        """Generate a MERGE of a node by one property, or of a relationship from a bound node."""
         draw = self.draw
         nodes = [n for n, k in env.items() if k == "node"]
         if len(nodes) > 0 and draw.chance(50):
@@ -135,7 +135,7 @@ class Updates:
         return f"REMOVE {name}.{draw.choice(_KEYS)}"
 
     def _delete(self, env: dict[str, Kind]) -> str:
-        """Deleted variables mostly leave the scope, so that little reads them afterwards."""
+        """Generate a DELETE. Element variables usually leave the scope, so that few queries read deleted data."""
         draw = self.draw
         name = draw.choice([n for n, k in env.items() if k in ("node", "rel")])
         word = "DETACH DELETE" if env[name] == "node" and draw.chance(85) else "DELETE"

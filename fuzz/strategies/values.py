@@ -1,4 +1,4 @@
-"""Values of each kind, as Python objects and as MemQL text; and the text of any value."""
+"""Generates values as Python objects and as MemQL text, and formats values as MemQL."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, Loca
 from .drawing import Draw
 
 Kind: TypeAlias = str
-"""What a generated expression is: ``int``, ``float``, ``str``, ``bool``, ``date``, ..., ``list of int``, ``node``."""
+"""The type of a generated expression, such as ``int``, ``str``, ``date``, ``list of int`` or ``node``."""
 
 _TEXTS: Final[dict[Kind, tuple[str, ...]]] = {
     "int": ("0", "1", "2", "-1", "3", "-2", "5", "7", "0x1F", "0o17", "10", "9223372036854775807", "1_000"),
@@ -54,16 +54,16 @@ VALUES: Final[tuple[Kind, ...]] = (
     "point",
     "map",
 )
-"""Kinds with literals; the first eight kinds of scalars and lists may be properties."""
+"""The kinds that can be written as a literal or a constructor call."""
 
 _STRINGS: Final = ("a", "b", "ab", "", "B", "a b", "ä", "1", "true", "o'x")
 _FLOATS: Final = (0.5, -1.5, 2.0, 1e10, 0.1, math.nan, math.inf, -math.inf)
 
 
 def literal_text(draw: Draw, kind: Kind) -> str:
-    """A literal (or the call that makes one) of a kind."""
+    """Generate a literal or a constructor call of ``kind``."""
     if kind in _TEXTS:
-        # The first few of each kind are tame; the rest are rarer.
+        # Prefer the first five, which are ordinary values; the rest are edge cases.
         options = _TEXTS[kind]
         return draw.choice(options[:5]) if draw.chance(80) else draw.choice(options)
     if kind.startswith("list of "):
@@ -79,7 +79,7 @@ def literal_text(draw: Draw, kind: Kind) -> str:
 
 
 def generate_value(draw: Draw, kind: Kind) -> Any:
-    """A value of a kind that has literals."""
+    """Generate a Python value of ``kind``."""
     match kind:
         case "int":
             return draw.integer(-3, 9) if not draw.chance(1) else draw.choice((2**63 - 1, -(2**63), 2**53 + 1, 2**31))
@@ -129,7 +129,7 @@ _MAKERS: Final = {
 
 
 def text_of(value: Any) -> str:
-    """A value as MemQL text that gives it back.
+    """Return a MemQL expression that evaluates to ``value``.
 
     >>> print(text_of({"a": [1, 2.0, None], "b c": "its"}))
     {`a`: [1, 2.0, null], `b c`: 'its'}
@@ -165,5 +165,5 @@ def text_of(value: Any) -> str:
 
 
 def name_text(name: str) -> str:
-    """A name between backticks, so that none is a keyword."""
+    """Quote a name with backticks, so that it cannot be read as a keyword."""
     return "`" + name.replace("`", "``") + "`"

@@ -1,4 +1,4 @@
-"""The names that generated graphs and queries share."""
+"""The labels, types, property keys, parameters and functions that generated graphs and queries use."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ KEYS: Final[dict[str, Kind]] = {
     "d": "date",
     "w": "list of str",
 }
-"""Property keys with the kind of their values. Each may be missing; ``m`` (``MIXED_KEY``) holds anything."""
+"""The kind of each property key. Any property may be missing, and ``MIXED_KEY`` holds values of varying kinds."""
 
 MIXED_KEY: Final = "m"
 MIXED: Final[tuple[Kind, ...]] = (
@@ -35,10 +35,10 @@ MIXED: Final[tuple[Kind, ...]] = (
     "point",
 )
 VECTOR_KEY: Final = "v"
-"""Holds two floats, for searches by similarity."""
+"""The property that holds a two-dimensional vector for similarity searches."""
 
 ID_KEY: Final = "id"
-"""Holds a number that no other node has."""
+"""The property that holds a unique integer on each node."""
 
 PARAMETERS: Final[dict[str, Kind]] = {
     "p": "int",
@@ -48,7 +48,7 @@ PARAMETERS: Final[dict[str, Kind]] = {
     "map": "map",
     "near": "pair",
 }
-"""Parameters that queries may name, with the kinds of their values."""
+"""The kind of each parameter that queries may use."""
 
 FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
     "int": (
@@ -228,7 +228,7 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
     ),
     "point": (),
 }
-"""Calls by the kind that they give: (name, kinds of arguments)."""
+"""Function signatures as (name, argument kinds), grouped by result kind."""
 
 WORDS: Final[dict[Kind, tuple[str, ...]]] = {
     "date unit": ("'day'", "'month'", "'year'", "'week'", "'quarter'", "'weekYear'", "'decade'", "'century'"),
@@ -243,7 +243,7 @@ WORDS: Final[dict[Kind, tuple[str, ...]]] = {
     "metric": ("EUCLIDEAN", "EUCLIDEAN_SQUARED", "MANHATTAN", "COSINE", "DOT", "HAMMING"),
     "vector": ("[1.0, 0.5]", "[0.5, -2]", "[3, 4]", "[0.0, 1.0]"),
 }
-"""Arguments that must be of a few words."""
+"""Argument kinds that are drawn from a fixed list of expressions."""
 
 COMPONENTS: Final[dict[Kind, tuple[str, ...]]] = {
     "date": ("year", "month", "day", "week", "quarter", "dayOfWeek", "ordinalDay", "weekYear"),

@@ -1,12 +1,10 @@
-"""A second opinion: MemQL interpreted row by row over a plain Python graph.
+"""The reference interpreter, which evaluates MemQL row by row over a graph of Python dictionaries.
 
-Small, slow and direct from the openCypher specification. It shares with the engine what says what a statement *means*:
-the grammar, the syntax tree, the binder (scopes, static types, compile-time errors), the scalar semantics of ``core``
-and the declared scalar functions. It shares nothing of how the engine *finds* the answer: no logical plan, no rewrite
-rule, no optimizer, no operator, no kernel, no storage. Where both agree on generated queries, a mistake must have been
-made twice.
+It is small, slow, and follows the openCypher specification directly. It shares only the definition of the language with
+the engine: grammar, syntax tree, expression and pattern binders, scalar semantics and scalar functions. It uses no
+plan, rewrite rule, optimizer, operator, kernel or storage code, so a bug in those shows up as a mismatch.
 
-``interpreter`` is the entry; ``clauses``, ``projection``, ``matching``, ``updates`` and ``calls`` each interpret a
-family of clauses, ``expressions`` and ``aggregates`` what stands in them; ``checks`` finds what is wrong before a row
-is seen.
+Start with ``interpreter``. ``checks`` and ``check_*`` raise compile-time errors. ``clauses``, ``projection``,
+``matching``, ``updates`` and ``calls`` execute clauses; ``expressions``, ``elements`` and ``aggregates`` evaluate
+expressions. ``graph`` holds the data and ``run`` the state of a statement.
 """

@@ -1,4 +1,4 @@
-"""Aggregates over the rows of one group, from their definitions."""
+"""Aggregate functions, computed directly from their definitions."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from memoradb.core.values import Value
 
 
 def aggregate(name: str, arguments: list[list[Value]], distinct: bool) -> Value:
-    """The aggregate ``name`` (lower case); ``arguments`` holds its arguments on each row of the group."""
+    """Compute the aggregate ``name`` (lower case), given its arguments for each row of a group."""
     values = [a[0] for a in arguments if a[0] is not None]
     if distinct:
         first: dict[Any, Value] = {}
@@ -54,7 +54,7 @@ def _summable(values: list[Value]) -> None:
 
 
 def _sum(values: list[Value]) -> Value:
-    """0 for no values; the first value decides whether numbers or durations are added."""
+    """Sum numbers or durations, depending on the first value. The empty sum is 0."""
     _summable(values)
     total: Value = Duration() if values and isinstance(values[0], Duration) else 0
     for value in values:
@@ -63,7 +63,7 @@ def _sum(values: list[Value]) -> Value:
 
 
 def _mean(values: list[Value]) -> Value:
-    """A float (or a duration), so the total of integers may pass 64 bits on the way; null for no values."""
+    """Return the mean, or null without values. The intermediate sum of integers may exceed 64 bits."""
     _summable(values)
     if not values:
         return None

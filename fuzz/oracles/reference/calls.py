@@ -1,4 +1,4 @@
-"""CALL: a procedure's rows beside each input row."""
+"""Executes CALL by invoking a procedure once per input row."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from .run import Row, Run
 def call_procedure(
     run: Run, clause: a.Call, rows: Iterable[Row], standalone: bool = False
 ) -> tuple[tuple[str, ...], Iterator[Row]]:
-    """(names that the call shows, rows). Standing alone it shows all of the procedure's outputs unless YIELD says."""
+    """Return the yielded names and the rows of a CALL. A standalone call without YIELD returns all outputs."""
     procedure = run.procedures.lookup(clause.procedure)
     assert procedure is not None, "the checks refuse unknown procedures"
     if clause.yields and not clause.yield_star:
@@ -55,7 +55,7 @@ def _called(
 
 
 def _coerced(procedure: Procedure, field: Field, value: Value) -> Value:
-    """An argument as the signature wants it: integers serve as floats, whole floats as integers."""
+    """Check an argument against its declared type, converting between integers and integral floats."""
     if value is None:
         if Type.NULL in field.type:
             return None
@@ -82,7 +82,7 @@ def _invoke(run: Run, procedure: Procedure, arguments: list[Value]) -> list[dict
 
 
 def _built_in(graph: PlainGraph, name: str) -> list[dict[str, Value]]:
-    """What the engine's own procedures say about the graph's names."""
+    """Implement the built-in procedures that list labels, relationship types and property keys."""
     match name:
         case "db.labels":
             return [{"label": x} for x in sorted({x for n in graph.nodes.values() for x in n.labels})]

@@ -1,4 +1,4 @@
-"""Checks of CALL: signatures, and what YIELD names."""
+"""Compile-time checks of procedure arguments and YIELD items."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ class CallChecks:
         return tuple(shown)
 
     def standalone(self, clause: a.Call, scope: Scope) -> tuple[str, ...] | None:
-        """A query that is one CALL: the columns that it shows."""
+        """Check a query that consists of a single CALL, and return its columns."""
         procedure = self._procedure(clause)
         if clause.arguments is None:
             required = procedure.inputs[: len(procedure.inputs) - procedure.optional]
@@ -83,7 +83,7 @@ class CallChecks:
         return shown or None
 
     def in_query(self, clause: a.Call, scope: Scope) -> None:
-        """CALL among other clauses; the scope gains what it yields."""
+        """Check a CALL inside a larger query, and add the yielded variables to ``scope``."""
         procedure = self._procedure(clause)
         if clause.arguments is None:
             raise SemanticError(

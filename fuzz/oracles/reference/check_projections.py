@@ -1,4 +1,4 @@
-"""Checks of WITH and RETURN: names, grouping, and what ORDER BY, SKIP, LIMIT and WHERE may see."""
+"""Compile-time checks of WITH and RETURN: column names, grouping, and the scope of ORDER BY, SKIP, LIMIT and WHERE."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from .checks import Checks
 
 Known = list[tuple[e.Expression, BoundVariable]]
-"""Projected items: what ORDER BY and WHERE may name after DISTINCT or grouping."""
+"""The projected expressions that ORDER BY and WHERE may refer to after DISTINCT or grouping."""
 
 
 class ProjectionChecks:
@@ -30,7 +30,7 @@ class ProjectionChecks:
         self._checks = checks
 
     def passing(self, clause: a.With, scope: Scope) -> Scope:
-        """WITH: the scope after it."""
+        """Check a WITH clause and return the new scope."""
         after = self._project(clause.projection, scope, clause.where)
         for item in clause.projection.items:
             if item.alias is None and not isinstance(item.expression, e.Variable):
@@ -38,7 +38,7 @@ class ProjectionChecks:
         return after
 
     def returning(self, clause: a.Return, scope: Scope) -> tuple[tuple[str, ...], Scope]:
-        """RETURN: its columns, and the scope after it."""
+        """Check a RETURN clause and return its columns and the new scope."""
         if clause.projection.star and not clause.projection.items and not any(True for _ in scope.names()):
             raise SemanticError("RETURN * needs a variable in scope.", span=clause.span, detail="NoVariablesInScope")
         after = self._project(clause.projection, scope, None)
@@ -57,7 +57,7 @@ class ProjectionChecks:
         aggregating = any(contains_aggregate(x) for _, x in items)
         keys: Known = []
         collected = Aggregation(keys) if aggregating else None
-        # Keys first: aggregating items may name them.
+        # Bind grouping keys first, because aggregating items may refer to them.
         for name, expression in sorted(items, key=lambda item: contains_aggregate(item[1])):
             inside = collected if contains_aggregate(expression) else None
             _, kind = self._checks.expressions.bind(expression, scope, inside)
@@ -94,7 +94,7 @@ class ProjectionChecks:
         known: Known | None,
         collected: Aggregation | None,
     ) -> None:
-        """ORDER BY: anything in sight, or after DISTINCT and grouping only what is projected."""
+        """Check a sort key. After DISTINCT or grouping it may refer only to projected expressions."""
         if not contains_aggregate(expression):
             if known is None:
                 self._checks.expressions.bind(expression, both)
@@ -120,7 +120,7 @@ class ProjectionChecks:
             raise UndefinedVariable("ORDER BY aggregates what the projection does not.", span=expression.span)
 
     def _count(self, expression: e.Expression, clause: str) -> None:
-        """SKIP and LIMIT: constant, and where known, a whole number that is not negative."""
+        """Check that a SKIP or LIMIT is constant and, as far as is known statically, a non-negative integer."""
         try:
             _, kind = self._checks.expressions.bind(expression, Scope())
         except UndefinedVariable:
@@ -134,7 +134,7 @@ class ProjectionChecks:
 
 
 def _over(new: Scope, old: Scope) -> Scope:
-    """Both scopes, new names first."""
+    """Merge two scopes, with ``new`` shadowing ``old``."""
     scope = Scope(old)
     for name, variable in new.items():
         scope.add(name, variable)
@@ -153,7 +153,7 @@ def _with_names(scope: Scope, known: Known) -> Scope:
 
 
 def _named(expression: e.Expression, known: Known) -> e.Expression:
-    """``expression`` with each part that is a projected item replaced by that item's name."""
+    """Replace each subexpression that equals a projected item by that item's placeholder variable."""
     for i, (item, _) in enumerate(known):
         if item == expression:
             return e.Variable(_placeholder(i), span=expression.span)
@@ -170,7 +170,7 @@ def _named(expression: e.Expression, known: Known) -> e.Expression:
 
 
 def _lone_lookups(expression: e.Expression) -> bool:
-    """Whether single look-ups stand beside the aggregates: names that are simply gone, rather than ambiguous."""
+    """Return whether an operand is a bare variable or property, which is reported as undefined, not as ambiguous."""
     if not isinstance(expression, e.Binary):
         return False
     sides: Iterable[e.Expression] = (expression.left, expression.right)

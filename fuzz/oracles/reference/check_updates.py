@@ -1,4 +1,4 @@
-"""Checks of CREATE, MERGE, SET, REMOVE, DELETE and FOREACH, from the specification."""
+"""Compile-time checks of CREATE, MERGE, SET, REMOVE, DELETE and FOREACH."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class UpdateChecks:
         self._checks = checks
 
     def clause(self, clause: a.Clause, scope: Scope) -> None:
-        """One updating clause; the scope gains what it makes."""
+        """Check an updating clause, and add its new variables to ``scope``."""
         match clause:
             case a.Create(patterns):
                 for pattern in patterns:
@@ -61,7 +61,7 @@ class UpdateChecks:
         if pattern.variable is not None and scope.get(pattern.variable.name) is not None:
             raise VariableAlreadyBound(f"`{pattern.variable.name}` is bound already.", span=pattern.variable.span)
         waiting: p.RelationshipPattern | None = None
-        # MERGE looks for the whole pattern at once: no part of it is there for another to read.
+        # MERGE matches the pattern as a whole, so its property maps cannot refer to its own variables.
         readable = scope.copy() if clause == "MERGE" else scope
         for element in pattern.elements:
             match element:
@@ -167,7 +167,7 @@ class UpdateChecks:
 
 
 def _plain_labels(labels: p.LabelExpression) -> None:
-    """Labels that can be given: plain names, one or several."""
+    """Reject any label expression other than a conjunction of names."""
     match labels:
         case p.LabelName():
             return

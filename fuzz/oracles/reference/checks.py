@@ -1,7 +1,7 @@
-"""What is wrong with a statement before a row is seen: scopes, kinds of variables, grouping, shapes of clauses.
+"""Compile-time checks of scopes, variable types, grouping and clause composition.
 
-Expressions and patterns are bound by the engine's own binder (``memql.bind``), whose bound trees are thrown away: only
-its errors and static types count here. What each clause does to the scope is repeated from the specification.
+Expressions and patterns go through the engine's binder (``memql.bind``), but only its errors and static types are used.
+The scoping rules of clauses are implemented independently from the specification.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _KINDS = {
 
 
 class Checks:
-    """Checks one statement. ``columns``: what each projection shows, by the ``id`` of its syntax node."""
+    """Checks one statement. ``columns`` maps the ``id`` of each projection's syntax node to its column names."""
 
     def __init__(self, catalog: Catalog) -> None:
         self.columns: dict[int, tuple[str, ...]] = {}
@@ -47,7 +47,7 @@ class Checks:
 
     @property
     def parameters(self) -> set[str]:
-        """The parameters that the statement names."""
+        """The names of the parameters that the statement uses."""
         return self.expressions.parameters
 
     def declare(self, scope: Scope, name: str, kind: Type = Type.ANY, of_relationships: bool = False) -> None:
@@ -55,7 +55,7 @@ class Checks:
         scope.add(name, BoundVariable(self.names.user(name), kind, of_relationships))
 
     def declare_new(self, scope: Scope, variable: e.Variable, kind: Type = Type.ANY) -> None:
-        """Likewise; VariableAlreadyBound where the name is in sight."""
+        """Declare a variable, failing with VariableAlreadyBound if its name is already in scope."""
         if scope.get(variable.name) is not None:
             raise SemanticError(
                 f"`{variable.name}` is bound already.",
@@ -68,7 +68,7 @@ class Checks:
     # --- queries
 
     def query(self, query: a.Query, scope: Scope, standalone: bool = True) -> tuple[str, ...] | None:
-        """The columns of a query, None without RETURN."""
+        """Check a query and return its columns, or None if it has no RETURN."""
         if isinstance(query, a.SingleQuery):
             return self._single(query, scope.copy(), standalone)
         parts = list(_parts(query))
@@ -170,7 +170,7 @@ class Checks:
         return self.expressions.bind(e.Literal(None), scope)[0], _KINDS[expr.kind]
 
     def _inner_query(self, query: a.Query, scope: Scope) -> tuple[str, ...] | None:
-        """A query inside EXISTS or COUNT may do without RETURN."""
+        """Check the query of a subquery expression, which may omit RETURN."""
         if isinstance(query, a.SingleQuery) and not isinstance(query.clauses[-1], (a.Return, a.Call, a.CallSubquery)):
             item = a.ProjectionItem(e.Literal(1), e.Variable("1"), "1")
             self.query(structs.replace(query, clauses=(*query.clauses, a.Return(a.Projection((item,))))), scope)
@@ -198,7 +198,7 @@ class Checks:
             self.declare(scope, name)
 
     def _importing(self, query: a.Query, scope: Scope) -> tuple[str, ...] | None:
-        """The older form of CALL: what the first WITH of each part imports."""
+        """Check a CALL subquery in the older syntax, where a leading WITH in each branch imports variables."""
         from .clauses import importing
 
         imported = Scope()
@@ -214,7 +214,7 @@ class Checks:
 
 
 def _parts(query: a.Query) -> Iterator[tuple[a.SingleQuery, bool]]:
-    """The parts of a UNION in order, each with whether it was joined by UNION ALL."""
+    """Yield the branches of a UNION in order, each with whether UNION ALL precedes it."""
     if isinstance(query, a.Union):
         yield from _parts(query.left)
         yield query.right, query.all

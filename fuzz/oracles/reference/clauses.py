@@ -1,8 +1,8 @@
-"""Queries as folds: each clause takes a table of rows and gives the next one.
+"""Executes a query as a pipeline of clauses, each of which maps a table of rows to the next.
 
-Tables of reading clauses are iterators, so that a row which nothing asks for is never made: the law for errors is a
-lazy pull in row order (``UNWIND [1, 0] AS x RETURN 1 / x LIMIT 1`` succeeds). An updating clause takes its whole input
-before it changes anything, and has done all of its work before the next clause begins.
+Reading clauses are lazy iterators, so errors arise only in rows that are pulled: ``UNWIND [1, 0] AS x RETURN 1 / x
+LIMIT 1`` succeeds. An updating clause consumes its whole input before it writes, and finishes before the next clause
+starts.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from .updates import UPDATES, Updates
 
 @dataclass(slots=True)
 class Table:
-    """Rows; ``columns`` are None for a query without RETURN. ``keys``: each row's sort key where ORDER BY sorted."""
+    """A query result. ``columns`` is None without RETURN; ``keys`` holds each row's sort key after ORDER BY."""
 
     columns: tuple[str, ...] | None
     rows: Iterable[Row]
@@ -33,21 +33,21 @@ class Table:
 
 
 def updates_in(query: a.Query) -> bool:
-    """Whether a query writes, itself or in a subquery."""
+    """Return whether a query or one of its subqueries writes."""
     if isinstance(query, a.Union):
         return updates_in(query.left) or updates_in(query.right)
     return any(isinstance(c, UPDATES) or (isinstance(c, a.CallSubquery) and updates_in(c.query)) for c in query.clauses)
 
 
 class Clauses:
-    """Runs the clauses of one run."""
+    """Executes the clauses of one statement."""
 
     def __init__(self, run: Run) -> None:
         self._run = run
         self._updates = Updates(run)
 
     def query(self, query: a.Query, rows: Iterable[Row]) -> Table:
-        """The result of ``query`` started from ``rows``."""
+        """Execute ``query`` on the input ``rows``."""
         if isinstance(query, a.SingleQuery):
             return self.single(query, rows)
         start = list(rows)
@@ -56,7 +56,7 @@ class Clauses:
         return Table(left.columns, together if query.all else _distinct(together))
 
     def single(self, query: a.SingleQuery, rows: Iterable[Row]) -> Table:
-        """A query without UNION."""
+        """Execute a query without UNION."""
         clauses = query.clauses
         if len(clauses) == 1 and isinstance(clauses[0], a.Call):
             columns, found = call_procedure(self._run, clauses[0], rows, standalone=True)
@@ -107,7 +107,7 @@ class Clauses:
     # --- CALL { }
 
     def _call(self, clause: a.CallSubquery, rows: Iterable[Row]) -> Iterable[Row]:
-        """The subquery for each row; one that writes has done all of it before the next clause begins."""
+        """Run a subquery for each row. A writing subquery runs eagerly, before the next clause starts."""
         if updates_in(clause.query):
             return [made for row in settled(rows) for made in self._called(clause, row)]
         return (made for row in rows for made in self._called(clause, row))
@@ -132,7 +132,7 @@ class Clauses:
             yield {**row, **dict.fromkeys(inner.columns)}
 
     def _imported(self, query: a.Query, row: Row) -> Table:
-        """The older form: each part of the query sees what its own first WITH imports, or nothing."""
+        """Run a subquery in the older syntax, where each branch sees only the variables of its leading WITH."""
         if isinstance(query, a.Union):
             left, right = self._imported(query.left, row), self._imported(query.right, row)
             together = _chained(left.rows, right.rows)
@@ -141,7 +141,7 @@ class Clauses:
 
 
 def importing(query: a.SingleQuery) -> bool:
-    """Whether a query begins with a WITH of plain variables, which imports them into a CALL subquery."""
+    """Return whether a query begins with a WITH of plain variables, which imports them into a CALL subquery."""
     first = query.clauses[0]
     if not isinstance(first, a.With) or first.where is not None or len(query.clauses) < 2:
         return False
@@ -151,7 +151,7 @@ def importing(query: a.SingleQuery) -> bool:
 
 
 def _chained(*parts: Iterable[Row]) -> Iterator[Row]:
-    """The rows of the parts of a UNION, which reads all of their columns."""
+    """Concatenate the branches of a UNION, forcing the evaluation of every column."""
     for part in parts:
         for row in part:
             yield {name: read(row, name) for name in row}

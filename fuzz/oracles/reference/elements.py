@@ -1,4 +1,4 @@
-"""Functions over nodes, relationships and paths: the ones that must look into the graph."""
+"""The functions on nodes, relationships and paths, which need access to the graph."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def _refuse(name: str, what: str, value: Value) -> TypeMismatch:
 
 
 def properties_of(graph: PlainGraph, value: Value, name: str) -> dict[str, Value]:
-    """All properties of an element, or the map itself; TypeMismatch for anything else."""
+    """Return an element's properties, or a map unchanged. Raise TypeMismatch for other values."""
     if isinstance(value, dict):
         return value
     if isinstance(value, (NodeRef, RelationshipRef)):
@@ -95,4 +95,4 @@ FUNCTIONS: Final[dict[str, Callable[..., Value]]] = {
     "rels": _steps,
     "length": lambda run, x: len(_path("length", x).relationships),
 }
-"""By name in lower case; they get the run, and their first argument is not null."""
+"""Implementations by lower-case name. Each takes the ``Run`` and then its arguments, of which the first is not null."""

@@ -1,4 +1,4 @@
-"""Expressions on one row: a method for each kind of syntax node."""
+"""Evaluates expressions on a single row, with one method per kind of syntax node."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from .run import Row, Run, read
 
 
 def elements_of(value: Value, what: str) -> list[Value]:
-    """``value`` as a list; TypeMismatch for anything else."""
+    """Return ``value`` if it is a list, and raise TypeMismatch otherwise."""
     if type(value) is not list:
         raise TypeMismatch(f"{what} takes a list, not {type_name(value)}.")
     return value
 
 
 def labels_hold(labels: p.LabelExpression, held: Any) -> bool:
-    """Whether a set of labels (or the one type of a relationship) satisfies a label expression."""
+    """Return whether a set of labels, or a relationship's type, satisfies a label expression."""
     match labels:
         case p.LabelName(name):
             return name in held
@@ -42,7 +42,7 @@ def labels_hold(labels: p.LabelExpression, held: Any) -> bool:
 
 
 class Expressions:
-    """Evaluates expressions of one run."""
+    """Evaluates the expressions of one statement."""
 
     def __init__(self, run: Run) -> None:
         self._run = run
@@ -72,11 +72,11 @@ class Expressions:
         }
 
     def evaluate(self, expr: e.Expression, row: Row, group: list[Row] | None = None) -> Value:
-        """The value of ``expr`` on ``row``. ``group``: the rows that its aggregates range over."""
+        """Evaluate ``expr`` on ``row``. Aggregates range over the rows in ``group``."""
         return self._methods[type(expr)](expr, row, group)
 
     def holds(self, expr: e.Expression | None, row: Row) -> bool:
-        """Whether a condition is true; no condition is."""
+        """Return whether a predicate is true. A missing predicate counts as true."""
         return expr is None or truth(self.evaluate(expr, row)) is True
 
     # --- access
@@ -85,7 +85,7 @@ class Expressions:
         return self.property(self.evaluate(expr.subject, row, group), expr.key)
 
     def property(self, subject: Value, key: str) -> Value:
-        """``subject.key`` of any value."""
+        """Evaluate ``subject.key`` for a subject of any type."""
         if isinstance(subject, (NodeRef, RelationshipRef)):
             return self._run.graph.properties(subject).get(key)
         return property_of(subject, key)
@@ -163,7 +163,7 @@ class Expressions:
         return self._operator(expr.operator, left, self.evaluate(expr.right, row, group))
 
     def _comparison(self, expr: e.Comparison, row: Row, group: list[Row] | None) -> Value:
-        """``a < b = c`` is ``a < b AND b = c``."""
+        """Evaluate a chained comparison: ``a < b = c`` means ``a < b AND b = c``."""
         verdict: Value = True
         left = self.evaluate(expr.operands[0], row, group)
         for operator, operand in zip(expr.operators, expr.operands[1:], strict=True):
@@ -197,7 +197,7 @@ class Expressions:
             return None
         arguments = [self.evaluate(a, row, group) for a in expr.arguments]
         if name == "exists":
-            # Of a pattern: whether it matches. Of anything else: whether it is there.
+            # exists() tests a pattern for a match, and any other argument for being non-null.
             pattern = isinstance(expr.arguments[0], e.PatternExpression)
             return arguments[0] if pattern else arguments[0] is not None
         own = FUNCTIONS.get(name)
@@ -217,7 +217,7 @@ class Expressions:
         arguments = [[self.evaluate(a, row) for a in expr.arguments] for row in group]
         return aggregate(name, arguments, expr.distinct)
 
-    # --- forms that bring a variable
+    # --- expressions that bind a variable
 
     def _list_comprehension(self, expr: e.ListComprehension, row: Row, group: list[Row] | None) -> Value:
         source = self.evaluate(expr.source, row, group)

@@ -1,4 +1,4 @@
-"""The graph as dictionaries: nodes and relationships by id, and nothing clever."""
+"""The reference interpreter's graph: dictionaries of nodes and relationships, keyed by id."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Reference = NodeRef | RelationshipRef
 
 @dataclass(slots=True)
 class NodeRecord:
-    """A node's labels, in the order they were given, and properties."""
+    """A node's labels, in insertion order, and its properties."""
 
     labels: dict[str, None]
     properties: dict[str, Value]
@@ -22,7 +22,7 @@ class NodeRecord:
 
 @dataclass(slots=True)
 class RelationshipRecord:
-    """A relationship's type, ends and properties."""
+    """A relationship's type, endpoints and properties."""
 
     type: str
     start: int
@@ -32,9 +32,10 @@ class RelationshipRecord:
 
 @dataclass(slots=True)
 class PlainGraph:
-    """All elements by id. References (``NodeRef`` and kin) hold ids as their slots.
+    """All elements by id. The ``slot`` of a ``NodeRef`` or ``RelationshipRef`` holds that id.
 
-    Deleted elements move to ``dead_*`` until the statement ends: reading them is EntityNotFound, naming them is not.
+    Deleted elements stay in ``dead_*`` until the statement ends. References to them remain valid values, but reading
+    their labels or properties raises EntityNotFound.
     """
 
     nodes: dict[int, NodeRecord] = field(default_factory=dict)
@@ -46,7 +47,7 @@ class PlainGraph:
     next_relationship: int = 0
 
     def copy(self) -> PlainGraph:
-        """A graph of its own; property values are never changed in place and stay shared."""
+        """Return an independent copy. Property values are shared, since they are never mutated."""
         return PlainGraph(
             {i: NodeRecord(dict(n.labels), dict(n.properties)) for i, n in self.nodes.items()},
             {i: RelationshipRecord(r.type, r.start, r.end, dict(r.properties)) for i, r in self.relationships.items()},
@@ -57,18 +58,18 @@ class PlainGraph:
     # --- reading
 
     def incident(self, node: int) -> list[int]:
-        """Relationships that start or end at a node; a loop stands once."""
+        """Return the relationships that start or end at a node. A self-loop is listed once."""
         return [i for i, r in self.relationships.items() if r.start == node or r.end == node]
 
     def node(self, ref: NodeRef) -> NodeRecord:
-        """A node's record; EntityNotFound where this statement deleted it."""
+        """Return a node's record, or raise EntityNotFound if this statement deleted it."""
         found = self.nodes.get(ref.slot)
         if found is None:
             raise EntityNotFound("A node was deleted in this statement.")
         return found
 
     def relationship(self, ref: RelationshipRef, dead: bool = False) -> RelationshipRecord:
-        """A relationship's record; ``dead``: also one that this statement deleted, whose type and ends stay known."""
+        """Return a relationship's record. With ``dead``, also find one that this statement deleted."""
         found = self.relationships.get(ref.slot)
         if found is None and dead:
             found = self.dead_relationships.get(ref.slot)
@@ -77,13 +78,13 @@ class PlainGraph:
         return found
 
     def properties(self, ref: Reference) -> dict[str, Value]:
-        """The properties of an element, by key."""
+        """Return the mutable property map of an element."""
         return self.node(ref).properties if isinstance(ref, NodeRef) else self.relationship(ref).properties
 
     # --- writing
 
     def create_node(self, labels: Iterable[str], properties: Mapping[str, Value]) -> NodeRef:
-        """A new node; null properties are none."""
+        """Create a node, omitting null properties."""
         self.nodes[self.next_node] = NodeRecord(dict.fromkeys(labels), _storable(properties))
         self.next_node += 1
         return NodeRef(self.next_node - 1)
@@ -91,7 +92,7 @@ class PlainGraph:
     def create_relationship(
         self, type: str, start: NodeRef, end: NodeRef, properties: Mapping[str, Value]
     ) -> RelationshipRef:
-        """A new relationship between live nodes."""
+        """Create a relationship. Neither endpoint may be deleted."""
         self.node(start)
         self.node(end)
         record = RelationshipRecord(type, start.slot, end.slot, _storable(properties))
@@ -109,14 +110,14 @@ class PlainGraph:
             properties[key] = value
 
     def replace_properties(self, ref: Reference, properties: Mapping[str, Value]) -> None:
-        """Exactly these properties."""
+        """Replace all properties of an element."""
         held = self.properties(ref)
         fresh = _storable(properties)
         held.clear()
         held.update(fresh)
 
     def delete(self, refs: Iterable[Reference], detach: bool) -> None:
-        """Delete elements; a node that keeps relationships is an error only when the statement ends."""
+        """Delete elements. Remaining relationships of a deleted node are detected by ``end_statement``."""
         for ref in refs:
             if isinstance(ref, RelationshipRef):
                 if ref.slot in self.relationships:
@@ -129,7 +130,7 @@ class PlainGraph:
                     self.undetached.add(ref.slot)
 
     def end_statement(self) -> None:
-        """Forget what was deleted.
+        """Discard the elements that the statement deleted.
 
         Raises:
             DeleteConnectedNode: a deleted node still has relationships.
@@ -140,10 +141,10 @@ class PlainGraph:
         self.dead_relationships.clear()
         self.undetached.clear()
 
-    # --- values as handed out
+    # --- result values
 
     def value(self, value: Value) -> Value:
-        """``value`` with every reference in it replaced by the element."""
+        """Convert a value for the result, recursively replacing references by full elements."""
         match value:
             case list():
                 return [self.value(v) for v in value]

@@ -1,4 +1,4 @@
-"""Statements from text to rows: the entry of the reference interpreter."""
+"""The entry point of the reference interpreter, which parses, checks and executes a statement."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from .run import Run, read
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """Rows as handed out. ``keys``: the sort key of each row where the last clause sorts: equal keys, any order."""
+    """A query result. After a final ORDER BY, ``keys`` holds each row's sort key; ties may come in any order."""
 
     columns: tuple[str, ...]
     rows: list[tuple[Value, ...]]
@@ -37,7 +37,7 @@ class Answer:
 
 
 class _Catalog:
-    """What the binder may ask: there are functions, procedures and the graph's names, and no indexes."""
+    """The binder's catalog for a plain graph, which has no indexes."""
 
     def __init__(self, graph: PlainGraph, functions: FunctionRegistry, procedures: ProcedureRegistry) -> None:
         self._graph = graph
@@ -74,7 +74,7 @@ class _Catalog:
 
 
 class Reference:
-    """A graph and an interpreter over it, with the interface of a database that a test needs."""
+    """The reference interpreter with its graph, offering a minimal database interface."""
 
     def __init__(
         self,
@@ -101,18 +101,18 @@ class Reference:
         shuffle: random.Random | None = None,
         eager: bool = False,
     ) -> Answer:
-        """Run one statement to its end; one that fails changes nothing.
+        """Execute one statement atomically.
 
         Args:
-            query: its text.
-            parameters: values for its ``$names``.
-            statement: the text parsed before, so that it need not be again.
-            shuffle: vary every order that the language leaves open.
-            eager: compute also what nothing reads.
+            query: the statement's text.
+            parameters: the values of its ``$names``.
+            statement: its syntax tree, if already parsed.
+            shuffle: randomises every order that the language leaves unspecified.
+            eager: also evaluate projected values that are never used.
 
         Raises:
-            MemoraDBError: as the engine would.
-            Exhausted: there was more to try than ``steps_max`` allows.
+            MemoraDBError: in the same cases as the engine.
+            Exhausted: matching exceeded ``steps_max``.
         """
         try:
             return self._execute(statement or parse(query), parameters or {}, shuffle, eager)

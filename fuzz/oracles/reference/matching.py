@@ -1,8 +1,7 @@
-"""Patterns against the graph, by trying everything.
+"""Matches patterns by exhaustive backtracking.
 
-A MATCH binds one pattern after the other, element by element; no relationship is used twice within it. What an element
-asks beyond labels and types (its property map, its WHERE) is tested once the whole pattern is bound, since it may name
-any of its variables.
+A MATCH binds its patterns element by element and uses no relationship twice. Property maps and inline WHERE predicates
+are tested only on complete matches, since they may refer to any variable of the pattern.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from .run import Row, Run, read
 
 @dataclass(frozen=True, slots=True)
 class _State:
-    """A partial match: the row so far, relationships in use, and elements whose tests wait for the end."""
+    """A partial match: the bindings, the relationships used, and the elements with deferred predicates."""
 
     row: Row
     used: frozenset[int] = frozenset()
@@ -34,7 +33,7 @@ class _State:
 
 @dataclass(frozen=True, slots=True)
 class _Trail:
-    """A walk along a path pattern: nodes and relationships passed, by id."""
+    """The ids of the nodes and relationships matched so far by one path pattern."""
 
     nodes: tuple[int, ...]
     relationships: tuple[int, ...] = ()
@@ -44,7 +43,7 @@ class _Trail:
 
 
 def variables_of(patterns: tuple[p.PathPattern, ...]) -> list[str]:
-    """All names that stand in patterns: of paths, nodes and relationships."""
+    """Return the names of all path, node and relationship variables in the patterns."""
     found: dict[str, None] = {}
     for pattern in patterns:
         for element in pattern.elements:
@@ -57,13 +56,13 @@ def variables_of(patterns: tuple[p.PathPattern, ...]) -> list[str]:
 
 
 class Matcher:
-    """Matches patterns of one run."""
+    """Matches the patterns of one statement."""
 
     def __init__(self, run: Run) -> None:
         self._run = run
 
     def match(self, patterns: tuple[p.PathPattern, ...], row: Row) -> Iterator[Row]:
-        """``row`` with the patterns' variables, once for each way they match."""
+        """Yield ``row`` extended by the patterns' variables, once per match."""
         states = iter((_State(row),))
         for pattern in patterns:
             states = self._all(states, pattern)
@@ -76,7 +75,7 @@ class Matcher:
             yield from self._path(pattern, state)
 
     def _satisfies(self, element: p.NodePattern | p.RelationshipPattern, value: Value, row: Row) -> bool:
-        """An element's property map and WHERE, on the whole match; of a variable-length step, for one of its hops."""
+        """Test an element's property map and WHERE. A variable-length relationship is tested once per hop."""
         if isinstance(element, p.RelationshipPattern) and element.length is not None and element.variable is not None:
             row = {**row, element.variable.name: value}
         return self._has_properties(element, value, row) and self._run.expressions.holds(element.where, row)
@@ -108,7 +107,7 @@ class Matcher:
                     yield ended.bound(pattern.variable.name, PathRef(trail.nodes, trail.relationships))
 
     def _nodes(self, pattern: p.NodePattern, at: int | None, state: _State) -> Iterator[tuple[int, _State]]:
-        """Nodes that fit a node pattern: ``at`` alone, the one its variable is bound to, or any."""
+        """Yield the nodes that match a node pattern, restricted to ``at`` and to an existing binding if present."""
         graph = self._run.graph
         name = None if pattern.variable is None else pattern.variable.name
         if name is not None and name in state.row:
@@ -135,7 +134,7 @@ class Matcher:
     # --- relationships
 
     def _steps(self, pattern: p.PathPattern, i: int, trail: _Trail, state: _State) -> Iterator[tuple[_Trail, _State]]:
-        """The rest of a path pattern from element ``i`` on."""
+        """Match the rest of a path pattern, starting at element ``i``."""
         if i == len(pattern.elements):
             yield trail, state
             return
@@ -169,7 +168,7 @@ class Matcher:
             yield trail.longer(relationship, node), _State(row, state.used | {relationship}, waiting)
 
     def _hops(self, step: p.RelationshipPattern, node: int, state: _State) -> Iterator[tuple[int, int]]:
-        """(relationship, node at its other end) for each unused relationship that a step may take from ``node``."""
+        """Yield (relationship, neighbour) for each unused relationship of ``node`` that matches ``step``."""
         graph = self._run.graph
         for relationship in self._run.in_some_order(graph.incident(node)):
             self._run.step()
@@ -204,7 +203,7 @@ class Matcher:
     def _trails(
         self, step: p.RelationshipPattern, trail: _Trail, state: _State, high: int | None
     ) -> Iterator[tuple[tuple[int, ...], _Trail]]:
-        """(relationships added, trail) for each trail of up to ``high`` hops, the empty one first."""
+        """Yield (added relationships, trail) for each extension of up to ``high`` hops, the empty one first."""
         stack: list[tuple[tuple[int, ...], _Trail, _State]] = [((), trail, state)]
         while stack:
             added, at, within = stack.pop()
@@ -218,7 +217,7 @@ class Matcher:
     # --- shortest paths
 
     def _shortest(self, pattern: p.PathPattern, trail: _Trail, state: _State) -> Iterator[tuple[_Trail, _State]]:
-        """One shortest trail, or all, to each node that fits the other end."""
+        """Yield one or all shortest trails to each node that matches the target pattern."""
         _, step, target = pattern.elements
         assert isinstance(step, p.RelationshipPattern)
         assert isinstance(target, p.NodePattern)
@@ -227,13 +226,13 @@ class Matcher:
         length = step.length or p.Range(1, 1)
         low = 1 if length.low is None else length.low
         found: dict[int, list[tuple[tuple[int, ...], _Trail]]] = {}
-        # A shortest path is found by itself: it may use relationships that the rest of the MATCH uses.
+        # A shortest path is exempt from relationship uniqueness with the rest of the MATCH.
         alone = _State(state.row)
         for added, longer in self._trails(step, trail, alone, length.high):
             end = longer.nodes[-1]
             if not all(self._satisfies(step, RelationshipRef(r), state.row) for r in added):
                 continue
-            # From a node to itself the shortest path is the empty one, or there is none.
+            # The only shortest path from a node to itself is the empty one.
             if end == trail.nodes[0] and added:
                 continue
             held = found.setdefault(end, [])

@@ -1,8 +1,8 @@
-"""WITH and RETURN: items, grouping, DISTINCT, ORDER BY, SKIP, LIMIT, WHERE.
+"""Executes WITH and RETURN, including grouping, DISTINCT, ORDER BY, SKIP, LIMIT and WHERE.
 
-Each projected row remembers one input row that it came from. ORDER BY and WHERE are evaluated on both together, new
-names first. After DISTINCT or grouping the checks let them name projected items only, and those have the same value
-on every input row of a group; so one of these rows stands for all. Aggregates range over the whole group.
+Each projected row keeps one of its input rows. ORDER BY and WHERE see both, with projected names shadowing the input's.
+After DISTINCT or grouping they may refer only to projected expressions, which are constant within a group, so any input
+row can represent it. Aggregates range over the whole group.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from .run import Later, Row, Run, read
 
 @dataclass(slots=True)
 class Projected:
-    """The new table; ``keys``: its rows' sort keys, where there is ORDER BY."""
+    """The output of a projection. ``keys`` holds the rows' sort keys if there is an ORDER BY."""
 
     columns: tuple[str, ...]
     rows: Iterable[Row]
@@ -33,7 +33,7 @@ class Projected:
 
 @dataclass(slots=True)
 class _Made:
-    """A projected row, an input row it came from, and its group (None where nothing aggregates)."""
+    """A projected row with one of its input rows and, if the projection aggregates, its group."""
 
     row: Row
     source: Row
@@ -44,7 +44,7 @@ class _Made:
 
 
 def item_names(projection: a.Projection, names: Iterable[str]) -> list[tuple[str, e.Expression]]:
-    """(name, expression) of each column; ``*`` stands for ``names``, sorted."""
+    """Return (name, expression) for each column, expanding ``*`` to the sorted ``names``."""
     items: list[tuple[str, e.Expression]] = []
     if projection.star:
         items.extend((name, e.Variable(name)) for name in sorted(names))
@@ -60,7 +60,7 @@ def item_names(projection: a.Projection, names: Iterable[str]) -> list[tuple[str
 
 
 def project(run: Run, projection: a.Projection, rows: Iterable[Row], where: e.Expression | None = None) -> Projected:
-    """The table that a projection makes of ``rows``."""
+    """Apply a projection, and the optional WHERE of a WITH, to ``rows``."""
     if run.shuffle is not None:
         rows = run.in_some_order(list(rows))
     shown = run.columns[id(projection)]
@@ -75,7 +75,7 @@ def project(run: Run, projection: a.Projection, rows: Iterable[Row], where: e.Ex
     stop = None if projection.limit is None else _count(run, projection.limit, "LIMIT")
     keys = None
     if stop == 0:
-        # Nothing is asked for, so nothing is sorted, and no row is made.
+        # LIMIT 0 pulls no input row, even through ORDER BY.
         return Projected(tuple(n for n, _ in items), (), None)
     if projection.order_by:
         made, keys = _sorted(run, projection.order_by, list(made))
@@ -101,7 +101,7 @@ def _plain(run: Run, items: list[tuple[str, e.Expression]], rows: Iterable[Row])
 
 
 def _grouped(run: Run, items: list[tuple[str, e.Expression]], rows: Iterable[Row]) -> Iterator[_Made]:
-    """One row for each group of equivalent keys; without keys there is one group, though it be empty."""
+    """Yield one row per group. Without grouping keys there is exactly one group, even for empty input."""
     evaluate = run.expressions.evaluate
     keys = [x for _, x in items if not contains_aggregate(x)]
     groups: dict[Any, list[Row]] = {} if keys else {(): []}
@@ -130,7 +130,7 @@ def _distinct(made: Iterable[_Made]) -> Iterator[_Made]:
 
 
 class _Descending:
-    """A sort key in the opposite order."""
+    """Wraps a sort key to reverse its order."""
 
     __slots__ = ("key",)
 

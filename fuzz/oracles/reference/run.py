@@ -1,4 +1,4 @@
-"""What one run of a statement holds, shared by the parts of the interpreter."""
+"""The per-statement state that the parts of the interpreter share."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ if TYPE_CHECKING:
     from .matching import Matcher
 
 Row: TypeAlias = dict[str, Value]
-"""Names in sight, and their values (``Later`` where they are not computed yet)."""
+"""The values of the variables in scope. A lazily evaluated value is a ``Later``."""
 
 T = TypeVar("T")
 
 
 class Later:
-    """A projected value that is computed when something reads it first, and kept; so is the error where it fails.
+    """A projected value that is evaluated on first use. Its result or error is cached.
 
-    Nothing computes what nothing reads: ``WITH 1 / 0 AS x RETURN 1`` succeeds.
+    An unused value therefore cannot fail the query: ``WITH 1 / 0 AS x RETURN 1`` succeeds.
     """
 
     __slots__ = ("_compute", "_error", "_value")
@@ -41,7 +41,7 @@ class Later:
         self._error: MemoraDBError | None = None
 
     def settle(self) -> None:
-        """Compute it now, before the graph changes."""
+        """Evaluate the value now, deferring any error to ``get``. Must be called before the graph changes."""
         if self._compute is not None:
             compute, self._compute = self._compute, None
             try:
@@ -50,7 +50,7 @@ class Later:
                 self._error = error
 
     def get(self) -> Value:
-        """The value; its error where it has none."""
+        """Return the value, or raise the error from its evaluation."""
         self.settle()
         if self._error is not None:
             raise self._error
@@ -58,13 +58,13 @@ class Later:
 
 
 def read(row: Row, name: str) -> Value:
-    """The value of a name."""
+    """Return the value of a variable, evaluating it if necessary."""
     value = row[name]
     return value.get() if type(value) is Later else value
 
 
 def settled(rows: Iterable[Row]) -> list[Row]:
-    """All rows, with their values computed as the graph is now."""
+    """Materialise the rows, and evaluate their lazy values against the current graph."""
     table = list(rows)
     for row in table:
         for value in row.values():
@@ -74,18 +74,17 @@ def settled(rows: Iterable[Row]) -> list[Row]:
 
 
 class Exhausted(Exception):
-    """The interpreter tries everything, and there was too much to try: no answer, and no fault of the statement."""
+    """Matching exceeded its step budget. This does not mean that the statement is invalid."""
 
 
 @dataclass(slots=True)
 class Run:
-    """One statement being interpreted.
+    """The execution state of one statement.
 
-    ``clock``, ``now_ns`` and ``random`` are what scalar functions that need a context ask it for. ``columns``: the
-    names that each projection shows, by the ``id`` of its syntax node. ``shuffle`` permutes every order that
-    the language leaves open, so that legal differences can be told from wrong ones. ``steps_max``: give up after trying
-    so many nodes and relationships. ``eager``: compute every projected value, also those that nothing reads: an engine
-    may.
+    ``clock``, ``now_ns`` and ``random`` serve as the context of scalar functions. ``columns`` maps the ``id`` of each
+    projection's syntax node to its column names. ``shuffle`` randomises unspecified orders, to distinguish legal
+    differences from bugs. ``steps_max`` limits the nodes and relationships visited. ``eager`` also evaluates unused
+    projected values, as an engine is allowed to.
     """
 
     graph: PlainGraph
@@ -105,13 +104,13 @@ class Run:
     clauses: Clauses = field(init=False)
 
     def step(self) -> None:
-        """Count one thing tried; Exhausted beyond ``steps_max``."""
+        """Count one visited element, and raise Exhausted beyond ``steps_max``."""
         self.steps += 1
         if self.steps_max is not None and self.steps > self.steps_max:
             raise Exhausted(f"The reference interpreter gave up after {self.steps_max} steps.")
 
     def in_some_order(self, items: MutableSequence[T]) -> MutableSequence[T]:
-        """``items``, shuffled where this run is to vary what is left open."""
+        """Return ``items``, shuffled in place if this run randomises unspecified orders."""
         if self.shuffle is not None:
             self.shuffle.shuffle(items)
         return items

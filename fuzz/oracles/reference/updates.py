@@ -1,4 +1,4 @@
-"""CREATE, MERGE, SET, REMOVE, DELETE, FOREACH: row by row, in order."""
+"""Executes CREATE, MERGE, SET, REMOVE, DELETE and FOREACH, one row at a time."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ UPDATES: Final = (a.Create, a.Merge, a.Set, a.Remove, a.Delete, a.Foreach)
 
 
 def label_names(labels: p.LabelExpression | None) -> tuple[str, ...]:
-    """The labels of ``:A:B``; the checks have refused anything else here."""
+    """Return the names in ``:A:B``. The compile-time checks reject other label expressions here."""
     match labels:
         case p.LabelName(name):
             return (name,)
@@ -31,13 +31,13 @@ def label_names(labels: p.LabelExpression | None) -> tuple[str, ...]:
 
 
 class Updates:
-    """Runs the updating clauses of one run."""
+    """Executes the updating clauses of one statement."""
 
     def __init__(self, run: Run) -> None:
         self._run = run
 
     def clause(self, clause: a.Clause, rows: list[Row]) -> list[Row]:
-        """The table after ``clause``; its effects are in the graph."""
+        """Apply ``clause`` to the graph and return its output rows."""
         match clause:
             case a.Create(patterns):
                 return [self._create(patterns, row) for row in rows]
@@ -66,7 +66,7 @@ class Updates:
     # --- CREATE and MERGE
 
     def _create(self, patterns: tuple[p.PathPattern, ...], row: Row) -> Row:
-        """``row`` with the new elements, made as written: a relationship once the node after it is there."""
+        """Create the patterns from left to right, each relationship after its endpoints; return the extended row."""
         row = dict(row)
         for pattern in patterns:
             first = pattern.elements[0]
@@ -87,7 +87,7 @@ class Updates:
         return row
 
     def _new_node(self, pattern: p.NodePattern, row: Row) -> NodeRef | None:
-        """The node of a pattern: made, or what its variable is bound to."""
+        """Return the node that the pattern's variable is bound to, or create one."""
         name = None if pattern.variable is None else pattern.variable.name
         if name is not None and name in row:
             held = read(row, name)
@@ -127,7 +127,7 @@ class Updates:
         return properties_of(self._run.graph, value, "CREATE")
 
     def _merge(self, clause: a.Merge, row: Row) -> Iterable[Row]:
-        """All matches of the pattern, or else the pattern made; sees what earlier rows made."""
+        """Return all matches of the pattern, or create it if there are none. Writes of earlier rows are visible."""
         for element in clause.pattern.elements:
             assert not isinstance(element, p.QuantifiedPath)
             if isinstance(element.properties, e.MapLiteral):
@@ -205,7 +205,7 @@ class Updates:
     # --- DELETE and FOREACH
 
     def _deleted(self, value: Value) -> list[Reference]:
-        """The elements in what DELETE names: also those of paths, lists and maps."""
+        """Collect the elements to delete from a value, descending into paths, lists and maps."""
         match value:
             case None:
                 return []
