@@ -63,7 +63,13 @@ def engine_rows(wanted: list[str], commit: str, options: argparse.Namespace) -> 
     if bench.differences:
         sys.exit("Answers differ:\n" + "\n".join(bench.differences))
     for row in bench.rows():  # the other commit is the only peer, and so the reference
-        yield Row(f"{row.operation}: {row.name}", row.measured, row.reference, commit, row.unit)
+        yield Row(
+            row.name if row.name.startswith(row.operation) else f"{row.operation}: {row.name}",
+            row.measured,
+            row.reference,
+            commit,
+            row.unit,
+        )
 
 
 def storage_rows(section: str, commit: str, options: argparse.Namespace) -> Iterator[Row]:
