@@ -1,5 +1,5 @@
-# Two commands do everything: `make run` (a server with sample data) and `make test` (all that must pass).
-# Both make .venv themselves. HNSW needs a C++ compiler; without one everything else installs and runs.
+# The main targets are `make run` (a server with sample data) and `make test` (all required checks).
+# Both create .venv on first use. HNSW needs a C++ compiler; everything else works without one.
 
 PYTHON ?= python3
 VENV := .venv
@@ -14,9 +14,9 @@ ENGINES ?= ladybug,duckdb,sqlite,memoradb
 ROUNDS ?= 5
 COMMIT ?= HEAD
 
-# hnswlib would else be built for this very processor, and the wheel that pip keeps would crash on another.
+# Otherwise hnswlib is built for this CPU, and the wheel that pip caches may crash on another.
 export HNSWLIB_NO_NATIVE := 1
-# How long the tests throw random and mutated statements at the engine.
+# Seconds that the tests spend on random and mutated statements.
 export MEMORADB_CAMPAIGN_SECONDS ?= 60
 
 COMMA := ,
@@ -28,7 +28,7 @@ else
 HNSW_NOTE = true
 endif
 
-# $(call install,EXTRAS,MORE): the package with its extras, with hnswlib where it can be built.
+# $(call install,EXTRAS,MORE) installs the package with its extras, and with hnswlib if it can be built.
 ifeq ($(CXX_FOUND),)
 install = $(PIP) -e '.[$(1)]' $(2)
 else
@@ -43,7 +43,7 @@ run: $(VENV)/.run
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
 		--http-port $(HTTP_PORT) --wire-port $(WIRE_PORT) --mcp-port $(MCP_PORT)
 
-# An assistant that remembers over three sessions, through MCP, with a correction.
+# Demonstrates an assistant that stores, recalls and corrects memories over three MCP sessions.
 demo-memory: $(VENV)/.run
 	@$(BIN)/python examples/three_sessions.py
 
@@ -65,7 +65,7 @@ unit: $(VENV)/.test
 test-memory-kit: $(VENV)/.test
 	AGENT_MEMORY_KIT='$(KIT)' $(BIN)/python -m pytest -q -n 0 tests/memory/kit
 
-# Measured, never judged in CI: figures of a shared machine fail nobody's change.
+# Benchmarks do not gate CI, because timings on a shared machine are too noisy.
 bench-social: $(VENV)/.test
 	$(BIN)/python bench/social.py --persons $(PERSONS) --engines $(ENGINES)
 
@@ -85,25 +85,25 @@ bench-against: $(VENV)/.test
 bench-language: $(VENV)/.test
 	$(BIN)/python bench/language.py
 
-# bench/memory_data.py says of which repositories LOCOMO and BEAM are clones; what is not given is left out.
+# LOCOMO and BEAM are clones of the repositories named in bench/memory_data.py. Data sets not given are skipped.
 bench-memory: $(VENV)/.test
 	$(BIN)/python bench/memory.py --locomo '$(LOCOMO)' --beam '$(BEAM)' --kit '$(KIT)'
 
 bench-simulator: $(VENV)/.test
 	$(BIN)/python bench/simulator.py
 
-# Each rewrite rule, physical alternative and kernel off: the whole kit; alone off and alone on: 2,000 generated queries
-# against the reference interpreter. About an hour.
+# Runs the kit with each rewrite rule, physical alternative and kernel disabled. Then checks 2,000 generated queries
+# against the reference interpreter with each as the only one off, and the only one on. Takes about an hour.
 sweep: $(VENV)/.test
 	$(BIN)/python -m tests.kit.sweep
 	MEMORADB_EACH_RULE_SECONDS=600 $(BIN)/python -m pytest -q -n $(WORKERS) tests/memql/rewrite
 
-# Every fault of the disk at every place, and 500 processes killed under load: long, and prints how many images it saw.
+# Injects every disk fault at every point, and kills 500 processes under load. Slow; prints the number of disk images.
 sweep-storage: $(VENV)/.test
 	$(BIN)/python -m tests.storage.disk_sweep $(SWEEP)
 	$(BIN)/python -m tests.storage.process_killer $(KILL)
 
-# Twenty processes on one store, whose holder is killed a hundred times under load: some minutes.
+# Runs twenty processes on one store and kills its holder a hundred times under load. Takes a few minutes.
 sweep-sharing: $(VENV)/.test
 	$(BIN)/python -m tests.sharing.holder_killer $(KILL)
 

@@ -1,7 +1,7 @@
-"""What a build adds to the files of the repository: the parser's tables, computed from the grammar.
+"""The build hook that generates the parser's tables from the grammar.
 
-They are not in version control. Hatchling calls this for a wheel, so for an editable install too; a source distribution
-carries none, since the wheel made from it computes them again.
+The tables are not under version control. Hatchling runs this hook for wheels and editable installs. A source
+distribution omits the tables, since building a wheel from it generates them.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 
 class TablesHook(BuildHookInterface):
-    """Writes ``grammar/tables/memql-<hash>.txt`` and has the wheel take it."""
+    """Writes ``grammar/tables/memql-<hash>.txt`` and adds it to the wheel."""
 
     PLUGIN_NAME = "custom"
 
@@ -38,7 +38,7 @@ class TablesHook(BuildHookInterface):
 
 
 def _load(path: Path) -> ModuleType:
-    """A module by its path: the package itself is not built yet."""
+    """Import a module by its path, since the package is not installed yet."""
     spec = importlib.util.spec_from_file_location("memql_tables", path)
     assert spec is not None and spec.loader is not None
     module = importlib.util.module_from_spec(spec)

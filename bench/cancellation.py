@@ -1,20 +1,18 @@
-"""How long a heavy statement goes on after it was told to stop.
+"""Measures how long expensive statements keep running after they are cancelled.
 
     python bench/cancellation.py [--rows N] [--persons N] [--cancels N] [--seed N] [--where] [STATEMENT ...]
 
-Two views of the same thing, for each statement:
+Each statement is measured in two ways:
 
-* *looks*: the statement runs to its end and every look at its cancellation is noted, in CPU time of its thread. Who
-  cancels at a random moment waits for the rest of the interval that the moment falls into; the distribution of that is
-  computed from the intervals. What else the machine does has no part in it. ``--where`` names the places between
-  which the longest interval lies.
-* *cancels*: the statement is started again and again and cancelled from another thread after a random part of its
-  time; what is shown is the time on the wall from ``cancel()`` until it has raised ``Cancelled``.
+* *looks*: it runs to completion while the thread's CPU time is recorded at every cancellation check. The latency
+  distribution follows from the intervals between checks and is independent of machine load. ``--where`` prints the
+  source locations around the longest interval.
+* *cancels*: another thread repeatedly cancels it at a random point. The figure is the wall time from ``cancel()`` until
+  ``Cancelled`` is raised.
 
-The first line is the reference of the same run: a loop of plain Python that looks every so often, cancelled in the same
-way. What it waits is the machine's part and the interpreter's: no statement can stop sooner.
+The first row is a plain Python loop with frequent checks, which gives the lower bound set by the OS and interpreter.
 
-The graph is made here: persons who follow ten others, and twenty whom a tenth of all follow.
+In the generated graph each person follows ten others, and twenty hubs are each followed by a tenth of all persons.
 """
 
 from __future__ import annotations
@@ -124,7 +122,7 @@ _WRITING: Final = ("create nodes", "create relationships", "merge nodes", "set",
 
 
 class Looks(Cancellation):
-    """Notes when it is looked at, in the CPU time of the thread that looks; ``where``: and from what places."""
+    """Records the thread's CPU time at each cancellation check and, with ``where``, the call site."""
 
     def __init__(self, where: bool = False) -> None:
         super().__init__(SystemClock())
@@ -142,7 +140,7 @@ class Looks(Cancellation):
             self.at_ns.append(time.thread_time_ns())
 
     def end(self) -> None:
-        """The statement has ended."""
+        """Record the end of the statement."""
         self.at_ns.append(time.thread_time_ns())
         self._note("the end")
 
@@ -154,17 +152,17 @@ class Looks(Cancellation):
 
 
 def _place() -> str:
-    """The innermost calls that lead to a look, without what only passes it on."""
+    """Describe the innermost stack frames of a check, skipping wrappers."""
     passing = ("context.py", "cancellation.py", "profile.py")
     frames = [frame for frame in traceback.extract_stack(limit=16) if not frame.filename.endswith(passing)]
     return " < ".join(f"{f.filename.rpartition('/')[2]}:{f.lineno}" for f in reversed(frames[-4:]))
 
 
 def waits_ms(intervals: Sequence[int], shares: Sequence[float]) -> list[float]:
-    """What share of all moments waits at most so long: quantiles of the rest of the interval at a random moment.
+    """Return quantiles of the time from a uniformly random moment to the next check.
 
-    Of an interval g a moment within it waits up to w with the probability min(g, w) / g, and g / total of all moments
-    fall into it: P(wait <= w) = sum(min(g, w)) / total.
+    A moment falls into an interval g with probability g / total, and then waits at most w with probability min(g, w) /
+    g. Hence P(wait <= w) = sum(min(g, w)) / total.
     """
     ordered = sorted(intervals)
     below = [0, *itertools.accumulate(ordered)]
@@ -185,11 +183,11 @@ def waits_ms(intervals: Sequence[int], shares: Sequence[float]) -> list[float]:
 
 
 Work = Callable[[Cancellation], object]
-"""Something that looks at a cancellation while it runs."""
+"""A function that checks for cancellation while it runs."""
 
 
 def statement(database: memoradb.Database, text: str, parameters: dict[str, Any], writes: bool) -> Work:
-    """One run of a statement; what it writes is taken back."""
+    """Return a function that runs a statement and rolls back its writes."""
 
     def run(cancellation: Cancellation) -> None:
         options = Options(cancellation=cancellation)
@@ -206,7 +204,7 @@ def statement(database: memoradb.Database, text: str, parameters: dict[str, Any]
 
 
 def reference(cancellation: Cancellation) -> None:
-    """Plain Python that looks some thousand times a second."""
+    """Run a plain Python loop that checks for cancellation a few thousand times per second."""
     total = 0
     for i in range(20_000_000):
         total += i & 7
@@ -216,7 +214,7 @@ def reference(cancellation: Cancellation) -> None:
 
 @dataclass(frozen=True)
 class Measured:
-    """What a kind of work waits: quantiles in milliseconds."""
+    """The cancellation latencies of one statement, in milliseconds."""
 
     seconds: float
     looks: tuple[float, float, float]
@@ -224,7 +222,7 @@ class Measured:
     between: str
 
     def line(self, name: str) -> str:
-        """One row of the table."""
+        """Format one row of the table."""
         text = f"{name:36}{self.seconds:8.2f}" + "".join(f"{ms:9.1f}" for ms in self.looks) + "  "
         if self.cancels:
             text += "".join(f"{ms:9.1f}" for ms in (*quantiles(self.cancels), self.cancels[-1]))
@@ -232,12 +230,12 @@ class Measured:
 
 
 def quantiles(ordered: Sequence[float]) -> tuple[float, float]:
-    """The median and the 99th percentile."""
+    """Return the median and the 99th percentile of sorted values."""
     return ordered[len(ordered) // 2], ordered[int(len(ordered) * 0.99)]
 
 
 def measured(work: Work, cancels: int, chance: random.Random, where: bool) -> Measured:
-    """One whole run, then ``cancels`` that are stopped."""
+    """Run ``work`` once to completion, then cancel it ``cancels`` times."""
     looks = Looks(where)
     work(looks)
     looks.end()
@@ -251,7 +249,7 @@ def measured(work: Work, cancels: int, chance: random.Random, where: bool) -> Me
 
 
 def cancelled_ms(work: Work, after_s: float) -> float | None:
-    """Milliseconds from ``cancel()`` to the end of the work; None where it had ended before."""
+    """Return the milliseconds from ``cancel()`` until the work stops, or None if it finished first."""
     cancellation = Cancellation(SystemClock())
     ended: list[float] = []
 
@@ -271,7 +269,6 @@ def cancelled_ms(work: Work, after_s: float) -> float | None:
 
 
 def main() -> None:
-    """Measure and print."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rows", type=int, default=5_000_000)
     parser.add_argument("--persons", type=int, default=100_000)

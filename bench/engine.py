@@ -1,12 +1,11 @@
-"""The query engine beside its peers and beside hand-written numpy: same data, same answers, one run.
+"""Compares the query engine with its peers and with plain numpy (the *floor*) on the same data.
 
     make bench-engine [ONLY=load,open,queries,point,paths,twohop,scans,matches,writes,growth] [ROUNDS=5]
 
-``ONLY`` takes names of sections and of single questions (``q9,point``). Times are end to end through ``execute``, text
-to Python rows, on one thread, one worker process an engine; engines take turns in an order that rotates every round.
-MemoraDB's plans are *warm* (the text was seen), *fresh* (a text that no cache has seen, with literals instead of
-parameters) or *new* (the same after all plans were forgotten). Answers of all engines are compared, also those after
-the writes, and a difference fails the run.
+``ONLY`` takes sections and single operations (``q9,point``). Times are end to end, from query text to Python rows. Each
+engine runs on one thread in its own process, and their order rotates every round. A plan is *warm* (a repeated text),
+*fresh* (a unique text with literals instead of parameters) or *new* (fresh, with the plan cache cleared). The run fails
+if the engines' results differ, before or after the writes.
 """
 
 from __future__ import annotations
@@ -36,12 +35,12 @@ SECTIONS = ("load", "open", "queries", "point", "paths", "twohop", "scans", "mat
 LOAD_ROUNDS = 3
 """Maximum rounds of bulk loading when peers take part, since some load slowly."""
 FLOOR_FACTOR, FLOOR_MARGIN = 4, 0.15
-"""What each of q1 to q9 may take: so many times the hand-written floor, and so many milliseconds."""
+"""The target for each of q1 to q9 is the floor's time multiplied by the factor, plus the margin in milliseconds."""
 
 
 @dataclass(frozen=True)
 class EngineRow(Row):
-    """A row with every peer and the floor of the same run; ``reference`` is the best peer. Medians of wall time."""
+    """The median wall times of one operation on all engines. ``reference`` is the fastest peer."""
 
     operation: str = ""
     plan: str = "warm"
@@ -62,7 +61,7 @@ class EngineRow(Row):
 
 
 class Run:
-    """Engines' processes over databases that were loaded once, and what was measured."""
+    """Drives the engines' worker processes and collects their timings."""
 
     def __init__(self, options: argparse.Namespace, names: list[str], sources: dict[str, Path] | None = None) -> None:
         self.options = options
@@ -114,14 +113,14 @@ class Run:
         self.cpus.setdefault((engine, operation, plan), []).extend(cpu)
 
     def median(self, engine: str, operation: str, plan: str = "warm") -> float | None:
-        """Milliseconds."""
+        """Return the median wall time in milliseconds, or None if it was not measured."""
         times = self.times.get((engine, operation, plan))
         return statistics.median(times) * 1e3 if times else None
 
     # --- loading and opening
 
     def load(self, rounds: int) -> None:
-        """Load the data set into every engine, in turns; the last databases stay."""
+        """Time the bulk load of every engine. The databases of the last round are kept."""
         names = list(self.names)
         for _ in range(rounds):
             names = names[1:] + names[:1]
@@ -139,7 +138,7 @@ class Run:
         return found
 
     def open(self, rounds: int) -> None:
-        """A new process each time: open, and answer one point query."""
+        """Time opening the database and one point read, in a new process each time."""
         for _ in range(rounds):
             for name in self.names:
                 worker = self.worker(name, self.home / name)
@@ -148,7 +147,7 @@ class Run:
                 worker.stop()
 
     def start(self, where: Path) -> None:
-        """All engines, opened."""
+        """Start a worker for each engine and open its database under ``where``."""
         for name in self.names:
             worker = self.worker(name, where / name)
             self.versions[name] = worker.call("open", self.meta["vertices"][0])["version"]
@@ -159,14 +158,14 @@ class Run:
             worker.stop()
         self.live = {}
 
-    # --- questions
+    # --- operations
 
     def engines_of(self, operation: Operation) -> list[str]:
-        """The engines that answer an operation."""
+        """Return the engines that run an operation."""
         return [n for n in self.names if n in (*self.sources, "floor", *operation.peers)]
 
     def compare(self, operation: Operation, sets: list[dict[str, Any]]) -> None:
-        """Answers of the first parameter sets; the first run of a text, so what is timed later is warm."""
+        """Compare the engines' results for the first three parameter sets. This also warms their plan caches."""
         votes: dict[str, list[str]] = {}
         for name in self.engines_of(operation):
             found = self.request(name, "answers", operation.name, sets[:3])
@@ -199,14 +198,14 @@ class Run:
             self.print_progress(operation.name)
 
     def is_worth_measuring(self, name: str, operation: Operation, plan: str) -> bool:
-        """Whether another kind of plan is worth a measurement: not in a peer that takes long, nor in the floor."""
+        """Return whether to time an uncached plan: always for MemoraDB, and only ``fresh`` for peers under 20 ms."""
         if name in self.sources:
             return True
         known = self.median(name, operation.name)
         return plan == "fresh" and name != "floor" and known is not None and known < 20
 
     def write(self, operations: list[Operation]) -> None:
-        """Each engine makes the same changes to a copy of its database; reads come after the writes of a round."""
+        """Apply the same writes to a copy of each database, and time the reads that follow them in each round."""
         where = self.home / "writes"
         shutil.rmtree(where, ignore_errors=True)
         where.mkdir()
@@ -234,7 +233,7 @@ class Run:
         shutil.rmtree(where)
 
     def same_plan(self) -> bool:
-        """Whether two MATCHes of existing nodes and one MATCH of both have the same operators."""
+        """Return whether two MATCH clauses and the equivalent single MATCH get the same physical operators."""
         worker = self.worker("memoradb", self.home / "memoradb")
         worker.call("open", self.meta["vertices"][0])
         plans = [worker.call("explain", name, parameters(name, self.meta)[0]) for name in ("one_match", "two_matches")]
@@ -252,7 +251,7 @@ class Run:
         print(f"{time.strftime('%H:%M:%S')} {operation}: {', '.join(shown)} ms", flush=True)
 
     def row(self, operation: str, title: str, plan: str, target: float | None, unit: str = "ms") -> EngineRow | None:
-        """One line; peers answer warm where their fresh plans were not measured."""
+        """Build a result row. If a peer was not measured with ``plan``, use its fresh or else its warm time."""
         scale = 1.0 if unit == "ms" else 1e-3
         mine = self.median("memoradb", operation, plan)
         if mine is None:
@@ -299,7 +298,7 @@ class Run:
         return [row for row in found if row is not None]
 
     def cpu_of_load(self) -> EngineRow | None:
-        """CPU seconds, of all threads."""
+        """Build the bulk-load row, in CPU seconds over all threads."""
         cpu = {
             n: statistics.median(self.cpus[n, "load", "warm"]) for n in self.names if (n, "load", "warm") in self.cpus
         }
@@ -314,7 +313,7 @@ class Run:
 
 
 def means(rows: list[EngineRow]) -> dict[str, dict[str, float]]:
-    """Geometric means over q1 to q9, by plan: ours, the best peer's of each, each peer's, the floor's."""
+    """Return the geometric mean over q1 to q9 for each plan kind and engine, and for the fastest peer per query."""
     found = {}
     for plan in ("warm", "fresh", "new"):
         nine = [r for r in rows if re.fullmatch(r"q\d", r.operation) and r.plan == plan]
@@ -332,7 +331,7 @@ def means(rows: list[EngineRow]) -> dict[str, dict[str, float]]:
 
 
 def show(rows: list[EngineRow]) -> None:
-    """The table as people read it."""
+    """Print the rows as a Markdown table."""
     peers = [name for name in ENGINES if name not in ("memoradb", "floor")]
     print("\n| what | MemoraDB | " + " | ".join(peers) + " | floor | of the best peer | of the floor | target | |")
     print("|---" * (len(peers) + 7) + "|")
@@ -345,7 +344,7 @@ def show(rows: list[EngineRow]) -> None:
 
 
 def kept_rows(new: set[tuple[str, str]], path: Path) -> tuple[list[EngineRow], list[Row], dict[str, Any]]:
-    """What an earlier run published and this one did not measure."""
+    """Load the published results, without the rows that this run measured again."""
     if not path.exists():
         return [], [], {}
     body = json.loads(path.read_text("utf-8"))
@@ -363,10 +362,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--persons", type=int, default=100_000)
     parser.add_argument("--engines", default=",".join(ENGINES))
-    parser.add_argument("--only", default="", help="sections or questions, separated by commas; all where empty")
+    parser.add_argument("--only", default="", help="sections or operations, separated by commas (default: all)")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
-    parser.add_argument("--budget", type=float, default=0.15, help="seconds per engine, question and round")
-    parser.add_argument("--sizes", default="10000,100000,1000000", help="persons, for growth")
+    parser.add_argument("--budget", type=float, default=0.15, help="seconds per engine, operation and round")
+    parser.add_argument("--sizes", default="10000,100000,1000000", help="person counts for the growth section")
     parser.add_argument("--publish", action=argparse.BooleanOptionalAction, default=True, help="write the figures")
     options = parser.parse_args()
     require_peers(options.engines.split(","))

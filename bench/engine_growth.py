@@ -1,10 +1,10 @@
-"""The same questions at three sizes, each ten times the last: time and memory for each node and relationship.
+"""Measures how time and memory per element scale over three graph sizes, each ten times the last.
 
-Times are of the processor: one statement runs on one thread, and others on the machine must not bend a curve.
+It uses CPU time, so that other load on the machine does not distort the curves.
 
-The generator of ``../shared/bench`` lets the mean degree grow with the number of persons (hubs are a share of all, and
-so are their followers). Here 500 hubs are followed by 0.5 to 5 % of everybody at every size: relationships and 2-hop
-paths grow as persons do, so a curve that bends does so for the engine's own reasons.
+In the standard social graph the mean degree grows with the size, because both the hubs and their followers are a
+fraction of all persons. Here the number of hubs is fixed, so relationships and 2-hop paths grow linearly, and any
+nonlinearity comes from the engine.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ def follows(rng: Any, persons: int) -> Follows:
 
 
 def measured(persons: int, rounds: int, budget: float) -> dict[str, Any]:
-    """Load, memory and times of one size."""
+    """Measure load time, memory and query times at one size."""
     data, meta = data_set(persons, "growth", follows)
     path = data.parent / "memoradb"
     loader = Worker("memoradb", path)
@@ -71,7 +71,7 @@ def measured(persons: int, rounds: int, budget: float) -> dict[str, Any]:
 
 
 def growth(rounds: int, budget: float, sizes: tuple[int, ...]) -> tuple[list[Row], list[Any]]:
-    """Rows (each size beside a tenth of it, per node and relationship) and the figures themselves."""
+    """Return rows that compare each size with the previous one per element, and the raw figures."""
     found = [measured(size, min(rounds, 2), budget) for size in sizes]
     rows = []
     for small, large in itertools.pairwise(found):
@@ -86,7 +86,7 @@ def growth(rounds: int, budget: float, sizes: tuple[int, ...]) -> tuple[list[Row
 
 
 def show(found: list[dict[str, Any]]) -> None:
-    """Nanoseconds of a question for each node and relationship, side by side for the sizes; other figures first."""
+    """Print one column per size, with query times also in nanoseconds per element."""
     print("\n| growth | " + " | ".join(f"{size['persons']:,} persons" for size in found) + " |")
     print("|---" * (len(found) + 1) + "|")
     for name in (key for key in found[0] if key not in ("persons", "times ms")):

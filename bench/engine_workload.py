@@ -11,14 +11,14 @@ from engines import Parameters
 
 @dataclass(frozen=True)
 class Operation:
-    """One question. ``target``: milliseconds from text to rows, None where only a ratio was asked for."""
+    """A benchmark operation. ``target`` is its time limit in milliseconds, or None if it has no absolute limit."""
 
     name: str
     section: str
     target: float | None
     peers: tuple[str, ...]
     calls: int = 40
-    """At most so many in a round; the budget of time may end it earlier."""
+    """Maximum calls per round. The time budget may end a round earlier."""
     is_write: bool = False
 
 
@@ -51,7 +51,7 @@ OPERATIONS = (
     Operation("count_follows", "writes", 8.0, ALL, 5),
     Operation("sum_age", "writes", 2.2, ALL, 5),
 )
-"""In the order in which they run: reads first. The last three read what the writes left behind."""
+"""All operations in execution order. The last three read the state that the writes leave."""
 
 SOCIAL_READS = (*(f"q{i}" for i in range(1, 10)), "point", "hop1", "hop2", "var13", "sp", "tri")
 """The reads of ``bench/social.py``, which every peer can run."""

@@ -1,10 +1,10 @@
-"""How good the planner's estimates are: the q-error of every operator over the bench's queries and more.
+"""Measures the accuracy of cardinality estimates as the q-error of every operator in a set of queries.
 
     .venv/bin/python bench/estimates.py [--data DIRECTORY] [--persons 100000] [--worst 15] [--json FILE]
 
-The data directory is one of ``make bench-social`` (``.cache/loaded-N/memoradb/db``); it is copied first. Each
-query runs once with PROFILE on a plan that no run has corrected. The q-error is the factor by which the estimated rows
-are off, in either direction, less than one row being one (Moerkotte et al. 2009).
+It works on a copy of the database that ``make bench-social`` loads (``.cache/loaded-N/memoradb/db``). Each query is
+profiled once, without feedback from earlier runs. The q-error is the factor between estimated and actual rows, in
+either direction, with both raised to at least 1 (Moerkotte et al. 2009).
 """
 
 from __future__ import annotations
@@ -93,11 +93,11 @@ OWN: dict[str, tuple[str, dict[str, Any]]] = {
     "same age": ("MATCH (a:Person {id: 5}), (b:Person) WHERE a.age = b.age RETURN b.id", {}),
     "per person": ("MATCH (p:Person) WHERE p.age = 33 CALL (p) { MATCH (p)-[:FOLLOWS]->(q) RETURN q } RETURN q.id", {}),
 }  # fmt: skip
-"""Queries of our own: access paths, joins, groups and subqueries that the bench's do not have."""
+"""Additional queries for access paths, joins, grouping and subqueries that the social benchmark lacks."""
 
 
 def bench_queries(persons: int) -> Iterator[tuple[str, str, dict[str, Any]]]:
-    """The bench's reads, each with some of its parameters."""
+    """Yield the reads of the social benchmark, with up to three parameter sets each."""
     _, meta = data_set(persons)
     for name in SOCIAL_READS:
         for number, parameters in enumerate(parameter_sets(name, meta)[:3]):
@@ -105,25 +105,25 @@ def bench_queries(persons: int) -> Iterator[tuple[str, str, dict[str, Any]]]:
 
 
 def operators(node: dict[str, Any]) -> Iterator[dict[str, Any]]:
-    """A plan's operators."""
+    """Yield the operators of a plan in pre-order."""
     yield node
     for child in node["children"]:
         yield from operators(child)
 
 
 def q_error(operator: dict[str, Any]) -> float | None:
-    """None for operators that are not estimated, or stand for something else."""
+    """Return an operator's q-error, or None if it has no meaningful estimate."""
     if "rows_estimated" not in operator or "rows" not in operator or operator["operator"] == "ArgumentScan":
         return None
     if not operator.get("arguments", 1):
-        return None  # it did not run: another way to its rows was taken
+        return None  # an alternative branch ran instead
     estimated = max(operator["rows_estimated"], 1.0)
     actual = max(operator["rows"] / operator.get("arguments", 1), 1.0)
     return max(estimated / actual, actual / estimated)
 
 
 def quantile(values: list[float], share: float) -> float:
-    """The value that so many are not above."""
+    """Return the ``share`` quantile of ``values``."""
     ordered = sorted(values)
     return ordered[min(len(ordered) - 1, int(share * len(ordered)))]
 
@@ -148,7 +148,7 @@ def main() -> None:
             for name, text, parameters in (*bench_queries(options.persons), *((n, q, p) for n, (q, p) in OWN.items())):
                 if options.only and options.only not in name:
                     continue
-                database.query_engine.preparation.feedback = Feedback()  # what a run has shown corrects no other's
+                database.query_engine.preparation.feedback = Feedback()  # discard feedback from earlier queries
                 plan = database.execute(f"PROFILE {text}", parameters).summary
                 if options.plans:
                     print(name, plan.plan, sep="\n")

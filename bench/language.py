@@ -1,11 +1,11 @@
-"""From text to plan: what was seen before, what differs in a literal, and what is new.
+"""Measures the time from query text to plan for repeated texts, changed literals and new statements.
 
     make bench-language
 
-Medians over the queries of the openCypher kit, which lies beside the checkout, and over two statements of our own; the
-reference of the same run is a fixed loop of pure Python. The budgets are the project's own: the same text under 1 us,
-another literal of a 120-character statement under 50 us, a new statement of nine lines parsed under 1 ms and planned
-under 5 ms, the parser's tables loaded in 0.1 s.
+The figures are medians over two built-in statements and the queries of the openCypher kit, if present (see
+``tests/external.py``). The reference is a fixed Python loop. The budgets are 1 us for a repeated text, 50 us for a
+changed literal in 120 characters, 1 ms to parse and 5 ms to plan a new nine-line statement, and 0.1 s to load the
+parser's tables.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ SHORT = (
     "MATCH (p:Person {name: 'Ada Lovelace'})-[:KNOWS]->(f:Person) "
     "WHERE f.age > 30 AND f.city = 'London' RETURN f.name, f.age"
 )
-"""120 characters with three literals."""
+"""A statement of 120 characters with three literals."""
 
 NINE_LINES = """MATCH (person:Person {id: $id})-[:KNOWS]->(friend:Person)
 WHERE friend.age > 30 AND NOT friend.name STARTS WITH 'X'
@@ -60,7 +60,7 @@ print(imported - started, time.perf_counter() - loaded)
 
 
 def each(work: Callable[[str], object], texts: Iterable[str]) -> float:
-    """Median microseconds of ``work`` over texts, each once."""
+    """Call ``work`` once per text and return the median time in microseconds."""
     times = []
     for text in texts:
         started = time.perf_counter_ns()
@@ -70,14 +70,14 @@ def each(work: Callable[[str], object], texts: Iterable[str]) -> float:
 
 
 def in_a_fresh_process() -> tuple[float, float]:
-    """Microseconds of ``import memoradb`` and of the first parse, in a process of its own."""
+    """Return the microseconds for ``import memoradb`` and for the first parse in a new process."""
     out = subprocess.run([sys.executable, "-c", FRESH], capture_output=True, text=True, check=True).stdout
     imported, parsed = map(float, out.split())
     return imported * 1e6, parsed * 1e6
 
 
 def plannable(engine: object, view: object) -> list[str]:
-    """The kit's queries that have a plan."""
+    """Return the kit's queries that compile."""
     found = []
     for query in kit_queries():
         try:
@@ -106,7 +106,7 @@ def main() -> None:
         return engine.prepare(SHORT.replace("30", str(next(numbers))), view)
 
     def other_text(text: str) -> object:
-        # White space behind a text makes it another text of the same fingerprint, as another literal would.
+        # Trailing whitespace and a comment change the text but not its fingerprint, like a different literal.
         return engine.prepare(f"{text}{' ' * (next(numbers) % 700)} // {next(numbers)}", view)
 
     def new(text: str) -> object:
@@ -114,7 +114,7 @@ def main() -> None:
         return engine.prepare(text, view)
 
     def warmed(work: Callable[[str], object]) -> Callable[[], float]:
-        """Each text is planned right before: the cache holds fewer plans than the kit has queries."""
+        """Time ``work`` right after planning each text, since the cache cannot hold all of the kit's plans."""
 
         def measure() -> float:
             times = []

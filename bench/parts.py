@@ -1,4 +1,7 @@
-"""Parts of a benchmark that run in a process of their own: fresh memory, another environment, a process to kill."""
+"""Process and environment support for benchmarks.
+
+A *part* is a function that runs in its own process, to start with clean memory, use another environment, or be killed.
+"""
 
 from __future__ import annotations
 
@@ -19,42 +22,42 @@ SOURCE = ROOT / "src"
 CACHE = ROOT / ".cache"
 PEER_PACKAGES = ("duckdb", "ladybug")
 PARTS: dict[str, Callable[..., Any]] = {}
-"""By name; the result travels as JSON."""
+"""The registered parts by name. Arguments and results are passed as JSON."""
 
 
 def part(work: Callable[..., Any]) -> Callable[..., Any]:
-    """Let ``work`` be called by its name from another process."""
+    """Register ``work`` so that another process can call it by name."""
     PARTS[work.__name__] = work
     return work
 
 
 def command(file: str, name: str, *arguments: object, python: str = sys.executable) -> list[str]:
-    """What runs one part of ``file``."""
+    """Return the command line that runs a part of ``file``."""
     return [python, str(Path(__file__).with_name(file)), "--part", name, json.dumps(arguments)]
 
 
 def alone(
     file: str, name: str, *arguments: object, python: str = sys.executable, env: dict[str, str] | None = None
 ) -> Any:
-    """Run one part of ``file`` in a process of its own."""
+    """Run a part of ``file`` in a new process and return its result."""
     line = command(file, name, *arguments, python=python)
     done = subprocess.run(line, stdout=subprocess.PIPE, check=True, env={**os.environ, **(env or {})})
     return json.loads(done.stdout.decode().rpartition("\x1e")[2])
 
 
 def finish(result: object) -> None:
-    """Hand a part's result to the process that asked."""
+    """Send a part's result to the parent process."""
     sys.stdout.write("\x1e" + json.dumps(result))
     sys.stdout.flush()
 
 
 def run_part(name: str, arguments: str) -> None:
-    """The other end of ``alone``."""
+    """Run a part in the child process that ``alone`` started."""
     finish(PARTS[name](*json.loads(arguments)))
 
 
 def home(name: str) -> Path:
-    """An empty place on the disk of the checkout."""
+    """Return a scratch path under ``.cache``, deleting anything that is already there."""
     path = CACHE / "storage" / name
     if path.is_dir():
         shutil.rmtree(path)

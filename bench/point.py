@@ -1,9 +1,9 @@
-"""A point read through the Python API, warm, and where its time goes; inserts of one node, durable and not.
+"""Measures a warm point read with its stages, and single-node inserts, through the Python API.
 
     make bench-point
 
-References of the same run: SQLite for the same read and insert, a bare append with fdatasync for a durable write, and
-a fixed loop of pure Python for everything that touches no disk.
+The references are SQLite for the same read and insert, a bare append with fdatasync for durable writes, and a fixed
+Python loop for work that does not touch the disk.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ INSERT = "CREATE (:Person {id: $id, name: $name, age: $age})"
 
 
 def filled(path: Path | None, durability: str = "strict") -> memoradb.Database:
-    """A database of people with a unique key."""
+    """Open a database and import ``PEOPLE`` nodes with a unique key."""
     database = memoradb.open(path, durability=durability)
     columns = {
         "id": list(range(PEOPLE)),
@@ -41,7 +41,7 @@ def filled(path: Path | None, durability: str = "strict") -> memoradb.Database:
 
 
 def sqlite(path: Path) -> sqlite3.Connection:
-    """The same people in SQLite, WAL, synchronous=FULL."""
+    """Create an equivalent SQLite database with WAL and synchronous=FULL."""
     connection = sqlite3.connect(path, isolation_level=None)
     connection.execute("PRAGMA journal_mode=WAL")
     connection.execute("PRAGMA synchronous=FULL")
@@ -53,7 +53,7 @@ def sqlite(path: Path) -> sqlite3.Connection:
 
 
 def read_stages(database: memoradb.Database) -> dict[str, Callable[[], object]]:
-    """The parts of one read, each callable alone."""
+    """Return the stages of a point read as separately callable functions."""
     engine, parameters = database.query_engine, {"id": 4_711}
     options = Options()
     snapshot = database.storage.snapshot()

@@ -1,7 +1,7 @@
-"""What every benchmark prints and writes: measured, reference, ratio, taken in the same run.
+"""Timing and reporting functions shared by all benchmarks.
 
-A figure of one machine says little; beside a reference of the same run it does. Rounds alternate between what is
-measured and its reference, and the median of all rounds counts.
+Absolute times depend on the machine, so each figure is reported with a reference from the same run. Rounds alternate
+between the two, and the median is used.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ ROUNDS = 5
 
 @dataclass(frozen=True)
 class Row:
-    """One line of a table. Times in microseconds unless ``unit`` says otherwise."""
+    """A measurement with its reference value, both in ``unit``."""
 
     name: str
     measured: float
@@ -36,7 +36,7 @@ class Row:
 
 
 def calibration() -> None:
-    """A fixed piece of pure Python work: how fast the interpreter is on this machine right now."""
+    """Run a fixed Python loop, whose duration indicates the current speed of the machine."""
     total = 0
     table = {i: i * 3 for i in range(64)}
     for i in range(2_000):
@@ -44,7 +44,7 @@ def calibration() -> None:
 
 
 def median_us(work: Callable[[], object], repeat: int) -> float:
-    """Median microseconds of one call over ``repeat`` calls."""
+    """Call ``work`` ``repeat`` times and return the median time in microseconds."""
     times = []
     clock = time.perf_counter_ns
     for _ in range(repeat):
@@ -55,7 +55,7 @@ def median_us(work: Callable[[], object], repeat: int) -> float:
 
 
 def alternate(works: dict[str, Callable[[], float]], rounds: int = ROUNDS) -> dict[str, float]:
-    """The median over ``rounds`` of each measurement, taken in turns and in rotating order."""
+    """Run the measurements in rotating order and return the median of each over ``rounds``."""
     found: dict[str, list[float]] = {name: [] for name in works}
     names = list(works)
     for _ in range(rounds):
@@ -66,7 +66,7 @@ def alternate(works: dict[str, Callable[[], float]], rounds: int = ROUNDS) -> di
 
 
 def machine() -> dict[str, object]:
-    """Where and when the figures were taken."""
+    """Describe the machine and the date of the run."""
     return {
         "python": platform.python_version(),
         "machine": platform.machine(),
@@ -76,14 +76,14 @@ def machine() -> dict[str, object]:
 
 
 def _rounded(figure: float) -> float:
-    """Three digits: more would be noise, and documents quote what stands in the file."""
+    """Round to three significant digits. More would be noise, and the docs quote these values."""
     return float(f"{figure:.3g}")
 
 
 def publish(
     name: str, title: str, rows: list[Row], extra: dict[str, object] | None = None, *, write: bool = True
 ) -> None:
-    """Print the table, and write it to ``bench/results/<name>.json``, unless it is but a part of what belongs there."""
+    """Print the rows as a table and, if ``write`` is true, save them to ``bench/results/<name>.json``."""
     print(f"\n{title}\n")
     print("| what | measured | reference | ratio |\n|---|---|---|---|")
     for row in rows:

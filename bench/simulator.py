@@ -1,9 +1,9 @@
-"""Events a second of the simulated clusters, on one core: with a state machine in memory, and with the storage engine.
+"""Measures the cluster simulator in events per second on one core, with and without the storage engine.
 
     make bench-simulator
 
-An event is a delivered message, a timer that fired, a completion of a disk or a client's request; after each of them
-the invariants are checked. The reference is a fixed loop of pure Python in the same rounds: how many a second.
+An event is a delivered message, a fired timer, a disk completion or a client request. The invariants are checked after
+each. The reference is the rate of a fixed Python loop.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from memoradb.fuzz.simulator.campaign import run
 from memoradb.fuzz.simulator.scenario import scenario
 
 SEEDS = {False: 100, True: 40}
-"""How many, without and with the storage engine."""
+"""The number of seeds to run without and with the storage engine."""
 
 
 def events_a_second(storage: bool) -> float:
-    """Of CPU time, over the same seeds each time."""
+    """Return the events per CPU second over a fixed set of seeds."""
     began, events = time.process_time(), 0
     for seed in range(SEEDS[storage]):
         cluster, error = run(scenario(seed, storage))
@@ -30,7 +30,7 @@ def events_a_second(storage: bool) -> float:
 
 
 def loops_a_second() -> float:
-    """How fast the interpreter is right now."""
+    """Return the calibration loops per CPU second."""
     began = time.process_time()
     for _ in range(2_000):
         calibration()
@@ -38,7 +38,6 @@ def loops_a_second() -> float:
 
 
 def main() -> None:
-    """Measure and publish."""
     found = alternate(
         {"memory": lambda: events_a_second(False), "storage": lambda: events_a_second(True), "loop": loops_a_second}
     )

@@ -29,7 +29,7 @@ def main() -> None:
     parser.add_argument("--persons", type=int, default=100_000)
     parser.add_argument("--engines", default="ladybug,duckdb,sqlite,memoradb")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
-    parser.add_argument("--budget", type=float, default=0.4, help="seconds per engine, question and round")
+    parser.add_argument("--budget", type=float, default=0.4, help="seconds per engine, operation and round")
     parser.add_argument("--publish", action=argparse.BooleanOptionalAction, default=True, help="write the figures")
     options = parser.parse_args()
     engines = options.engines.split(",")

@@ -1,9 +1,9 @@
-"""Storage beside what others do with the same disk, in the same run: commits, loads, starts, pauses, memory, the past.
+"""Measures commits, bulk loads, startup, checkpoint pauses, historical reads and memory use.
 
     make bench-storage [ONLY=commit,bulk,open,pause,past,memory]
 
-Every section runs in processes of its own. Peers (SQLite of Python, Ladybug, DuckDB) live in the environment that
-``bench/social.py`` makes. Data: 1M nodes and 10M relationships, made once under ``.cache``.
+Every section runs in its own processes. The peers are Python's SQLite and Ladybug, which is installed into
+``.cache/peers`` on first use. The main database has 1M nodes and 10M relationships and is built once per run.
 """
 
 from __future__ import annotations
@@ -118,7 +118,7 @@ def person(i: int) -> dict[str, object]:
 
 @section
 def commit(setup: Setup) -> list[Row]:
-    """Inserts of one client and of 64, durable and not."""
+    """Measure inserts from one client and from 64, with and without fsync."""
     folder = home("commit")
     folder.mkdir()
     rows = setup.run("one_client", str(folder), setup.rounds)
@@ -195,7 +195,7 @@ def one_client(folder: str, rounds: int) -> list[list[object]]:
             )
 
     databases["memory"].import_nodes("Spot", {"id": list(range(1_000))}, key="id")
-    time.sleep(1.5)  # until each log has set its next segment aside, as it does once in some 300,000 inserts
+    time.sleep(1.5)  # let each log preallocate its next segment, which happens once per 300,000 inserts or so
     works: dict[str, Callable[[], float]] = {
         "strict": lambda: median_us(insert("strict"), 300),
         "relaxed": lambda: median_us(insert("relaxed"), 1_000),
@@ -257,7 +257,7 @@ def many_clients(folder: str, durability: str, shim: str) -> dict[str, float]:
 
 @section
 def bulk(setup: Setup) -> list[Row]:
-    """Relationships from Parquet and CSV, both directions and the key's index built."""
+    """Measure relationship imports from Parquet and CSV, including both adjacency directions and the key index."""
     files = setup.fixture("write_files", setup.size(200_000), setup.size(4_000_000))
     rows = []
     for name in ("parquet", "csv"):
@@ -324,12 +324,12 @@ def load(folder: str, kind: str) -> float:
     return count / seconds
 
 
-# --- starts
+# --- startup
 
 
 @section
 def open_(setup: Setup) -> list[Row]:
-    """To the first answer: after a clean close, and after kill -9 with 100 MB of log."""
+    """Measure the time to the first result after a clean close, and after kill -9 with 100 MB of log."""
     compile_source(setup.source)
     large = working_copy(setup.large_database())
     clean = statistics.median(setup.run("first_answer", large) for _ in range(setup.rounds))
@@ -389,12 +389,12 @@ def first_answer(folder: str) -> float:
     database.execute("MATCH (p:Person {id: 4711})-[:KNOWS]->(q) RETURN count(q), min(q.age)").rows  # noqa: B018
     seconds = time.perf_counter() - started
     finish(seconds)
-    os._exit(0)  # nothing was written: no close, so that the next round opens the same
+    os._exit(0)  # skip closing, so that the next round opens identical files
 
 
 @part
 def write_log(folder: str, nodes: int, size: int) -> None:
-    """Transactions of ten new nodes, ten relationships and ten changes, until there is so much log."""
+    """Write ``size`` bytes of log, then wait to be killed. Each commit has ten nodes, relationships and updates."""
     import memoradb
 
     database = memoradb.open(folder, durability="relaxed")
@@ -418,7 +418,7 @@ def write_log(folder: str, nodes: int, size: int) -> None:
 
 @section
 def pause(setup: Setup) -> list[Row]:
-    """The longest wait of a reader and of a writer while a checkpoint runs, at 1M nodes."""
+    """Measure the worst latency of a reader and of a writer during a checkpoint of 1M nodes."""
     found = setup.run("pauses", working_copy(setup.large_database()), setup.size(NODES), setup.rounds)
     return [
         Row(
@@ -454,7 +454,7 @@ def pauses(folder: str, nodes: int, rounds: int) -> dict[str, float]:
             started = time.perf_counter()
             work()
             times.append(time.perf_counter() - started)
-            # About a thousand a second each. Python threads that never rest hold each other up by themselves.
+            # Throttle to about 1,000 calls per second. Otherwise contention for the GIL would dominate.
             time.sleep(0.0005)
 
     def run(name: str, during: Callable[[], object]) -> None:
@@ -479,12 +479,12 @@ def pauses(folder: str, nodes: int, rounds: int) -> dict[str, float]:
     return {name: max(times) * 1e3 for name, times in longest.items()}
 
 
-# --- the past
+# --- historical reads
 
 
 @section
 def past(setup: Setup) -> list[Row]:
-    """An old snapshot beside the newest, and AS OF a point 100,000 transactions back."""
+    """Measure a scan of an old snapshot, and an AS OF query 100,000 transactions back."""
     old = setup.run("old_snapshot", working_copy(setup.large_database()))
     distance = setup.size(100_000)
     history = setup.fixture("make_history", distance)
@@ -534,7 +534,7 @@ def make_history(folder: str, nodes: int) -> None:
 def as_of(folder: str, distance: int) -> dict[str, float]:
     import memoradb
 
-    with memoradb.open(None) as warm_up:  # keeps importing the query engine out of the first timing
+    with memoradb.open(None) as warm_up:  # keeps the query engine's import out of the first timing
         warm_up.execute(INSERT, person(0))
     with memoradb.open(folder) as database:
         query = "MATCH (p:Person) RETURN count(p), max(p.id)"
@@ -555,11 +555,11 @@ def as_of(folder: str, distance: int) -> dict[str, float]:
 
 @section
 def memory(setup: Setup) -> list[Row]:
-    """Resident bytes of a process after a checkpoint and after reading everything, above those of an empty one."""
+    """Measure resident memory after a checkpoint and queries, relative to a nearly empty database."""
     empty = setup.run("resident", str(home("memory0")), 0, 0)
     nodes = setup.run("resident", str(home("memory1")), setup.size(NODES), 0)
     whole = setup.run("resident", str(home("memory2")), setup.size(NODES), setup.size(RELATIONSHIPS))
-    numbers = 2 * 8  # two numbers a node
+    numbers = 2 * 8  # two 8-byte properties per node
     return [
         Row(
             "bytes of a node, without 8 for each number",
@@ -587,7 +587,7 @@ def resident(folder: str, nodes: int, relationships: int) -> float:
         ids: Any = np.asarray(database.import_nodes("Person", columns))
         if relationships:
             database.import_relationships("KNOWS", rng.choice(ids, relationships), rng.choice(ids, relationships), {})
-        del columns, ids  # they are not the database's
+        del columns, ids  # exclude the input arrays from the measurement
     else:
         database.execute("CREATE (:Person {number: 1, age: 2})-[:KNOWS]->(:Person {number: 2})")
     database.checkpoint()
@@ -607,7 +607,7 @@ def resident(folder: str, nodes: int, relationships: int) -> float:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", default="", help="sections, separated by commas; all where empty")
+    parser.add_argument("--only", default="", help="sections, separated by commas (default: all)")
     parser.add_argument("--part", nargs=2, help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.part:

@@ -1,4 +1,4 @@
-"""What Ladybug does with the same disk and data; runs in the peers' environment, for ``bench/storage.py``."""
+"""Ladybug's side of ``bench/storage.py``. These parts run in the peers' virtual environment."""
 
 from __future__ import annotations
 

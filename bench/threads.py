@@ -1,11 +1,10 @@
-"""What a second thread brings to the kernels of scans, filters and folds.
+"""Measures the speedup of scan, filter and fold kernels from a second thread.
 
     python bench/threads.py [--rows 10000000] [--rounds 9] [--seconds 0.3]
 
-numpy lets go of the interpreter's lock in its inner loops and takes it back between them: what a thread gains depends
-on how long a call is, and on how much memory it moves. Each kernel works on blocks of the same rows, as operators do,
-for a while on one thread and for as long on two; the median of all rounds counts. The first row is a control, SHA-256,
-which needs no lock while it computes: what it does not gain, others on the machine have taken.
+numpy releases the GIL only inside its loops, so the gain depends on the length of a call and on memory traffic. Each
+kernel processes blocks of rows for a fixed time on one thread and on two; the median of all rounds is reported. The
+first row, SHA-256, is a control that runs without the GIL: a speedup below 2 there indicates other load.
 """
 
 from __future__ import annotations
@@ -24,14 +23,14 @@ import numpy as np
 from memoradb.storage.graph.csr import Csr
 
 BLOCKS = (16_384, 32_768, 1 << 20)
-"""Rows of a block: what a scan gives at a time, what an expand does, and what both could if nobody had to wait."""
+"""Block sizes in rows: a scan's batch, an expand's batch, and a size that ignores latency."""
 
 Kernel = Callable[[int, int], object]
-"""The work on rows ``start`` to ``stop``."""
+"""A function that processes rows ``start`` to ``stop``."""
 
 
 def kernels(rows: int) -> dict[str, Kernel]:
-    """By name; one million nodes with ten relationships each where there are ten million rows."""
+    """Return the kernels by name. The graph kernels use ``rows / 10`` nodes of mean degree 10."""
     rng: Any = np.random.default_rng(1)
     ages = rng.integers(18, 90, rows)
     slots = rng.integers(0, min(rows, 1_000_000), rows)
@@ -59,7 +58,7 @@ def kernels(rows: int) -> dict[str, Kernel]:
 
 
 def blocks_a_second(work: Kernel, rows: int, block: int, threads: int, seconds: float) -> float:
-    """How many blocks so many threads get done."""
+    """Return the combined throughput of ``threads`` threads, in blocks per second."""
     done = [0] * threads
     end = time.perf_counter() + seconds
 
@@ -84,7 +83,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rows", type=int, default=10_000_000)
     parser.add_argument("--rounds", type=int, default=9)
-    parser.add_argument("--seconds", type=float, default=0.3, help="of each measurement")
+    parser.add_argument("--seconds", type=float, default=0.3, help="duration of each measurement")
     options = parser.parse_args()
     print(f"{options.rows:,} rows; millions a second on one thread, on two, and how many times more\n")
     print("| kernel | blocks of | one | two | |\n|---|---|---|---|---|")

@@ -10,11 +10,11 @@ settings.register_profile("thorough", settings.get_profile("default"), derandomi
 settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "default"))
 
 os.environ["MEMORADB_DATA"] = os.path.join(os.devnull, "none")
-"""A test that forgets to say which store it means fails, and does not write into that of who runs it."""
+"""An invalid default path, so that a test which names no database fails instead of writing to the developer's."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--rewrite-golden", action="store_true", help="write golden files anew; then read the diff")
+    parser.addoption("--rewrite-golden", action="store_true", help="regenerate the golden files; review the diff")
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -1,6 +1,6 @@
-"""Golden files: what the system says, written down and reviewed like code.
+"""Golden files, which record expected output and are reviewed like code.
 
-A file holds many cases. A case begins with its kind and options on a line, after an empty line or a comment::
+A file holds many cases. Each starts with a header of its kind and options, after an empty line or a comment::
 
     # Not through Sort: the first three of a sorted list are not the first three.
     explain  expect-not=push_limit_down
@@ -9,8 +9,8 @@ A file holds many cases. A case begins with its kind and options on a line, afte
     Top  3 by n.name
       ...
 
-Comment lines right above belong to it; its text goes to the line of dashes, the expected answer to the next case.
-``check`` runs every case of a file and compares; ``pytest --rewrite-golden`` writes the answers instead.
+Comments directly above a header belong to that case. The input ends at the dashes, and the expected output at the next
+case. ``check`` compares every case of a file; ``pytest --rewrite-golden`` updates the file instead.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _HEAD = re.compile(r"[a-z]+(\s+[\w-]+=\S+)*")
 
 @dataclass(frozen=True)
 class Case:
-    """``kind`` and ``options`` say what to do with ``text``; ``expected`` is what it answered when last written."""
+    """One case. ``kind`` and ``options`` select how to run ``text``; ``expected`` is the recorded output."""
 
     comment: str
     head: str
@@ -38,30 +38,30 @@ class Case:
 
     @property
     def kind(self) -> str:
-        """The first word of the head."""
+        """The first word of the header."""
         return self.head.split()[0]
 
     @property
     def options(self) -> dict[str, str]:
-        """``key=value`` of the head."""
+        """The ``key=value`` pairs of the header."""
         return dict(word.split("=", 1) for word in self.head.split()[1:])
 
     def answered(self, answer: str) -> str:
-        """The case as the file holds it, with this answer."""
+        """Format the case with ``answer`` as its expected output."""
         parts = [self.comment, self.head, self.text, "----", answer]
         return "".join(f"{part}\n" for i, part in enumerate(parts) if part or i == 2)
 
 
 @dataclass(frozen=True)
 class GoldenFile:
-    """A file in its parts; ``title`` stands before the first case."""
+    """A parsed golden file. ``title`` is the text before the first case."""
 
     title: str
     cases: tuple[Case, ...]
 
     @classmethod
     def read(cls, path: Path) -> GoldenFile:
-        """Read and cut."""
+        """Read a file and split it into cases."""
         lines = path.read_text("utf-8").split("\n")
         heads = [i for i, line in enumerate(lines) if _HEAD.fullmatch(line) and _may_begin(lines, i)]
         firsts = []
@@ -79,7 +79,7 @@ class GoldenFile:
         return cls("\n".join(lines[: firsts[0]]).rstrip(), tuple(cases))
 
     def answered(self, answers: Sequence[str]) -> str:
-        """The text of the file with these answers."""
+        """Format the file with ``answers`` as the expected outputs."""
         title = f"{self.title}\n\n" if self.title else ""
         return title + "\n".join(c.answered(a) for c, a in zip(self.cases, answers, strict=True))
 
@@ -89,7 +89,7 @@ def _may_begin(lines: list[str], i: int) -> bool:
 
 
 def check(path: Path, answer: Callable[[Case], str]) -> None:
-    """Every case of ``path`` answers what the file says; with the flag the file is made to say what they answer."""
+    """Assert that every case produces its recorded output, or update the file under ``--rewrite-golden``."""
     golden = GoldenFile.read(path)
     assert golden.cases, f"{path} holds no case"
     answers = ["\n".join(map(str.rstrip, answer(case).rstrip().split("\n"))) for case in golden.cases]

@@ -1,7 +1,7 @@
-"""The deterministic parts stay so: no clock, no chance, no sockets, no threads, no iteration over sets.
+"""Deterministic modules use no clock, randomness, sockets, threads or set iteration.
 
-The same log must give the same state on every machine, with every hash seed. So what computes a state may not ask for
-anything but its arguments. What each deterministic module is, and each exception with its reason, stands here.
+Replaying a log must give the same state on every machine and with every hash seed, so the code that computes state may
+depend only on its arguments. This file lists those modules, and each exception with its reason.
 """
 
 import ast
@@ -58,20 +58,20 @@ DETERMINISTIC: Final = (
     "consensus/**/*.py",
     "fuzz/histories/**/*.py",
 )
-"""What an applied log, a checkpoint's content, an answer or a verdict is computed by."""
+"""The modules that compute applied state, checkpoint contents, query results or verdicts."""
 
 FORBIDDEN: Final = frozenset(
     "asyncio concurrent multiprocessing os random secrets select selectors signal socket ssl subprocess tempfile time "
     "urllib uuid".split()
 )
-"""Modules that bring in the clock, chance, the network or other processes."""
+"""Modules that give access to time, randomness, the network or other processes."""
 
 LOCKS: Final = frozenset(("Lock", "RLock", "local"))
-"""What may be used of ``threading``: it keeps readers apart, and decides nothing."""
+"""The names allowed from ``threading``. They isolate threads without affecting results."""
 
 FORBIDDEN_CALLS: Final = frozenset(("now", "today", "utcnow", "uuid1", "uuid4", "default_rng", "urandom"))
 FORBIDDEN_NAMES: Final = frozenset(("hash", "id", "open", "input"))
-"""``hash`` differs with the hash seed, ``id`` with the memory."""
+"""Nondeterministic built-ins: ``hash`` depends on the hash seed, and ``id`` on memory addresses."""
 
 EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("core/clock.py", "time"): "It is the clock: the one place where the real one is read, behind an interface.",
@@ -95,7 +95,7 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("storage/transactions/validation.py", "set"): "Only asks whether any of the ids has come: their order is lost.",
     ("storage/log/segment.py", "uuid"): "Reads and writes the sixteen bytes of an identity; makes none.",
 }
-"""(file, module, call or name) and why it is no harm."""
+"""Allowed exceptions, keyed by file and by module, call or name, with the reason why each is harmless."""
 
 
 def modules() -> list[Path]:
@@ -104,7 +104,7 @@ def modules() -> list[Path]:
 
 
 class Finder(ast.NodeVisitor):
-    """What a module does that depends on anything but its arguments: (line, what, sentence)."""
+    """Collects the sources of nondeterminism in a module as (line, name, message)."""
 
     def __init__(self) -> None:
         self.found: list[tuple[int, str, str]] = []
@@ -162,7 +162,7 @@ class Finder(ast.NodeVisitor):
         arguments = [*node.args.posonlyargs, *node.args.args, *node.args.kwonlyargs]
         names = {a.arg for a in arguments if a.annotation is not None and _is_set_type(a.annotation)}
         self._sets.append(self._sets[-1] | names)
-        # Twice, since a set may be made of another one that is assigned further up.
+        # Two passes, since one set may be derived from another.
         for _ in range(2):
             self._sets[-1] |= frozenset(self._assigned(node))
         self.generic_visit(node)
@@ -240,7 +240,7 @@ class Finder(ast.NodeVisitor):
 
 
 _ORDERLESS: Final = frozenset(("sorted", "set", "frozenset", "any", "all", "sum", "min", "max", "len", "BitMap"))
-"""Calls that do not care in which order they are given things."""
+"""Functions whose result does not depend on the order of their input."""
 _ORDERED: Final = frozenset(("list", "tuple", "enumerate", "iter", "zip", "map", "filter", "reversed"))
 _ORDERED_METHODS: Final = frozenset(("join", "extend", "fromkeys", "array", "asarray", "fromiter"))
 _SET_METHODS: Final = frozenset(("union", "intersection", "difference", "symmetric_difference", "copy"))
@@ -279,8 +279,7 @@ def test_the_deterministic_parts_ask_for_nothing_but_their_arguments() -> None:
 def test_the_parts_that_are_named_are_there() -> None:
     assert len(modules()) > 40
     for pattern in DETERMINISTIC:
-        if "consensus" not in pattern:  # stands in the list before its folder does
-            assert any(ROOT.glob(pattern)), pattern
+        assert any(ROOT.glob(pattern)), pattern
 
 
 @pytest.mark.parametrize(
@@ -325,7 +324,7 @@ def test_what_does_not_depend_on_the_order_is_allowed(text: str) -> None:
 
 
 def words(text: str) -> set[str]:
-    """All names and strings of a module, but not what its docstrings say."""
+    """Return all identifiers and strings of a module, excluding docstrings."""
     tree = ast.parse(text)
     told = {node.value for node in ast.walk(tree) if isinstance(node, ast.Expr)}
     return {
@@ -338,7 +337,7 @@ def words(text: str) -> set[str]:
 
 
 def test_no_part_can_tell_whether_it_is_simulated() -> None:
-    """What the simulator finds holds for what runs only if both are the same program, without branches for either."""
+    """Simulation results carry over to production only if no code branches on being simulated."""
     paths = [*ROOT.glob("consensus/**/*.py"), *ROOT.glob("storage/**/*.py"), ROOT / "server/replica.py"]
     assert len(paths) > 100
     telling = [

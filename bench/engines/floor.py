@@ -16,7 +16,7 @@ import pyarrow.parquet as parquet
 from engines import Engine, Parameters, Rows
 
 CHUNK = 1 << 16
-"""Rows of an expansion at a time: they stay in the cache."""
+"""Rows expanded at a time, few enough to stay in the CPU cache."""
 
 
 class Adapter(Engine):
@@ -67,7 +67,7 @@ class Adapter(Engine):
         self.new_edges: list[tuple[Any, Any]] = []
 
     def close(self) -> None:
-        """Nothing is kept."""
+        """Do nothing, since writes are not persisted."""
 
     def run(self, operation: str, values: Parameters, fresh: bool = False) -> Rows:
         return getattr(self, f"op_{operation}")(**values)
@@ -247,7 +247,7 @@ class Adapter(Engine):
 
     def op_paths13(self, id: int) -> Rows:
         found: Rows = []
-        # A path is its nodes and the places of its relationships in ``targets``.
+        # A path is stored as its nodes and the positions of its relationships in ``targets``.
         nodes, edges = np.array([[id]]), np.zeros((1, 0), np.int64)
         for _ in range(3):
             ends = nodes[:, -1]
@@ -275,7 +275,7 @@ class Adapter(Engine):
         return [(int(np.count_nonzero(hits.take(self.name_code[1:]))),)]
 
     def op_top(self) -> Rows:
-        # Codes are in the order of the strings.
+        # Dictionary codes sort like their strings.
         keys = (100 - self.age[1:].astype(np.int32)) * len(self.words) + self.name_code[1:]
         first = np.argpartition(keys, 10)[:10]
         first = first.take(np.argsort(keys.take(first))) + 1
@@ -352,7 +352,7 @@ def _csr(rows: np.ndarray, values: np.ndarray, size: int) -> tuple[np.ndarray, n
 
 
 def _sums(offsets: Any, values: Any) -> Any:
-    """By row the sum of its values."""
+    """Sum ``values`` within each CSR row."""
     running = np.zeros(len(values) + 1, np.int64)
     np.cumsum(values, out=running[1:])
     return np.diff(running.take(offsets))

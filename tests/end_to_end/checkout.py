@@ -1,4 +1,4 @@
-"""A copy of this repository's files, and the environments that are made from it."""
+"""Copies the repository and runs commands in the copy, for installation tests."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ LEFT_OUT = shutil.ignore_patterns(
 
 
 def copy_checkout(target: Path) -> Path:
-    """The repository's files at ``target``, links kept as links, without what was made there."""
+    """Copy the repository to ``target``, preserving symlinks and skipping generated files."""
     shutil.copytree(ROOT, target, symlinks=True, ignore=LEFT_OUT)
     return target
 
 
 def clean_environment(**more: str) -> dict[str, str]:
-    """An environment in which only what is installed can be imported."""
+    """Return environment variables under which only installed packages can be imported."""
     found = environment(**more)
     del found["PYTHONPATH"]
     return found
@@ -47,5 +47,5 @@ def run(
 
 
 def make(checkout: Path, *targets: str, seconds: float = 300.0) -> subprocess.CompletedProcess[str]:
-    """``make`` with the Python that runs these tests."""
+    """Run ``make`` with the Python interpreter of the tests."""
     return run("make", f"PYTHON={sys.executable}", *targets, cwd=checkout, seconds=seconds)

@@ -1,4 +1,4 @@
-"""Real processes: the command as it is started from a terminal."""
+"""Runs the ``memoradb`` command in real subprocesses."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ READY = "Ctrl-C stops the server."
 
 
 def free_port() -> int:
-    """A port that nobody listens on just now."""
+    """Return a currently unused port."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         return probe.getsockname()[1]
 
 
 def environment(**more: str) -> dict[str, str]:
-    """This process's environment without what a surrounding make or virtual environment put there."""
+    """Return this process's environment without the variables of an enclosing make or virtual environment."""
     kept = {
         k: v for k, v in os.environ.items() if not k.startswith(("MAKE", "MFLAGS", "PYTHON", "VIRTUAL_ENV", "PYTEST"))
     }
@@ -35,7 +35,7 @@ def environment(**more: str) -> dict[str, str]:
 
 
 class Process:
-    """A running program whose lines are collected as they come."""
+    """A subprocess whose output lines are collected as they arrive."""
 
     def __init__(
         self, arguments: Sequence[str | Path], *, cwd: Path | None = None, env: Mapping[str, str] | None = None
@@ -77,7 +77,7 @@ class Process:
         return self._process.pid
 
     def wait_for(self, text: str, seconds: float = 60.0) -> float:
-        """Wait for a line with ``text``; how long after the start it came, in seconds."""
+        """Wait for a line that contains ``text``, and return its time in seconds since the start."""
         with self._changed:
             found = self._changed.wait_for(lambda: self._ended or any(text in line for line in self.lines), seconds)
         assert found, f"no `{text}` in time:\n{self.output}"
@@ -85,23 +85,23 @@ class Process:
         return time.monotonic() - self.started
 
     def wait(self, seconds: float = 60.0) -> int:
-        """The exit status."""
+        """Wait for the process and return its exit status."""
         status = self._process.wait(seconds)
         self._reader.join(seconds)
         return status
 
     def terminate(self, seconds: float = 60.0) -> int:
-        """SIGTERM, and the exit status."""
+        """Send SIGTERM and return the exit status."""
         self._process.terminate()
         return self.wait(seconds)
 
     def kill(self) -> None:
-        """SIGKILL: no last word."""
+        """Send SIGKILL."""
         self._process.kill()
         self.wait()
 
     def close(self) -> None:
-        """Leave nothing running."""
+        """Stop the process if it is still running."""
         if self._process.poll() is None:
             self._process.kill()
         self.wait()
@@ -111,7 +111,7 @@ class Process:
 def running(
     arguments: Sequence[str | Path], *, cwd: Path | None = None, env: Mapping[str, str] | None = None
 ) -> Iterator[Process]:
-    """A program that has ended when the block is left."""
+    """Run a program for the duration of the block."""
     process = Process(arguments, cwd=cwd, env=env)
     try:
         yield process
@@ -120,12 +120,12 @@ def running(
 
 
 def memoradb_command(*arguments: str | Path) -> list[str | Path]:
-    """The command of this checkout."""
+    """Return a command line that runs this checkout's ``memoradb``."""
     return [sys.executable, "-m", "memoradb", *arguments]
 
 
 class Ports:
-    """Three free ports, and the options that name them."""
+    """Three free ports and the corresponding command-line options."""
 
     def __init__(self, *, http: bool = True, wire: bool = True, mcp: bool = False) -> None:
         self.http = free_port() if http else 0
@@ -143,7 +143,7 @@ class Ports:
 
 @contextmanager
 def served(data: Path, ports: Ports, *options: str | Path, env: Mapping[str, str] | None = None) -> Iterator[Process]:
-    """A server that has said that it is ready."""
+    """Start a server and wait until it reports that it is ready."""
     command = memoradb_command("serve", "--data", data, *ports.options, *options)
     with running(command, env=env) as process:
         process.wait_for(READY)

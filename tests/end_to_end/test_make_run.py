@@ -1,4 +1,4 @@
-"""``make run`` in a fresh copy of the repository: all its own set-up, a filled server, three statements to paste."""
+"""``make run`` in a fresh checkout installs everything, serves sample data, and prints three working commands."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ import memoradb
 from tests.end_to_end.checkout import clean_environment, copy_checkout
 from tests.end_to_end.processes import READY, Ports, Process, running
 
-pytestmark = pytest.mark.timeout(600)  # a loaded machine and an empty cache of pip
+pytestmark = pytest.mark.timeout(600)  # allows for a busy machine and an empty pip cache
 
 
 def start(ports: Ports) -> list[str | Path]:
@@ -27,7 +27,7 @@ def start(ports: Ports) -> list[str | Path]:
 
 
 def stop(server: Process) -> None:
-    """As Ctrl-C in a terminal does: the signal goes to make and what it started."""
+    """Signal make and its children, as Ctrl-C in a terminal does."""
     os.killpg(server.pid, signal.SIGINT)
     server.wait(30)
     assert "Stopping." in server.output
@@ -77,7 +77,7 @@ def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: P
             assert rows == sorted(rows, key=lambda row: -row[1])
         stop(server)
 
-    # The second start: no set-up, no filling, and up at once.
+    # The second start skips installation and loading, so it is fast.
     with running(start(ports), cwd=checkout, env=clean_environment()) as server:
         took = server.wait_for(READY, 60)
         assert "Loading" not in server.output

@@ -1,6 +1,6 @@
-"""Every way to install: regular, editable, from a wheel that was built from the sdist; and what is in that wheel.
+"""Tests regular, editable and sdist-to-wheel installs, and the contents of the wheel.
 
-One environment gets the package with its dependencies as a user would install it; the others borrow its dependencies.
+One environment installs the package with its dependencies; the others reuse those dependencies.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import pytest
 import memoradb
 from tests.end_to_end.checkout import ROOT, copy_checkout, run
 
-pytestmark = pytest.mark.timeout(600)  # a loaded machine and an empty cache of pip
+pytestmark = pytest.mark.timeout(600)  # allows for a busy machine and an empty pip cache
 
 FOLDERS = sorted(p.parent.name for p in ROOT.glob("*/__init__.py") if p.parent.name not in ("tests", "bench"))
 
@@ -30,17 +30,17 @@ class Environment:
 
     @staticmethod
     def make(home: Path, *, with_pip: bool = False) -> Environment:
-        """A new, empty one."""
+        """Create an empty virtual environment."""
         run(sys.executable, "-m", "venv", *([] if with_pip else ["--without-pip"]), home, cwd=home.parent)
         return Environment(home)
 
     def borrow(self, other: Environment) -> None:
-        """Let it see the other's packages behind its own. Only after installing: pip would think they were here."""
+        """Append the packages of ``other`` to the path. Call this after installing, or pip would see them too."""
         (self.packages / "borrowed.pth").write_text(f"{other.packages}\n")
 
     @property
     def packages(self) -> Path:
-        """Its site-packages."""
+        """The site-packages folder."""
         return next((self.home / "lib").glob("python*/site-packages"))
 
     def home_of_memoradb(self, cwd: Path) -> Path:
@@ -60,7 +60,7 @@ def checkout(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def installed(checkout: Path) -> Environment:
-    """``pip install .`` in a fresh environment: no extras, so no hnswlib, pyarrow, pandas or Hypothesis."""
+    """Run ``pip install .`` in a new environment, without extras such as hnswlib, pyarrow, pandas or Hypothesis."""
     environment = Environment.make(checkout.parent / "installed", with_pip=True)
     pip(environment, "install", ".", cwd=checkout)
     return environment
@@ -77,7 +77,7 @@ def sdist(checkout: Path, installed: Environment) -> Path:
 
 @pytest.fixture(scope="module")
 def wheel(sdist: Path, installed: Environment) -> Path:
-    """Built from the sdist alone, outside of any checkout."""
+    """Build a wheel from the sdist, outside any checkout."""
     target = sdist.parent / "wheels"
     pip(installed, "wheel", "--no-deps", "-w", target, sdist, cwd=sdist.parent)
     (found,) = target.glob("*.whl")
@@ -128,7 +128,7 @@ took_ms = (time.perf_counter() - started) * 1e3
 heavy = [m for m in ("numpy", "lark", "scipy", "tornado", "mcp", "msgspec") if m in sys.modules]
 print(took_ms, *heavy)
 """
-    run(installed.python, "-c", code, cwd=tmp_path)  # compiles
+    run(installed.python, "-c", code, cwd=tmp_path)  # warms the bytecode cache
     took, *heavy = min(
         (run(installed.python, "-c", code, cwd=tmp_path).stdout.split() for _ in range(3)), key=lambda x: float(x[0])
     )

@@ -1,4 +1,4 @@
-"""The server as a process: start, refusals, stop, crash."""
+"""Tests the server process: startup, startup errors, shutdown and crash recovery."""
 
 import http.client
 import json
@@ -20,7 +20,7 @@ LONG = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN count(*
 
 
 def refused(*arguments: str | Path, env: dict[str, str] | None = None) -> str:
-    """What a command says that does not start."""
+    """Run a command that must fail to start, and return its output."""
     found = subprocess.run(
         [str(a) for a in memoradb_command(*arguments)],
         env=env or environment(),
@@ -35,7 +35,7 @@ def refused(*arguments: str | Path, env: dict[str, str] | None = None) -> str:
 
 
 def get(ports: Ports, path: str) -> Any:
-    """What the server answers over HTTP."""
+    """Return the body of an HTTP GET."""
     connection = http.client.HTTPConnection("127.0.0.1", ports.http, timeout=30)
     try:
         connection.request("GET", path)
@@ -45,7 +45,7 @@ def get(ports: Ports, path: str) -> Any:
 
 
 def get_status(port: int, path: str) -> int:
-    """The status of an answer over HTTP."""
+    """Return the status of an HTTP GET."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
     try:
         connection.request("GET", path)
@@ -68,7 +68,7 @@ def test_http_answers_before_mcp_has_loaded(tmp_path: Path) -> None:
     ports = Ports(mcp=True)
     with served(tmp_path / "data", ports):
         assert get(ports, "/api/v1/health")["status"] == "healthy"
-        # Who comes early to MCP waits in its port's queue, and is answered.
+        # An early MCP client waits in the listen backlog and is then served.
         assert get_status(ports.mcp, "/mcp") in (400, 405, 406)
 
 
@@ -208,7 +208,7 @@ def test_kill_9_loses_nothing_that_was_acknowledged(tmp_path: Path, durability: 
         with memoradb.open(data) as database:
             for name, writer in writers.items():
                 found = database.execute("MATCH (a:Ack {by: $by}) RETURN a.n AS n ORDER BY n", {"by": name}).column("n")
-                # The one that was on its way may be there too: it was sent, and nobody was told otherwise.
+                # The write in flight may have committed without being acknowledged.
                 assert found in (list(range(writer.acknowledged)), list(range(writer.acknowledged + 1)))
                 counts[name] = len(found)
 
@@ -221,7 +221,7 @@ def test_an_interrupted_first_fill_leaves_nothing_half_full(tmp_path: Path) -> N
         assert server.terminate() == 128 + signal.SIGTERM
     assert not data.exists()
     assert list(tmp_path.iterdir()) == []
-    # As kill -9 would leave it: the next start takes it away.
+    # Leave a partial load behind, as kill -9 would. The next start must remove it.
     with memoradb.open(tmp_path / "data.loading") as half:
         half.execute("CREATE (:Half)")
     with running(command) as server:

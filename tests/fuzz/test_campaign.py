@@ -1,4 +1,4 @@
-"""Campaigns: they find nothing, the same seed gives the same, and what was found once is not found again."""
+"""Campaigns are deterministic and find no bugs, and the saved regressions stay fixed."""
 
 import dataclasses
 from pathlib import Path
@@ -54,7 +54,7 @@ def test_settings_that_make_no_sense_are_refused(wrong):
 
 @pytest.fixture
 def broken(monkeypatch):
-    """An engine that loses the third row of every answer."""
+    """Patch the engine to drop the third row of every result."""
     right = Bench.engine
 
     def engine(self, query, options=None) -> Outcome:

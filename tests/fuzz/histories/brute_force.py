@@ -1,4 +1,4 @@
-"""The checkers' checker: tries every order, by laws that are written a second time, as plainly as they can be."""
+"""Brute-force checkers that try every order against independent specifications, to test the real checkers."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 from memoradb.fuzz.histories import Append, Operation, Transaction
 
 Law = Callable[[Any, Operation], tuple[Any, Any]]
-"""The state and what an operation answers there, from the state before."""
+"""Maps a state and an operation to the next state and the operation's result."""
 
 
 def register(state: Any, op: Operation) -> tuple[Any, Any]:
@@ -37,7 +37,7 @@ def log(state: Any, op: Operation) -> tuple[Any, Any]:
 
 
 def comes_first(a: Operation | Transaction, b: Operation | Transaction) -> bool:
-    """Whether ``a`` had ended when ``b`` began. At the same time that is certain within a process alone."""
+    """Return whether ``a`` ended before ``b`` began. Equal times count only within one process."""
     if a.outcome == "unknown":
         return False
     same = a.process == b.process and a.returned == b.invoked and a.invoked < b.returned
@@ -45,7 +45,7 @@ def comes_first(a: Operation | Transaction, b: Operation | Transaction) -> bool:
 
 
 def is_linearizable(history: Sequence[Operation], law: Law, start: Any) -> bool:
-    """Of one key."""
+    """Check the history of a single key."""
 
     def explains(state: Any, left: frozenset[int]) -> bool:
         if all(history[i].outcome == "unknown" for i in left):
@@ -65,7 +65,7 @@ def is_linearizable(history: Sequence[Operation], law: Law, start: Any) -> bool:
 
 
 def is_serializable(history: Sequence[Transaction], order: str = "realtime") -> bool:
-    """Whether transactions over lists can have run one by one, in an order that keeps to the promised one."""
+    """Return whether some serial order that respects ``order`` explains all reads."""
 
     def first(a: Transaction, b: Transaction) -> bool:
         if order == "none" or (order == "process" and a.process != b.process):

@@ -1,4 +1,4 @@
-"""Known histories, in text files: each case has a line that begins with ``##`` and says its name and the verdict."""
+"""Loads histories with known verdicts. Each case starts with a ``##`` line that gives its name and verdict."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _CASE = re.compile(r"^## (.+) => (.+)\n((?:(?!## ).*\n?)*)", re.MULTILINE)
 
 
 def cases(*files: str) -> list[ParameterSet]:
-    """File, history and verdict of every case of some files, for ``pytest.mark.parametrize``."""
+    """Return (file, history, verdict) for every case in ``files``, for ``pytest.mark.parametrize``."""
     found: list[ParameterSet] = []
     for file in files:
         text = (Path(__file__).parent / "known" / f"{file}.txt").read_text("utf-8")

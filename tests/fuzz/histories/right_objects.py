@@ -1,6 +1,6 @@
-"""Histories of clients of objects that are right: what they do takes effect at one moment while it is under way.
+"""Generates histories that are linearizable by construction.
 
-Run as a program it tells what judging such histories costs.
+Run as a program, it measures how long the checkers take on them.
 """
 
 from __future__ import annotations
@@ -35,10 +35,9 @@ Kind = Literal["read", "write", "cas", "add", "append"]
 
 @dataclass(frozen=True)
 class Object:
-    """A kind of object: its model, its law, its first state, and what clients ask of it.
+    """A data type with its model, brute-force specification, initial state and operation generator.
 
-    ``ask`` gives kind and argument of an operation, from a number that no other is given, and the state that it will
-    find.
+    ``ask`` returns an operation's kind and argument, given a unique number and the state that it will see.
     """
 
     model: Model
@@ -48,14 +47,14 @@ class Object:
 
 
 def _ask_register(choice: random.Random, number: int, state: Any) -> tuple[Kind, Any]:
-    """Each value is written once. Half of all ``cas`` guess right."""
+    """Draw a register operation with a unique value. Half of the ``cas`` operations succeed."""
     kind: Kind = choice.choice(("read", "read", "write", "write", "cas"))
     expected = state if choice.random() < 0.5 else number - 1
     return kind, {"read": None, "write": number, "cas": (expected, number)}[kind]
 
 
 def _ask_few(choice: random.Random, number: int, state: Any) -> tuple[Kind, Any]:
-    """The same with three values in all."""
+    """Draw a register operation over only three values."""
     kind, argument = _ask_register(choice, number % 3, state)
     return kind, argument
 
@@ -85,10 +84,10 @@ OBJECTS = {
 
 @dataclass(frozen=True)
 class Load:
-    """How much clients do.
+    """The parameters of a client workload.
 
-    ``unknown`` is the share of operations whose client gives up: a third of them takes effect in time, a third some
-    time later, a third never. ``longest`` is the time that one takes at most.
+    ``unknown`` is the fraction of operations that time out. A third of those take effect in time, a third later, and a
+    third never. ``longest`` is the maximum duration of an operation.
     """
 
     operations: int
@@ -98,7 +97,7 @@ class Load:
     longest: int = 10
 
     def plan(self, choice: random.Random) -> Iterator[tuple[bool, dict[str, Any]]]:
-        """Whether each operation takes effect, and its fields but for what it does; by when that is."""
+        """Yield whether each operation takes effect, and its process, times and outcome, in linearization order."""
         free = [choice.randrange(self.longest) for _ in range(self.clients)]
         planned: list[tuple[float, int, dict[str, Any]]] = []
         for number in range(self.operations):
@@ -121,7 +120,7 @@ _NEVER = float("inf")
 
 
 def run(choice: random.Random, thing: Object, load: Load) -> list[Operation]:
-    """What clients of such objects see."""
+    """Generate a linearizable history."""
     states = [thing.start] * load.keys
     history: list[Operation] = []
     for number, (happens, fields) in enumerate(load.plan(choice)):
@@ -136,9 +135,9 @@ def run(choice: random.Random, thing: Object, load: Load) -> list[Operation]:
 
 
 def run_transactions(choice: random.Random, load: Load, stale: float = 0.0) -> list[Transaction]:
-    """What clients of lists see. ``stale``: how often a transaction reads what was there before the last commits.
+    """Generate a list-append history. ``stale`` is the probability that a transaction reads an old snapshot.
 
-    Every 50 transactions a key, there are new keys: lists do not grow for ever.
+    Keys are replaced after 50 transactions each, to bound the length of lists.
     """
     lists: dict[int, tuple[int, ...]] = {}
     before = [lists]
@@ -170,7 +169,7 @@ def run_transactions(choice: random.Random, load: Load, stale: float = 0.0) -> l
 
 
 def damaged(choice: random.Random, history: Sequence[Operation]) -> list[Operation]:
-    """The history with one answer exchanged for that of another operation of its kind, or for one that is close."""
+    """Corrupt one result, replacing it by that of a similar operation or by a nearby value."""
     changed = [*history]
     answers = [number for number, op in enumerate(history) if op.outcome == "ok" and op.result is not None]
     if answers:
@@ -192,7 +191,7 @@ def damaged(choice: random.Random, history: Sequence[Operation]) -> list[Operati
 
 
 def _calibration() -> float:
-    """Seconds of the loop that ``bench/report.py`` calibrates by."""
+    """Return the seconds that the calibration loop of ``bench/report.py`` takes."""
     started = time.process_time()
     for _ in range(20):
         total = 0
@@ -203,7 +202,7 @@ def _calibration() -> float:
 
 
 def _cost(work: Callable[[], object], rounds: int = 5) -> str:
-    """The median of some rounds, in seconds of CPU and in calibration loops."""
+    """Format the median cost of ``work`` in CPU seconds and in calibration loops."""
     costs = []
     for _ in range(rounds):
         loop = _calibration()
@@ -216,7 +215,6 @@ def _cost(work: Callable[[], object], rounds: int = 5) -> str:
 
 
 def main() -> None:
-    """Print a table."""
     for load in (Load(50), Load(10_000, 10, 100), Load(10_000, 10, 10, 0.1), Load(10_000, 10, 10, 0.4)):
         print(load)
         for name in ("register", "counter", "set", "log"):

@@ -13,7 +13,7 @@ edges = st.integers(1, 8).flatmap(
 
 
 def reachable(after: list[list[int]], start: int) -> set[int]:
-    """By one edge or more."""
+    """Return the nodes reachable over at least one edge."""
     seen: set[int] = set()
     waiting = [start]
     while waiting:
@@ -31,7 +31,7 @@ def test_nodes_are_in_one_component_if_each_leads_to_the_other(drawn: tuple[int,
     home = {node: number for number, part in enumerate(parts) for node in part}
     for node in range(len(after)):
         for other in reachable(after, node):
-            assert home[other] <= home[node]  # what a component leads to comes before it
+            assert home[other] <= home[node]  # reverse topological order
             assert (home[other] == home[node]) == (other == node or node in reachable(after, other))
 
 
@@ -52,7 +52,7 @@ def test_pairs_are_taken_in_pieces(monkeypatch) -> None:
 
 
 def test_the_shortest_way_over_nodes_that_are_free_to_enter() -> None:
-    """From 0 back to 0: by 1 and 2, or by the free nodes 4, 5, 6 and by 3."""
+    """There are two cycles through 0: via 1 and 2, and via the zero-cost nodes 4, 5, 6 and then 3."""
     after = graph_of(7, [(0, 1), (1, 2), (2, 0), (0, 4), (4, 5), (5, 6), (6, 3), (3, 0)])
     free = [node > 3 for node in range(7)]
     assert shortest_way(after, [0], int.__eq__, free) == [0, 4, 5, 6, 3, 0]

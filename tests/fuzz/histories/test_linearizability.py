@@ -24,13 +24,13 @@ def test_known_histories(file: str, text: str, expected: str) -> None:
 
 
 def small(choice: random.Random) -> Load:
-    """At most seven operations, many of them at once."""
+    """Return a workload of at most seven highly concurrent operations."""
     operations, clients = choice.randint(3, 7), choice.randint(1, 4)
     return Load(operations, clients, unknown=choice.choice((0, 0.3, 0.7)), longest=choice.choice((2, 5)))
 
 
 def agree(choice: random.Random, name: str) -> bool:
-    """Whether a small history that was damaged has an order, as both checkers must say."""
+    """Assert that both checkers agree on a small corrupted history, and return whether it is linearizable."""
     thing = OBJECTS[name]
     history = run(choice, thing, small(choice))
     assert check_linearizable(history, thing.model).answer == "valid"
@@ -56,7 +56,7 @@ def test_agrees_with_trying_every_order_of_any_history(choice: random.Random, na
 @pytest.mark.parametrize("unknown", [0, 0.1, 0.5])
 def test_what_right_objects_answer_is_valid(name: str, unknown: float) -> None:
     if name == "counter of all amounts" and unknown:
-        unknown = 0.02  # which of many unknown amounts make up a sum is hard to tell
+        unknown = 0.02  # many unknown amounts make this a hard subset-sum problem
     thing = OBJECTS[name]
     history = run(random.Random(1), thing, Load(1000, 10, 5, unknown))
     assert check_linearizable(history, thing.model).answer == "valid"

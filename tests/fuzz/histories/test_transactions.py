@@ -24,7 +24,7 @@ def test_known_histories(file: str, text: str, expected: str) -> None:
 
 
 def small(choice: random.Random) -> list[Transaction]:
-    """At most six transactions, many of them at once; some read what was there before, one perhaps anything."""
+    """Generate at most six highly concurrent transactions, some with stale reads and perhaps one corrupted."""
     operations, clients, keys = choice.randint(2, 6), choice.randint(1, 3), choice.randint(1, 3)
     load = Load(operations, clients, keys, unknown=choice.choice((0, 0.3)), longest=choice.choice((2, 8)))
     history = run_transactions(choice, load, stale=choice.choice((0, 0.5)))
@@ -36,7 +36,7 @@ def small(choice: random.Random) -> list[Transaction]:
 
 
 def agree(choice: random.Random) -> bool:
-    """Whether a small history is strictly serializable, as both checkers must say; and so in weaker senses."""
+    """Assert that both checkers agree under every order, and return whether the history is strictly serializable."""
     history = small(choice)
     right = [is_serializable(history, order) for order in ORDERS]
     answers = [check_transactions(history, order).answer for order in ORDERS]

@@ -1,4 +1,4 @@
-"""The judgement: legal differences are told from wrong answers."""
+"""The differential oracle distinguishes legal differences from wrong results."""
 
 import pytest
 

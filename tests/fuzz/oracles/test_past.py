@@ -1,4 +1,4 @@
-"""The oracle of the past: right answers agree, and a state of another moment is noticed."""
+"""The AS OF oracle accepts correct results and detects reads of the wrong version."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
-"""Bugs that consensus could have, each a switch: the simulator must find every one of them.
+"""Deliberate consensus bugs, every one of which the simulator must detect.
 
-Each function changes the program as the bug would, through ``plant``, which takes an object, the name of one of its
-attributes and what to put there; everything is put back afterwards.
+Each function injects its bug with ``plant(object, attribute, replacement)``. The patches are undone afterwards.
 """
 
 from __future__ import annotations
@@ -37,7 +36,7 @@ def _bug(function: Callable[[Plant], None]) -> Callable[[Plant], None]:
 
 @contextmanager
 def planted(name: str) -> Iterator[None]:
-    """The program with one of the bugs."""
+    """Inject the named bug for the duration of the block."""
     before: list[tuple[Any, str, Any]] = []
 
     def plant(target: Any, attribute: str, value: Any) -> None:
@@ -132,7 +131,7 @@ def heartbeats_tell_more_than_the_follower_has(plant: Plant) -> None:
     right = heartbeat.on_heartbeat
 
     def on_heartbeat(core: RaftCore, message: Heartbeat) -> None:
-        # As if the leader had told its own commit index: what the log has there may not be the leader's.
+        # Act as if the leader had sent its own commit index, although the follower's log may differ there.
         right(core, message)
         core.log.commit(core.log.last_index if message.commit_index else 0)
 
@@ -162,7 +161,7 @@ def conflicting_entries_stay(plant: Plant) -> None:
 
 @_bug
 def the_disk_keeps_what_was_cut_off(plant: Plant) -> None:
-    """New entries are written over the old ones, and a restart finds the rest of these after them."""
+    """New entries overwrite old ones without truncation, so the old tail reappears after a restart."""
     cut, start = log_store.MemoryLogStore.cut, MemoryHost.start
     old: dict[log_store.MemoryLogStore, list[Entry]] = {}
 
@@ -193,7 +192,7 @@ def a_follower_commits_what_nobody_compared(plant: Plant) -> None:
 
 @_bug
 def everything_after_the_last_new_entry_is_dropped(plant: Plant) -> None:
-    # A late message with old entries cuts off what came after them.
+    # A delayed message with old entries truncates the entries after them.
     def merge(self: RaftLog, entries: Sequence[Entry]) -> None:
         if entries[0].index > self.committed:
             self.append(entries)
@@ -265,7 +264,7 @@ def a_restart_forgets_what_was_applied(plant: Plant) -> None:
     right = MemoryHost.rest
 
     def rest(self: MemoryHost) -> None:
-        # The state is saved apart from the index that it stands for.
+        # The state is not saved atomically with its applied index.
         before = self._saved
         right(self)
         if self._saved is not before:
@@ -419,7 +418,7 @@ def the_leader_counts_what_was_said_before_a_loss(plant: Plant) -> None:
     plant(Progress, "lost", lambda self, losses, index, last_index: setattr(self, "losses", losses))
 
 
-# --- nothing wrong is said, but nothing happens either
+# --- liveness
 
 
 @_bug

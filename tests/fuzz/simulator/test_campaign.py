@@ -1,4 +1,4 @@
-"""What CI asks of simulated clusters: seeds that are always the same, and as many new ones as there is time for."""
+"""Runs the simulator on a fixed set of seeds, and on new seeds until the time budget is spent."""
 
 import os
 import time

@@ -1,4 +1,4 @@
-"""Each planted bug is found by random seeds: a simulator that finds nothing would be blind."""
+"""The simulator detects every planted bug, which shows that its checks are effective."""
 
 import itertools
 import time
@@ -14,7 +14,7 @@ KNOWN = {
     "a lost snapshot is waited for for ever": 49,
     "the disk keeps what was cut off": 97,
 }
-"""Seeds that find the bugs that others do not find at once; where they no longer do, the search goes on from 0."""
+"""Known seeds for bugs that are slow to find. If one stops working, the search continues from seed 0."""
 
 
 @pytest.mark.timeout(600)

@@ -1,4 +1,4 @@
-"""A seed is all that a run depends on: not the process, not its hash seed, nor what ran before."""
+"""A simulation depends only on its seed, not on the process, the hash seed or earlier runs."""
 
 import os
 import subprocess
@@ -31,7 +31,7 @@ for seed in map(int, sys.argv[2:]):
 
 
 def traces(hash_seed: str, host: str, *seeds: int) -> list[str]:
-    """What a process of its own sees of these runs: a line for each."""
+    """Run the seeds in a new process and return one trace line for each."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "src"), "PYTHONHASHSEED": hash_seed}
     found = subprocess.run(
         [sys.executable, "-c", PROGRAM, host, *map(str, seeds)],
@@ -48,7 +48,7 @@ def traces(hash_seed: str, host: str, *seeds: int) -> list[str]:
 @pytest.mark.timeout(500)  # two processes each, and the machine may have other work
 @pytest.mark.parametrize(("host", "seeds"), [("memory", (1, 2, 3)), ("storage", (3,))])
 def test_the_same_seed_gives_the_same_run_in_every_process(host: str, seeds: tuple[int, ...]) -> None:
-    """Each message, its time, and what members did; the second process has another hash seed and another order."""
+    """Messages, times and Raft events match, although the second process uses another hash seed and run order."""
     one = traces("0", host, *seeds)
     other = traces("4711", host, *reversed(seeds))
     assert one == other[::-1]

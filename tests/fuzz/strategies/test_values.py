@@ -20,7 +20,7 @@ def test_written_values_read_the_same():
 
 @given(st.recursive(st.none() | st.booleans() | st.integers(-9, 9) | st.text(), st.lists, max_leaves=5))
 def test_any_text_is_written_so_that_it_reads_the_same(value):
-    # Through the interpreter: opening a database for each example would cost more than all the rest.
+    # Use the reference interpreter, since opening a database per example would dominate the test's time.
     assert Reference().execute(f"RETURN {text_of(value)}").rows[0][0] == value
 
 

@@ -1,4 +1,4 @@
-"""What the kit does not ask of the reference interpreter: its own interface, laziness, shuffling, giving up."""
+"""Tests the parts of the reference interpreter that the kit does not cover: API, laziness, shuffling, step limit."""
 
 import random
 

@@ -1,4 +1,4 @@
-"""The reference interpreter shares what a statement means with the engine, and nothing of how it is answered."""
+"""The reference interpreter imports the engine's language definition, but none of its planning or execution code."""
 
 import ast
 import os
@@ -27,7 +27,7 @@ REFUSED = tuple(
 
 
 def _imports(path: Path) -> list[str]:
-    """Everything that a module imports, as absolute names; also inside functions and for type checkers alone."""
+    """Return the absolute names of a module's imports, including local and typing-only ones."""
     found = []
     for node in ast.walk(ast.parse(path.read_text("utf-8"))):
         if isinstance(node, ast.Import):
