@@ -69,7 +69,6 @@ class Network:
         self.sent = 0
         self._limit = STORM
         self.nodes: dict[int, Node] = {}
-        self.delivered = self.lost = 0
         self._seed = seed
         self._schedule = schedule
         self._weather = weather
@@ -120,7 +119,6 @@ class Network:
             return  # the addressed member does not exist yet
         delay = link.delay_us + int(luck * link.delay_us)
         late = delay + int(copy**4 * LATEST)
-        self.lost += is_lost
         if self._witness is not None:
             arrives = None if is_lost and copy >= 1 else self._schedule.now + (late if is_lost else delay)
             self._witness(message, self._schedule.now, arrives)
@@ -138,8 +136,6 @@ class Network:
     def _deliver(self, letter: tuple[Conditions, Node, bytes, bool]) -> None:
         link, receiver, data, is_quick = letter
         if link.cut and is_quick:  # the slower half of in-flight messages survives a new cut
-            self.lost += 1
             return
-        self.delivered += 1
         self._trace.update(self._schedule.now.to_bytes(8, "little") + data)
         receiver.receive(decode(data))
