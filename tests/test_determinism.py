@@ -80,6 +80,8 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
         "core/footprint.py",
         "id",
     ): "Counts an object once that a list holds many times: decides when to spill, never what is answered.",
+    ("core/forks.py", "os"): "Handles process forks; computes no database state.",
+    ("core/lock_file.py", "os"): "Locks a file against other processes; computes no database state.",
     ("core/spans.py", "hash"): "A node of a tree is hashed as its parts are; no order follows from it.",
     ("core/values.py", "hash"): "A path is hashed as its parts are; no order follows from it.",
     ("core/cache.py", "threading"): "Two readers that miss the same entry compute it once.",
