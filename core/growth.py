@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.regions import allocate
+from .regions import allocate
 
 CAPACITY_MIN = 16
 
