@@ -20,46 +20,15 @@ from ..cost import constants
 from ..cost.cardinality import degree, degree_of_reached
 from ..cost.scope import Scope
 from ..plan.expr import (
-    And,
-    Call,
-    Expr,
-    HasLabels,
-    IsNull,
-    Literal,
-    Or,
-    Parameter,
-    Property,
-    Variable,
     conjunction,
     free_variables,
+    subqueries_in,
 )
+from ..plan.failure import cannot_fail
 from ..plan.fold import Branches, FoldEdge, FoldNode
 from ..plan.pattern import PatternGraph, PatternRelationship
 from .catalog import PlanningCatalog
 from .patterns.steps import Costed, Count, Test
-
-_COMPARISONS = frozenset(("=", "<>", "<", "<=", ">", ">="))
-
-
-def cannot_fail(predicate: Expr) -> bool:
-    """Whether a predicate is a truth value on every row: it compares properties and constants, or joins such."""
-    match predicate:
-        case Call(operator, (left, right)) if operator in _COMPARISONS:
-            return _is_simple(left) and _is_simple(right)
-        case IsNull(operand, _):
-            return _is_simple(operand)
-        case HasLabels(Variable(), _):
-            return True
-        case And(operands) | Or(operands):
-            return all(map(cannot_fail, operands))
-        case Call("NOT", (operand,)):
-            return cannot_fail(operand)
-        case _:
-            return False
-
-
-def _is_simple(expr: Expr) -> bool:
-    return isinstance(expr, (Literal, Parameter)) or (isinstance(expr, Property) and isinstance(expr.subject, Variable))
 
 
 class Folding(Struct, frozen=True):
@@ -85,7 +54,7 @@ def foldings(graph: PatternGraph, required: frozenset[str], catalog: PlanningCat
     core = set(required | graph.arguments)
     for predicate in graph.predicates:
         read = free_variables(predicate)
-        if len(read) != 1 or not cannot_fail(predicate):
+        if len(read) != 1 or not cannot_fail(predicate) or subqueries_in(predicate):
             core |= read
     core &= {n.variable for n in graph.nodes} | {r.variable for r in graph.relationships}
     for relationship in graph.relationships:
