@@ -18,6 +18,7 @@ from memoradb.core.values import Value
 from memoradb.storage.view import GraphView
 
 from .as_of import Timed, take_apart
+from .cost.constants import DEFAULT_COSTS, Costs
 from .cost.corrections import Applied
 from .functions.registry import FunctionRegistry
 from .notifications import Notification, NotificationKind, Remark
@@ -68,6 +69,7 @@ class Preparation(Struct):
 
     functions: FunctionRegistry
     procedures: ProcedureRegistry
+    costs: Costs = DEFAULT_COSTS
     present: Plans = field(default_factory=Plans)
     past: Plans = field(default_factory=Plans)
     """Of statements with AS OF, without it: whatever the moment, they share their plans."""
@@ -155,7 +157,7 @@ class Preparation(Struct):
         statement = parse(text)
         try:
             logical = plan_statement(statement, text, catalog, parameter_types)
-            return plan(logical, view, disabled_rules, parameters=parameters, corrections=corrections)
+            return plan(logical, view, disabled_rules, parameters=parameters, corrections=corrections, costs=self.costs)
         except (MemQLError, QueryTooComplex) as error:
             raise error.located(text) from None
         except RecursionError:

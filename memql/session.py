@@ -35,6 +35,7 @@ from memoradb.storage.view import Counters, GraphView, GraphWriter
 
 from . import nested
 from .as_of import is_timed
+from .cost.constants import DEFAULT_COSTS, Costs
 from .exec.runtime.calls import Committed, OwnTransaction, Running
 from .exec.runtime.context import Cancellation, Context, batch_bytes, writer_of
 from .exec.runtime.materialise import shown
@@ -78,13 +79,14 @@ class QueryEngine:
     """Where what does not fit into a statement's memory goes."""
     functions: FunctionRegistry = field(default_factory=FunctionRegistry)
     procedures: ProcedureRegistry = field(default_factory=ProcedureRegistry)
+    costs: Costs = DEFAULT_COSTS
     preparation: Preparation = field(init=False)
     running: Running = field(default_factory=Running, init=False)
     """What the thread that asks is running already: a procedure may ask the database that it closes over."""
     _moments: Moments = field(init=False)
 
     def __post_init__(self) -> None:
-        self.preparation = Preparation(self.functions, self.procedures)
+        self.preparation = Preparation(self.functions, self.procedures, self.costs)
         self._moments = Moments(self.storage, self.clock)
 
     def prepare(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Final
 
 from ..plan.expr import (
@@ -19,64 +20,45 @@ from ..plan.expr import (
     children,
 )
 from ..plan.failure import cannot_fail
-
-PROPERTY_NS: Final = 5.0
-"""A value gathered from a column."""
-
-COMPARISON_NS: Final = 2.0
-"""Two numbers compared, or two codes of strings."""
-
-TEXT_NS: Final = 60.0
-"""A search inside a string that has no code of its own."""
-
-PATTERN_NS: Final = 250.0
-"""A regular expression."""
-
-SIMILARITY_NS: Final = 1_000.0
-"""The distance of two vectors of some hundred numbers."""
-
-CALL_NS: Final = 150.0
-"""A function that is evaluated row by row, and each step of a list comprehension."""
-
-SUBQUERY_NS: Final = 3_000.0
-"""A subquery, its plan's own cost aside."""
+from .constants import DEFAULT_COSTS, Costs
 
 _COMPARISONS: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "NOT", "XOR", "+", "-", "*", "id", "IN"))
 _TEXT: Final = frozenset(("STARTS WITH", "ENDS WITH", "CONTAINS", "tolower", "toupper", "lower", "upper"))
 
 
-def evaluation_ns(expr: Expr) -> float:
+def evaluation_ns(expr: Expr, costs: Costs = DEFAULT_COSTS) -> float:
     """Of the expression with all that is in it."""
     match expr:
         case Literal() | Parameter() | Variable():
             return 0.0
         case Property():
-            own = PROPERTY_NS
+            own = costs.property_ns
         case Call(name) if name in _COMPARISONS:
-            own = COMPARISON_NS
+            own = costs.comparison_ns
         case Call(name) if name in _TEXT:
-            own = TEXT_NS
+            own = costs.text_ns
         case Call("=~"):
-            own = PATTERN_NS
+            own = costs.regex_ns
         case Call(name) if name.startswith("vector."):
-            own = SIMILARITY_NS
+            own = costs.similarity_ns
         case Call() | ListComprehension() | Quantifier() | Reduce():
-            own = CALL_NS
+            own = costs.call_ns
         case Subquery():
-            return SUBQUERY_NS
+            return costs.subquery_ns
         case _:
-            own = COMPARISON_NS
-    return own + sum(map(evaluation_ns, children(expr)))
+            own = costs.comparison_ns
+    return own + sum(evaluation_ns(child, costs) for child in children(expr))
 
 
-def cheap_first(terms: Sequence[Expr]) -> list[Expr]:
+def cheap_first(terms: Sequence[Expr], costs: Costs = DEFAULT_COSTS) -> list[Expr]:
     """The terms of an AND in the order to test them: one that may fail stays in its place, and none passes it."""
+    cost = partial(evaluation_ns, costs=costs)
     out: list[Expr] = []
     run: list[Expr] = []
     for term in terms:
         if cannot_fail(term):
             run.append(term)
         else:
-            out += [*sorted(run, key=evaluation_ns), term]
+            out += [*sorted(run, key=cost), term]
             run = []
-    return out + sorted(run, key=evaluation_ns)
+    return out + sorted(run, key=cost)

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from memoradb.core.errors import ConfigurationError
 
-from .constants import DEFAULTS
+from .constants import DEFAULT_COSTS
 
 FILE: Final = "costs.json"
 FORMAT: Final = 1
@@ -48,7 +48,8 @@ def from_json(text: bytes, where: str) -> dict[str, float]:
     for name, value in costs.items():
         if isinstance(value, bool) or not isinstance(value, (int, float)) or not 0 < value <= COST_MAX:
             raise _refused(where, f"{name} is {value!r}")
-    return {name: float(value) for name, value in costs.items() if name in DEFAULTS}
+    known = DEFAULT_COSTS.by_name()
+    return {name: float(value) for name, value in costs.items() if name in known}
 
 
 def _refused(where: str, why: str) -> ConfigurationError:

@@ -6,7 +6,7 @@ from typing import Final
 
 from msgspec import Struct
 
-from ..cost.constants import DEFAULTS, in_use
+from ..cost.constants import DEFAULT_COSTS
 from ..exec.runtime.profile import Profile
 from ..optimize.planner import PhysicalPlan
 from ..plan.nodes import LogicalNode
@@ -97,7 +97,7 @@ def report(plan: PhysicalPlan, profile: Profile | None = None) -> Report:
         _statistics(plan),
         dict(sorted(plan.corrections.items())),
         plan.revision,
-        in_use() != DEFAULTS,
+        plan.costs != DEFAULT_COSTS,
         None if profile is None else profile.bytes_most,
         None if profile is None else profile.disk_bytes_most,
     )

@@ -19,7 +19,7 @@ from memoradb.core.rng import SystemRandom
 from memoradb.core.values import Value
 from memoradb.storage.view import Direction, GraphView
 
-from ..cost.constants import DEFAULTS
+from ..cost.constants import DEFAULT_COSTS
 from ..exec.paths.expand import Expand, ExpandInto
 from ..exec.paths.var_expand import VarLengthExpand
 from ..exec.rows.filter import Filter
@@ -133,9 +133,10 @@ def measure(view: GraphView) -> dict[str, float]:
         "FILTER_ROW_NS": bench.row_ns(Filter(_nodes(), _small("g", 50)), NODES),
         **_hash_join(bench),
     }
-    found = {name: max(LEAST_NS, value) for name, value in found.items() if name in DEFAULTS}
-    ratio = median(found[name] / DEFAULTS[name] for name in found)
-    return {name: found.get(name, DEFAULTS[name] * ratio) for name in DEFAULTS}
+    found = {name: max(LEAST_NS, value) for name, value in found.items()}
+    defaults = DEFAULT_COSTS.by_name()
+    ratio = median(found[name] / defaults[name] for name in found)
+    return {name: found.get(name, defaults[name] * ratio) for name in defaults}
 
 
 def _hash_join(bench: Bench) -> dict[str, float]:
@@ -161,4 +162,4 @@ def steps(execute: Callable[[str], object]) -> Iterator[str]:
 
 def changed(costs: dict[str, float]) -> Sequence[tuple[str, float, float]]:
     """(name, default, measured) of each cost."""
-    return [(name, default, costs[name]) for name, default in DEFAULTS.items()]
+    return [(name, default, costs[name]) for name, default in DEFAULT_COSTS.by_name().items()]

@@ -16,6 +16,7 @@ from memoradb.storage.view import (
     Statistics,
 )
 
+from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.corrections import Applied
 from ..cost.scope import EMPTY, Scope
 from ..cost.selectivity import Selectivity
@@ -41,7 +42,9 @@ class PlanningCatalog:
         disabled: Collection[str] = (),
         parameters: Mapping[str, Value] | None = None,
         corrections: Applied | None = None,
+        costs: Costs = DEFAULT_COSTS,
     ) -> None:
+        self.costs = costs
         self.view = view
         self.statistics: Statistics = view.statistics
         """The view's; or the same, noting what is asked (``asked.AskedStatistics``)."""
@@ -63,7 +66,9 @@ class PlanningCatalog:
 
     def trial(self) -> PlanningCatalog:
         """The same, for a plan that may not be chosen: ``adopt`` its facts where it is."""
-        other = PlanningCatalog(self.view, self._use_facts, self.disabled, self.parameters, self.corrections)
+        other = PlanningCatalog(
+            self.view, self._use_facts, self.disabled, self.parameters, self.corrections, self.costs
+        )
         other.scope = self.scope
         other.statistics = self.statistics
         return other

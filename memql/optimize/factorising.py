@@ -18,7 +18,6 @@ from msgspec.structs import replace
 
 from memoradb.storage.view import Direction
 
-from ..cost import constants
 from ..cost.cardinality import degree, label_rows, relationship_rows
 from ..exec.rows.project import Project
 from ..exec.runtime.operator import Alternative, Estimate, Operator
@@ -42,24 +41,6 @@ HOPS_MAX: Final = 2
 
 NODES_MAX: Final = 12
 """Nodes of a tree: each is tried as its root, where no key says which it is."""
-
-ADD_NS: Final = 2.5
-"""One relationship in a sum over all neighbours in place."""
-
-LIST_NS: Final = 15.0
-"""One relationship that is listed, and its number added."""
-
-DEGREE_NS: Final = 4.0
-"""One node's degree."""
-
-NODE_NS: Final = 2.0
-"""A node that is looked at; a number that is taken or multiplied."""
-
-TEST_NS: Final = 8.0
-"""A node on which a predicate is evaluated, a whole column at a time."""
-
-GROUP_NS: Final = 25.0
-"""A node whose numbers are put into the group of its key."""
 
 
 def factorised(
@@ -378,29 +359,29 @@ def _cost(
 ) -> tuple[float, float]:
     """(nodes of the root that have matches, nanoseconds)."""
     rows, cost = _node_cost(tree, catalog)
-    numbers = 1 + len(items)
+    costs, numbers = catalog.costs, 1 + len(items)
     if keys and not any(e == Variable(tree.variable) for _, e in keys):
-        cost += rows * GROUP_NS * (len(keys) + len(items)) + constants.OPERATOR_NS
-    return rows, cost + rows * NODE_NS * numbers
+        cost += rows * costs.message_group_ns * (len(keys) + len(items)) + costs.operator_ns
+    return rows, cost + rows * costs.message_node_ns * numbers
 
 
 def _node_cost(node: FactorNode, catalog: PlanningCatalog) -> tuple[float, float]:
-    statistics = catalog.statistics
-    rows, cost = label_rows(statistics, node.labels), constants.OPERATOR_NS
-    cost += rows * NODE_NS / 2
+    statistics, costs = catalog.statistics, catalog.costs
+    rows, cost = label_rows(statistics, node.labels), costs.operator_ns
+    cost += rows * costs.message_node_ns / 2
     share = node.rows / rows if rows else 0.0
     tested = node.predicate is None
     for edge in node.edges:
         below, more = (0.0, 0.0) if edge.is_plain else _node_cost(edge.node, catalog)
         if not tested and below * 8 > rows:
-            cost += rows * TEST_NS
+            cost += rows * costs.message_test_ns
             rows, tested = rows * share, True
         mean = degree(statistics, node.labels, edge.types, (), edge.direction)
         if edge.is_plain:
-            cost += rows * DEGREE_NS
+            cost += rows * costs.message_degree_ns
             rows *= min(1.0, mean)
             continue
-        cost += more + constants.OPERATOR_NS
+        cost += more + costs.operator_ns
         reached, work = below, 0.0
         everything = relationship_rows(statistics, None, edge.types, None, edge.direction)
         back = edge.direction.reversed
@@ -409,15 +390,15 @@ def _node_cost(node: FactorNode, catalog: PlanningCatalog) -> tuple[float, float
         for _ in range(edge.high):
             listed = reached * degree(statistics, labels, edge.types, (), back)
             pulled = min(everything, rows * mean) if edge.high == 1 else everything
-            work += min(listed * LIST_NS, pulled * ADD_NS) * numbers
+            work += min(listed * costs.message_list_ns, pulled * costs.message_add_ns) * numbers
             reached, labels = min(listed, float(statistics.nodes())), ()
         if edge.back is not None or node.pairs:
             work *= 2
         if edge.high == 1 and rows * mean * 4 < below:
-            work = rows * mean * LIST_NS * numbers
+            work = rows * mean * costs.message_list_ns * numbers
         cost += work
         rows = min(rows, max(reached, 1.0))
     if not tested:
-        cost += rows * TEST_NS
+        cost += rows * costs.message_test_ns
         rows *= share
-    return rows, cost + rows * NODE_NS * (len(node.edges) + len(node.measures))
+    return rows, cost + rows * costs.message_node_ns * (len(node.edges) + len(node.measures))

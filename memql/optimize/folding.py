@@ -16,7 +16,6 @@ from msgspec.structs import replace
 
 from memoradb.storage.view import Direction, Follows
 
-from ..cost import constants
 from ..cost.cardinality import degree, degree_of_reached
 from ..cost.scope import Scope
 from ..plan.expr import (
@@ -203,10 +202,10 @@ def with_counts(steps: Sequence[Costed], folding: Folding, catalog: PlanningCata
         for source in [s for s in waiting if s in bound]:
             branches = waiting.pop(source)
             ways, cost = _estimated(branches, labels[source], reached, catalog, _reached_by(folding, source))
-            extra += constants.OPERATOR_NS + cost
+            extra += catalog.costs.operator_ns + cost
             factor *= ways
             before = out[-1].cost if out else 0.0
-            out.append(Costed(Count(source, branches), reached * factor, before + constants.OPERATOR_NS + cost))
+            out.append(Costed(Count(source, branches), reached * factor, before + catalog.costs.operator_ns + cost))
 
     for number, item in enumerate(steps):
         if not isinstance(item.step, Test):
@@ -253,17 +252,17 @@ def _estimated(
             each = max(each, met)
         ways *= each
         before.append(Follows(edge.types, edge.direction.reversed))
-        cost += rows * constants.EXPAND_SOURCE_NS
+        cost += rows * catalog.costs.expand_source_ns
         if not node.labels and node.predicate is None and node.branches is None:
             continue
-        cost += rows * mean * constants.EXPAND_ROW_NS
+        cost += rows * mean * catalog.costs.expand_row_ns
         leaves = min(rows * mean, float(statistics.nodes()))
         if node.predicate is not None:
             about = Scope(
                 {node.variable: node.labels}, met_by={node.variable: Follows(edge.types, edge.direction.reversed)}
             )
             kept = catalog.selectivity_of(about).of(node.predicate)
-            ways, cost = ways * kept, cost + leaves * constants.FILTER_ROW_NS
+            ways, cost = ways * kept, cost + leaves * catalog.costs.filter_row_ns
         if node.branches is not None:
             onward = Follows(edge.types, edge.direction)
             more, below = _estimated(node.branches, node.labels, leaves, catalog, [onward])

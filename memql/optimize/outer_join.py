@@ -22,7 +22,6 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from ..cost import constants
 from ..cost.scope import EMPTY
 from ..exec.rows.filter import Filter
 from ..exec.rows.hash_join import HashJoin
@@ -63,7 +62,7 @@ def outer_join(
     assert search.estimate is not None
     operators = sum(not isinstance(operator, ArgumentScan) for operator in _all(search))
     # What a row costs beside others: an operator is begun once for many.
-    alone = rows * max(search.estimate.cost - operators * constants.OPERATOR_NS, 0.0)
+    alone = rows * max(search.estimate.cost - operators * catalog.costs.operator_ns, 0.0)
     if alone < SAVED_NS_MIN or not catalog.enabled("outer_join") or not _may_be_found_apart(graph):
         return search
     own = frozenset(n.variable for n in graph.nodes) | frozenset(r.variable for r in graph.relationships)
@@ -81,9 +80,9 @@ def outer_join(
     start = ArgumentScan(estimate=Estimate(1.0))
     found = plan_match(apart, start, trial, wanted, frozenset(), physical_expression)
     assert found.estimate is not None
-    each_value = len(values) * constants.VALUE_HASH_NS
-    cost = found.estimate.cost + found.estimate.rows * (constants.HASH_BUILD_NS + each_value)
-    cost += rows * (constants.HASH_PROBE_NS + each_value + search.estimate.rows * constants.HASH_ROW_NS)
+    each_value = len(values) * catalog.costs.value_hash_ns
+    cost = found.estimate.cost + found.estimate.rows * (catalog.costs.hash_build_ns + each_value)
+    cost += rows * (catalog.costs.hash_probe_ns + each_value + search.estimate.rows * catalog.costs.hash_row_ns)
     if alone - cost < SAVED_NS_MIN or found.estimate.rows > BUILD_ROWS_MAX:
         return search
     catalog.adopt(trial)

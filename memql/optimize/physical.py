@@ -74,7 +74,7 @@ class PhysicalPlanner:
             below = operator.children
             rows = below[0].estimate.rows if below and below[0].estimate else 1.0
             cost = sum(c.estimate.cost for c in below if c.estimate)
-            operator.estimate = Estimate(rows, cost + rows * 10.0)
+            operator.estimate = Estimate(rows, cost + rows * self._catalog.costs.other_row_ns)
         return operator
 
     def _plan(self, node: LogicalNode, required: frozenset[str]) -> Operator:
@@ -106,7 +106,11 @@ class PhysicalPlanner:
                 cost = source.estimate.cost if source.estimate else 0.0
                 scope = scope_of(input, self._outer)
                 about, resolved = self._catalog.selectivity_of(scope), scope.resolved(predicate)
-                estimate = Estimate(rows * about.of(resolved), cost + rows * 20.0, parts=(about.part(resolved),))
+                estimate = Estimate(
+                    rows * about.of(resolved),
+                    cost + rows * self._catalog.costs.filter_row_ns,
+                    parts=(about.part(resolved),),
+                )
                 return Filter(source, self.expression(predicate), live=required, estimate=estimate)
             case nodes.Projection(input, items, keep):
                 return self._projection(input, items, keep, required)
@@ -120,13 +124,13 @@ class PhysicalPlanner:
                     source,
                     tuple((name, self.expression(e)) for name, e in keys),
                     tuple(self._aggregate(a) for a in aggregates),
-                    estimate=Estimate(groups, _cost(source) + _rows(source) * 50.0),
+                    estimate=Estimate(groups, _cost(source) + _rows(source) * self._catalog.costs.group_row_ns),
                 )
                 return factorised(node, aggregates, made, self._catalog)
             case nodes.Distinct(input, columns):
                 source = self.plan(input, frozenset(columns))
                 groups = self._groups([Variable(name) for name in columns], input, _rows(source))
-                estimate = Estimate(groups, _cost(source) + _rows(source) * 50.0)
+                estimate = Estimate(groups, _cost(source) + _rows(source) * self._catalog.costs.group_row_ns)
                 return distinct.Distinct(source, columns, estimate=estimate)
             case nodes.Sort(input, keys):
                 source = self._rows_for((k.expression for k in keys), self.plan(input, required | _keys_read(keys)))
@@ -137,7 +141,9 @@ class PhysicalPlanner:
                 updates = writes(input)
                 bound_by_top(source, keys, self.expression(count), skipped, self._catalog)
                 top = sort.Top(source, self._sort_keys(keys), self.expression(count), skipped, updates)
-                top.estimate = Estimate(_limited(count, _rows(source)), _cost(source) + _rows(source) * 60.0)
+                top.estimate = Estimate(
+                    _limited(count, _rows(source)), _cost(source) + _rows(source) * self._catalog.costs.top_row_ns
+                )
                 return top
             case nodes.Skip(input, count):
                 return limit.Skip(self.plan(input, required), self.expression(count))
@@ -154,7 +160,10 @@ class PhysicalPlanner:
                 child = self._rows_for((source,), self.plan(input, below))
                 rows = _rows(child) * list_rows(source, self._catalog.parameters)
                 return unwind.Unwind(
-                    child, self.expression(source), variable, estimate=Estimate(rows, _cost(child) + rows * 10.0)
+                    child,
+                    self.expression(source),
+                    variable,
+                    estimate=Estimate(rows, _cost(child) + rows * self._catalog.costs.other_row_ns),
                 )
             case nodes.Apply():
                 return self._apply(node, required)
@@ -286,7 +295,7 @@ class PhysicalPlanner:
         rows = _rows(outer) * (max(_rows(inner), 1.0) if node.kind is ApplyKind.OPTIONAL else _rows(inner))
         if node.kind in (ApplyKind.SEMI, ApplyKind.ANTI, ApplyKind.UNIT):
             rows = _rows(outer)
-        cost = _cost(outer) + _rows(outer) * max(_cost(inner), 100.0)
+        cost = _cost(outer) + _rows(outer) * max(_cost(inner), self._catalog.costs.apply_row_ns)
         return apply.Apply(
             outer,
             inner,

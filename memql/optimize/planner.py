@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from memoradb.core.values import Value
 from memoradb.storage.view import Fact, GraphView
 
+from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.corrections import Applied
 from ..exec.runtime.operator import Operator
 from ..exec.straight_line import StraightLine, straight_line
@@ -46,6 +47,7 @@ class PhysicalPlan(Struct):
     line: StraightLine | None = None
     """The same as ``root`` without batches, where the plan has such a form."""
     corrections: Mapping[str, float] = field(default_factory=dict)
+    costs: Costs = DEFAULT_COSTS
     revision: int = 0
     """How often its statement was planned again."""
     watched: bool = False
@@ -67,14 +69,16 @@ class PhysicalPlan(Struct):
         if not self.facts or all(map(view.fact, self.facts)):
             return self
         if self._without_facts is None:
-            self._without_facts = plan(self.logical, planning or view, self.disabled_rules, use_facts=False)
+            self._without_facts = plan(
+                self.logical, planning or view, self.disabled_rules, use_facts=False, costs=self.costs
+            )
         return self._without_facts
 
     def for_writer(self, view: GraphView) -> PhysicalPlan:
         """This plan where a procedure that does not declare its mode may write to what the plan reads."""
         if self._as_writer is None:
             logical = replace(self.logical, root=as_writer(self.logical.root), read_only=False, may_write=False)
-            self._as_writer = plan(logical, view, self.disabled_rules)
+            self._as_writer = plan(logical, view, self.disabled_rules, costs=self.costs)
         return self._as_writer
 
 
@@ -85,6 +89,7 @@ def plan(
     use_facts: bool = True,
     parameters: Mapping[str, Value] | None = None,
     corrections: Applied | None = None,
+    costs: Costs = DEFAULT_COSTS,
 ) -> PhysicalPlan:
     """Rewrite, then choose by ``view``'s statistics, indexes and facts.
 
@@ -96,9 +101,10 @@ def plan(
         use_facts: whether checks may be left out that facts about the view show to be needless.
         parameters: values that estimates are made for, where known; the plan is right for all.
         corrections: what earlier runs have shown of estimates.
+        costs: the cost table of the database.
     """
     corrections = corrections or Applied()
-    catalog = PlanningCatalog(view, use_facts and logical.read_only, disabled_rules, parameters, corrections)
+    catalog = PlanningCatalog(view, use_facts and logical.read_only, disabled_rules, parameters, corrections, costs)
     firings: list[Firing] | None = None
     asked: AskedStatistics | None = None
     if logical.verbose:
@@ -121,6 +127,7 @@ def plan(
         disabled_rules,
         line,
         corrections.used,
+        costs,
         watched=logical.read_only,
         reasons=None if firings is None or asked is None else Reasons(tuple(firings), asked.answers()),
     )

@@ -23,6 +23,7 @@ from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.functions import register_functions
+from memoradb.memql.cost.constants import DEFAULT_COSTS, Costs
 from memoradb.memql.nested import check_import
 from memoradb.memql.session import PLAIN_OPTIONS, Options, QueryEngine
 from memoradb.storage.engine import Engine
@@ -131,9 +132,16 @@ class Database(Imports, Exports, HasMemory):
     >>> db.close()
     """
 
-    def __init__(self, engine: Engine, clock: Clock, random: Random, embedder: Embedder | None = None) -> None:
+    def __init__(
+        self,
+        engine: Engine,
+        clock: Clock,
+        random: Random,
+        embedder: Embedder | None = None,
+        costs: Costs = DEFAULT_COSTS,
+    ) -> None:
         self.storage = engine
-        self.query_engine = QueryEngine(engine, clock, random)
+        self.query_engine = QueryEngine(engine, clock, random, costs=costs)
         self._clock, self._random = clock, random
         self._path = engine.path
         self.query_engine.procedures.checkpoint = engine.checkpoint
@@ -405,6 +413,15 @@ def _machine_memory() -> int | None:
     return min(found, default=None)
 
 
+def _load_costs(path: str | None) -> Costs:
+    """Return the calibrated costs of a data directory, or the defaults if it has none."""
+    if path is None or not os.path.exists(file := os.path.join(path, "costs.json")):
+        return DEFAULT_COSTS
+    from .memql.cost.table import from_json
+
+    return Costs.from_names(from_json(Path(file).read_bytes(), file))
+
+
 def open_here(
     path: str | None,
     *,
@@ -429,10 +446,7 @@ def open_here(
     """
     clock = clock or SystemClock()
     limit = parse_limit(memory_limit, _machine_memory())
-    if path is not None and os.path.exists(costs := os.path.join(path, "costs.json")):
-        from .memql.cost import constants, table
-
-        constants.use(table.from_json(Path(costs).read_bytes(), costs))
+    costs = _load_costs(path)
     given = None
     if embedder is not None:
         from memoradb.memory.embed.embedder import as_embedder
@@ -450,7 +464,7 @@ def open_here(
         note=note,
         lock=lock,
     )
-    database = Database(engine, clock, random or SystemRandom(), given)
+    database = Database(engine, clock, random or SystemRandom(), given, costs)
     database._path = path
     if given is not None:
         from memoradb.memory.embed import upkeep

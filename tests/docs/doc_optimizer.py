@@ -5,11 +5,12 @@ Each rule and physical alternative gets a description, a query, and the plans wi
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cache
-from inspect import cleandoc
+from inspect import cleandoc, getsource
 from pathlib import Path
 
 import memoradb
@@ -124,7 +125,7 @@ def optimizer_page(note: str) -> str:
     """Generate the page, with ``note`` as its do-not-edit marker."""
     lines = ["# The optimizer", "", note, "", cleandoc(_INTRODUCTION), ""]
     lines += ["| Constant | Cost in ns | Operation |", "|---|---|---|"]
-    lines += [f"| `{name}` | {value:,.0f} | {text} |" for name, value, text in _constants()]
+    lines += [f"| `{name}` | {value:,g} | {text} |" for name, value, text in _constants()]
     lines += ["", cleandoc(_replanning()), "", "## How to read EXPLAIN VERBOSE", "", cleandoc(_READING), ""]
     lines += ["```text", *_verbose().split("\n"), "```", "", cleandoc(_AFTER_READING), ""]
     lines += ["## Rewrite rules", "", cleandoc(_RULES.format(count=len(RULES))), ""]
@@ -137,12 +138,8 @@ def optimizer_page(note: str) -> str:
 
 
 def _constants() -> Iterator[tuple[str, float, str]]:
-    from tests.docs.doc_reference import documented_constants
-
-    for name, value, text in documented_constants(constants):
-        if name.endswith("_NS"):
-            assert isinstance(value, float)
-            yield name, value, text
+    for name, text in re.findall(r'(\w+_ns): float = .*\n +"""(.*)"""', getsource(constants.Costs)):
+        yield name.upper(), getattr(constants.DEFAULT_COSTS, name), text
 
 
 def _law(rule: Rule) -> str:

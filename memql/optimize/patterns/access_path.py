@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 from memoradb.storage.view import Element, IndexDefinition
 
-from ...cost import constants
 from ...cost.cardinality import label_rows
+from ...cost.constants import Costs
 from ...cost.selectivity import MIRRORED, RANGE_OPERATORS, Selectivity
 from ...exec.runtime.operator import Operator
 from ...exec.scans.index_lookup import Lookup
@@ -76,14 +76,14 @@ def access_paths(
     node: PatternNode, predicates: Sequence[Expr], catalog: PlanningCatalog, selectivity: Selectivity
 ) -> list[AccessPath]:
     """Every path to ``node``, the label scan first."""
-    statistics = catalog.statistics
+    statistics, costs = catalog.statistics, catalog.costs
     total = label_rows(statistics, node.labels)
     paths = [
         AccessPath(
             node.variable,
             node.labels,
             total,
-            constants.OPERATOR_NS + total * constants.SCAN_ROW_NS,
+            costs.operator_ns + total * costs.scan_row_ns,
         )
     ]
     indexes = [i for i in catalog.indexes() if _applies(i, node.labels)]
@@ -93,18 +93,18 @@ def access_paths(
         match predicate:
             case Call("=", (left, right)):
                 for subject, value in ((left, right), (right, left)):
-                    paths.extend(_equality(node, predicate, subject, value, indexes, total, selectivity))
+                    paths.extend(_equality(node, predicate, subject, value, indexes, total, selectivity, costs))
             case Call("IN", (Property(Variable(name), key), values)) if name == node.variable:
                 if name in free_variables(values):
                     continue
                 rows = total * selectivity.of(predicate)
                 for index in _with_key(indexes, key):
-                    paths.append(_seek(node, index, "any", values, (predicate,), max(rows, 1.0)))
+                    paths.append(_seek(node, index, "any", values, (predicate,), max(rows, 1.0), costs))
             case Call("IN", (Call("id", (Variable(name),)), values)) if name == node.variable:
                 if name in free_variables(values):
                     continue
                 rows = max(total * selectivity.of(predicate), 1.0)
-                cost = constants.SEEK_NS + rows * constants.RANGE_ROW_NS
+                cost = costs.seek_ns + rows * costs.range_row_ns
                 needs = free_variables(values)
                 paths.append(AccessPath(name, node.labels, rows, cost, needs, (predicate,), lookup="ids", value=values))
             case Call("STARTS WITH", (Property(Variable(name), key), prefix)) if name == node.variable:
@@ -112,7 +112,7 @@ def access_paths(
                     continue
                 rows = total * selectivity.of(predicate)
                 for index in _with_key(indexes, key):
-                    paths.append(_seek(node, index, "prefix", prefix, (predicate,), rows))
+                    paths.append(_seek(node, index, "prefix", prefix, (predicate,), rows, costs))
             case Call(operator, (left, right)) if operator in RANGE_OPERATORS:
                 for subject, value, op in ((left, right, operator), (right, left, MIRRORED[operator])):
                     match subject:
@@ -125,7 +125,7 @@ def access_paths(
                 pass
     for key, found in bounds.items():
         for index in _with_key(indexes, key):
-            paths.append(_range(node, index, found, total, selectivity))
+            paths.append(_range(node, index, found, total, selectivity, costs))
     return paths
 
 
@@ -147,6 +147,7 @@ def _equality(
     indexes: Sequence[IndexDefinition],
     total: float,
     selectivity: Selectivity,
+    costs: Costs,
 ) -> list[AccessPath]:
     if node.variable in free_variables(value):
         return []
@@ -155,7 +156,7 @@ def _equality(
             paths = []
             for index in _with_key(indexes, key):
                 rows = 1.0 if index.kind.is_unique else total * selectivity.of(predicate)
-                paths.append(_seek(node, index, "equal", value, (predicate,), min(rows, max(total, 1.0))))
+                paths.append(_seek(node, index, "equal", value, (predicate,), min(rows, max(total, 1.0)), costs))
             return paths
         case Call("id" | "elementid" as function, (Variable(name),)) if name == node.variable:
             if function == "elementid":
@@ -165,7 +166,7 @@ def _equality(
                     node.variable,
                     node.labels,
                     1.0,
-                    constants.SEEK_NS,
+                    costs.seek_ns,
                     free_variables(value),
                     (predicate,),
                     lookup="id",
@@ -183,12 +184,13 @@ def _seek(
     value: Expr,
     answers: tuple[Expr, ...],
     rows: float,
+    costs: Costs,
 ) -> AccessPath:
     return AccessPath(
         node.variable,
         tuple(x for x in node.labels if x != index.labels[0]),
         rows,
-        constants.SEEK_NS + rows * constants.RANGE_ROW_NS,
+        costs.seek_ns + rows * costs.range_row_ns,
         free_variables(value),
         answers,
         index.name,
@@ -203,6 +205,7 @@ def _range(
     found: Sequence[tuple[Expr, str, Expr]],
     total: float,
     selectivity: Selectivity,
+    costs: Costs,
 ) -> AccessPath:
     """The first lower and the first upper bound; further ones stay filters."""
     low = next(((v, op == ">=", p) for p, op, v in found if op in (">", ">=")), None)
@@ -218,7 +221,7 @@ def _range(
         node.variable,
         tuple(x for x in node.labels if x != index.labels[0]),
         rows,
-        constants.SEEK_NS + rows * constants.RANGE_ROW_NS,
+        costs.seek_ns + rows * costs.range_row_ns,
         needs,
         tuple(answers),
         index.name,
@@ -255,7 +258,7 @@ def _searches(
     for index in catalog.indexes():
         if index.element is element and index.labels and index.labels[0] in labels:
             for question in questions(index, variable, predicates, relationship):
-                paths.append(_search(variable, labels, index, question, total, share))
+                paths.append(_search(variable, labels, index, question, total, share, catalog.costs))
     return paths
 
 
@@ -266,16 +269,17 @@ def _search(
     question: Question,
     total: float,
     share: Callable[[Sequence[Expr]], float],
+    costs: Costs,
 ) -> AccessPath:
     rows = total * share(question.answers)
     if index.kind.is_unique and question.lookup.equal == len(index.keys) and not question.lookup.many:
         rows = min(1.0, total)
-    row = constants.RANGE_ROW_NS if index.kind.is_ordered else constants.TEXT_ROW_NS
+    row = costs.range_row_ns if index.kind.is_ordered else costs.text_row_ns
     return AccessPath(
         variable,
         tuple(x for x in labels if x != index.labels[0]),
         rows,
-        constants.SEEK_NS + rows * row,
+        costs.seek_ns + rows * row,
         frozenset().union(*map(free_variables, question.values)),
         question.answers,
         index.name,

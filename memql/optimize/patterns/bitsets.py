@@ -69,7 +69,7 @@ class PatternIndex:
         for number, mask in enumerate(self.reads):
             self.alike[mask] = self.alike.get(mask, 0) | 1 << number
         self.has_subquery = [_has_subquery(p) for p in graph.predicates]
-        ranks = {id(p): rank for rank, p in enumerate(cheap_first(graph.predicates))}
+        ranks = {id(p): rank for rank, p in enumerate(cheap_first(graph.predicates, catalog.costs))}
         self.rank = [ranks[id(p)] for p in graph.predicates]
         """The order to test them in."""
         self.subject = [

@@ -12,7 +12,6 @@ from typing import Final
 
 from memoradb.storage.view import Direction
 
-from ...cost import constants
 from ...cost.cardinality import label_rows, trail_rows
 from ...plan.failure import cannot_fail
 from ...plan.pattern import PatternRelationship
@@ -39,6 +38,7 @@ class Extensions:
 
     def __init__(self, pattern: PatternIndex, estimates: Estimates) -> None:
         self._pattern = pattern
+        self._costs = pattern.catalog.costs
         self._estimates = estimates
         self._known_trails: dict[tuple[object, ...], tuple[float, float]] = {}
         self._intersects = pattern.catalog.enabled("multiway_intersection")
@@ -119,7 +119,7 @@ class Extensions:
     def bind(self, state: State, path: AccessPath) -> list[State]:
         """Find a node by an access path."""
         rows = state.rows * path.rows
-        cost = state.rows * path.cost + rows * constants.EXPAND_ROW_NS
+        cost = state.rows * path.cost + rows * self._costs.expand_row_ns
         reached = state.after(
             BindNode(path), rows, cost, self._pattern.bit[path.variable], 0, self._pattern.path_answers[id(path)]
         )
@@ -128,12 +128,12 @@ class Extensions:
     def bind_relationship(self, state: State, relationship: PatternRelationship, path: AccessPath) -> State:
         """Find a relationship with its ends by an access path."""
         rows = state.rows * path.rows * (2.0 if relationship.direction is Direction.BOTH else 1.0)
-        cost = constants.OPERATOR_NS + state.rows * path.cost + rows * constants.EXPAND_ROW_NS
+        cost = self._costs.operator_ns + state.rows * path.cost + rows * self._costs.expand_row_ns
         total = max(1, self._estimates.statistics.nodes())
         for end in dict.fromkeys((relationship.source, relationship.target)):
             labels = self._pattern.labels.get(end, ())
             if labels:
-                cost += rows * constants.LABEL_CHECK_NS
+                cost += rows * self._costs.label_check_ns
                 rows *= max(label_rows(self._estimates.statistics, labels) / total, 1e-6)
         return state.after(
             BindRelationship(path, relationship),
@@ -148,7 +148,7 @@ class Extensions:
         """Find or check the ends of a relationship that is bound."""
         ends = self._pattern.mask_of((relationship.source, relationship.target))
         both = 2.0 if relationship.direction is Direction.BOTH and ends & ~state.bound else 1.0
-        cost = constants.OPERATOR_NS + state.rows * constants.EXPAND_ROW_NS
+        cost = self._costs.operator_ns + state.rows * self._costs.expand_row_ns
         return state.after(
             Project(relationship), state.rows * both, cost, ends, self._pattern.number[relationship.variable]
         )
@@ -177,7 +177,7 @@ class Extensions:
             kept = mean
         length = relationship.length
         if relationship.shortest is not None:
-            rows, work = state.rows, state.rows * 50 * constants.VAR_EXPAND_ROW_NS
+            rows, work = state.rows, state.rows * 50 * self._costs.var_expand_row_ns
         elif length is not None:
             source = self._pattern.labels.get(step.source, ())
             trails = (source, relationship.types, target, step.direction, length.low, length.high)
@@ -187,17 +187,17 @@ class Extensions:
             rows, walked = state.rows * found[0], state.rows * found[1]
             if self._pattern.catalog.corrections:
                 rows *= self._estimates.correction(step)
-            work = walked * constants.VAR_EXPAND_ROW_NS
+            work = walked * self._costs.var_expand_row_ns
             if step.into:
                 rows /= self._estimates.nodes_with(target)
         elif step.into:
             rows = state.rows * kept / self._estimates.nodes_with(target) * self._estimates.target_weight(state, step)
-            work = state.rows * constants.INTO_ROW_NS
+            work = state.rows * self._costs.into_row_ns
             work += 0.0 if self._pattern.catalog.enabled("expand_into") else UNWANTED_NS
         else:
             rows = state.rows * kept
-            check = constants.LABEL_CHECK_NS if target else 0.0
-            work = state.rows * constants.EXPAND_SOURCE_NS + state.rows * mean * (constants.EXPAND_ROW_NS + check)
+            check = self._costs.label_check_ns if target else 0.0
+            work = state.rows * self._costs.expand_source_ns + state.rows * mean * (self._costs.expand_row_ns + check)
             if not step.bare and not self._pattern.catalog.enabled("expand_halves"):
                 work += UNWANTED_NS
         ends = self._pattern.ends[relationship.variable]
@@ -206,7 +206,7 @@ class Extensions:
         return state.after(
             step,
             rows,
-            constants.OPERATOR_NS + work,
+            self._costs.operator_ns + work,
             ends | self._pattern.bit[relationship.variable],
             self._pattern.number[relationship.variable],
         )
@@ -222,16 +222,16 @@ class Extensions:
             different = min(
                 state.rows, label_rows(self._estimates.statistics, self._pattern.labels.get(leg.source, ()))
             )
-            lists.append(different * mean * constants.INTERSECT_LIST_NS)
+            lists.append(different * mean * self._costs.intersect_list_ns)
             rows *= kept if number == 0 else kept / nodes
             least = min(least, mean)
             bound |= self._pattern.bit[leg.relationship.variable]
             solved |= self._pattern.number[leg.relationship.variable]
-        each = constants.EXPAND_ROW_NS + (len(legs) - 1) * constants.INTERSECT_ROW_NS
-        work = state.rows * (2 * len(legs) * constants.EXPAND_SOURCE_NS + least * each)
+        each = self._costs.expand_row_ns + (len(legs) - 1) * self._costs.intersect_row_ns
+        work = state.rows * (2 * len(legs) * self._costs.expand_source_ns + least * each)
         work += sum(lists) - max(lists)  # the longest are walked, not looked up in
         step = Intersection(variable, tuple(legs))
-        return state.after(step, rows, (1 + len(legs)) * constants.OPERATOR_NS + work, bound, solved)
+        return state.after(step, rows, (1 + len(legs)) * self._costs.operator_ns + work, bound, solved)
 
     def tested(self, state: State, subqueries: bool, fresh: Iterable[str] | None = None) -> State:
         """``state`` with the predicates tested that can be; those with subqueries only where ``subqueries``.
@@ -254,7 +254,7 @@ class Extensions:
         for number in ready:
             predicate, bit = self._pattern.graph.predicates[number], 1 << number
             lenient = not whole and not cannot_fail(predicate)
-            work = constants.OPERATOR_NS + state.rows * constants.FILTER_ROW_NS
+            work = self._costs.operator_ns + state.rows * self._costs.filter_row_ns
             rows = state.rows if bit & state.tested else state.rows * self._estimates.share_kept(number, state)
             state = state.after(Test(predicate, lenient), rows, work, done=0 if lenient else bit)
             if lenient:

@@ -7,7 +7,6 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from ...cost import constants
 from ...plan.expr import Call, Expr, free_variables
 from ...plan.failure import cannot_fail, is_safe
 from ...plan.pattern import PatternRelationship
@@ -34,6 +33,7 @@ class Joins:
 
     def __init__(self, pattern: PatternIndex, estimates: Estimates, extensions: Extensions) -> None:
         self._pattern = pattern
+        self._costs = pattern.catalog.costs
         self._estimates = estimates
         self._extensions = extensions
         self._early: dict[int, tuple[State, bool]] = {}
@@ -95,8 +95,8 @@ class Joins:
     def _least(self, reaching: State, other: State, edges: Sequence[PatternRelationship], builds: bool) -> float:
         """What a join costs at least whose ``reaching`` half follows ``edges``; ``builds``: that is built."""
         edge = edges[0]
-        cost = reaching.cost + other.cost + 3 * constants.OPERATOR_NS
-        cost += other.rows * (constants.HASH_PROBE_NS if builds else constants.HASH_BUILD_NS)
+        cost = reaching.cost + other.cost + 3 * self._costs.operator_ns
+        cost += other.rows * (self._costs.hash_probe_ns if builds else self._costs.hash_build_ns)
         if edge.length is None:
             backwards = (
                 not self._pattern.bit[edge.source]
@@ -104,17 +104,17 @@ class Joins:
                 & ~(self._pattern.input if other.bound & self._pattern.input else 0)
             )
             mean = self._estimates.degrees(reaching, self._pattern.step_of(edge, backwards, False, True))[0]
-            each = constants.EXPAND_ROW_NS
+            each = self._costs.expand_row_ns
             if len(edges) == 1:  # else the others may leave few of the rows
-                each += constants.HASH_BUILD_NS if builds else constants.HASH_PROBE_NS
-            cost += reaching.rows * (constants.EXPAND_SOURCE_NS + mean * each)
+                each += self._costs.hash_build_ns if builds else self._costs.hash_probe_ns
+            cost += reaching.rows * (self._costs.expand_source_ns + mean * each)
         return cost
 
     def _join_cost(self, probes: float, built: float, rows: float, keys: int) -> float:
         """What a hash join takes beside its halves."""
-        miss = constants.HASH_MISS_NS if built > HASH_CACHED_ROWS else 0.0
-        work = built * (constants.HASH_BUILD_NS + miss) + probes * (max(1, keys) * constants.HASH_PROBE_NS + miss)
-        return 2 * constants.OPERATOR_NS + work + rows * constants.HASH_ROW_NS
+        miss = self._costs.hash_miss_ns if built > HASH_CACHED_ROWS else 0.0
+        work = built * (self._costs.hash_build_ns + miss) + probes * (max(1, keys) * self._costs.hash_probe_ns + miss)
+        return 2 * self._costs.operator_ns + work + rows * self._costs.hash_row_ns
 
     def _reached(
         self, state: State, other: State, edges: Sequence[PatternRelationship]
@@ -177,7 +177,7 @@ class Joins:
             for number in equal:
                 rows *= self._estimates.share_kept(number, left)
             work = self._join_cost(left.rows, part.rows, rows, len(equal))
-            work += (left.rows + part.rows) * len(equal) * constants.VALUE_HASH_NS
+            work += (left.rows + part.rows) * len(equal) * self._costs.value_hash_ns
             joined = left.after(self._half(part, (), False, tuple(equal.values())), rows, part.cost + work)
             joined.bound |= part.bound
             joined.solved |= part.solved

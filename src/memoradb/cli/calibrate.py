@@ -12,22 +12,16 @@ def calibrated(data: str | None, out: str | None) -> None:
     import memoradb
     from memoradb.core.errors import ForeignDirectory
     from memoradb.database import open_here
-    from memoradb.memql.cost.constants import DEFAULTS, in_use, use
     from memoradb.memql.cost.table import FILE, to_json
     from memoradb.memql.optimize.calibration import changed, measure, steps
 
     if data is not None and not (Path(data) / "memoradb.json").exists():
         raise ForeignDirectory(f"There is no database at {data}.", hint="Open it once, or write the table with --out.")
-    before = in_use()
-    use(DEFAULTS)  # the graph is made, and measured, with the plans that every table is measured with
-    try:
-        with memoradb.open(None) as database:
-            for _ in steps(database.execute):
-                pass
-            database.storage.store.fold()
-            costs = measure(database.snapshot())
-    finally:
-        use(before)
+    with memoradb.open(None) as database:
+        for _ in steps(database.execute):
+            pass
+        database.storage.store.fold()
+        costs = measure(database.snapshot())
     place = Path(out) if out is not None else Path(data or "") / FILE
     if data is None:
         place.write_bytes(to_json(costs))

@@ -8,15 +8,11 @@ from click.testing import CliRunner
 import memoradb
 from memoradb.cli.main import commands
 from memoradb.core.errors import ConfigurationError
-from memoradb.memql.cost import constants
+from memoradb.memql.cost.constants import DEFAULT_COSTS, Costs
 from memoradb.memql.cost.table import from_json, to_json
 from memoradb.memql.optimize import calibration
 
-
-@pytest.fixture(autouse=True)
-def defaults():
-    yield
-    constants.use(constants.DEFAULTS)
+DEFAULTS = DEFAULT_COSTS.by_name()
 
 
 @pytest.fixture
@@ -35,20 +31,19 @@ def test_a_calibrated_database_plans_with_its_own_costs(tmp_path, small):
     ran = CliRunner().invoke(commands, ["calibrate", "--data", str(path)])
     assert ran.exit_code == 0, ran.output
     assert "EXPAND_ROW_NS" in ran.output
-    assert constants.in_use() == dict(constants.DEFAULTS)
     with memoradb.open(path) as database:
-        assert constants.in_use() != dict(constants.DEFAULTS)
-        assert all(0 < cost <= 1e9 for cost in constants.in_use().values())
+        assert database.query_engine.costs.by_name() != dict(DEFAULTS)
+        assert all(0 < cost <= 1e9 for cost in database.query_engine.costs.by_name().values())
         assert database.execute("MATCH (a:A) WHERE a.k < 4 RETURN count(*)").value() == 3
     table = json.loads((path / "costs.json").read_text("utf-8"))
-    assert table["unit"] == "ns" and set(table["costs"]) == set(constants.DEFAULTS)
+    assert table["unit"] == "ns" and set(table["costs"]) == set(DEFAULTS)
 
 
 def test_the_table_may_be_written_elsewhere_and_one_place_is_enough(tmp_path, small):
     out = tmp_path / "table.json"
     ran = CliRunner().invoke(commands, ["calibrate", "--out", str(out)])
     assert ran.exit_code == 0, ran.output
-    assert from_json(out.read_bytes(), "x").keys() == constants.DEFAULTS.keys()
+    assert from_json(out.read_bytes(), "x").keys() == DEFAULTS.keys()
     for arguments in ([], ["--out", str(out), "--data", str(tmp_path)]):
         assert CliRunner().invoke(commands, ["calibrate", *arguments]).exit_code == 2
 
@@ -57,17 +52,35 @@ def test_every_cost_is_measured_or_follows_the_others(small):
     with memoradb.open(None) as database:
         assert list(calibration.steps(database.execute)) == list(calibration.GRAPH)
         costs = calibration.measure(database.snapshot())
-    assert costs.keys() == constants.DEFAULTS.keys() and all(cost > 0 for cost in costs.values())
+    assert costs.keys() == DEFAULTS.keys() and all(cost > 0 for cost in costs.values())
 
 
-def test_costs_decide_which_plan_is_taken():
-    with memoradb.open(None) as database:
+@pytest.fixture
+def calibrated(tmp_path):
+    """A database whose table names only some costs, as those of earlier versions do."""
+    path = tmp_path / "graph"
+    memoradb.open(path).close()
+    (path / "costs.json").write_bytes(b'{"format": 1, "unit": "ns", "costs": {"RANGE_ROW_NS": 1e6}}')
+    return path
+
+
+def test_a_variant_of_a_plan_keeps_the_costs_of_its_database(calibrated):
+    with memoradb.open(calibrated) as database:
+        database.execute("CREATE (:A)-[:T]->(:B)")
+        plan = database.query_engine.prepare("MATCH (a:A)-[:T]->(b:B) RETURN a, b", database.snapshot()).plan
+        database.execute("CREATE ()-[:T]->()")
+        for variant in (plan.for_view(database.snapshot()), plan.for_writer(database.snapshot())):
+            assert variant is not plan and variant.costs == Costs(range_row_ns=1e6)
+
+
+def test_two_open_databases_each_plan_with_their_own_costs(calibrated):
+    def explained(database):
         database.execute("CREATE INDEX FOR (a:A) ON (a.k)")
         database.execute("UNWIND range(1, 1000) AS i CREATE (:A {k: i})")
-        text = "EXPLAIN MATCH (a:A) WHERE a.k < 300 RETURN a.k"
-        seek = database.execute(text).summary.plan or ""
-        constants.use({"RANGE_ROW_NS": 1e6})
-        scan = database.execute(text).summary.plan or ""
+        return database.execute("EXPLAIN MATCH (a:A) WHERE a.k < 300 RETURN a.k").summary.plan
+
+    with memoradb.open(None) as plain, memoradb.open(calibrated) as other:
+        seek, scan = explained(plain), explained(other)
     assert "NodeIndexRange" in seek and "NodeIndexRange" not in scan and "NodeScan" in scan
 
 
@@ -87,5 +100,5 @@ def test_what_is_no_table_of_costs_is_refused(text, tmp_path):
 
 
 def test_a_table_survives_writing_and_unknown_names_are_left_out():
-    costs = {**constants.DEFAULTS, "LATER_NS": 3.0}
-    assert from_json(to_json(costs), "x") == dict(constants.DEFAULTS)
+    costs = {**DEFAULTS, "LATER_NS": 3.0}
+    assert from_json(to_json(costs), "x") == dict(DEFAULTS)
