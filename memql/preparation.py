@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from msgspec import Struct, field
+from msgspec.structs import replace
 
 from memoradb.core.errors import MemoraDBError, MemQLError, QueryTooComplex
 from memoradb.core.limits import NESTING_DEPTH_MAX
@@ -101,11 +102,11 @@ class Preparation(Struct):
         plans = self.past if past else self.present
         version = (view.schema_version, _size(view) if past else view.generation)
         prepared = plans.by_text.get(text, version)
-        if prepared is not None and not prepared.plan.stale:
+        if prepared is not None and not prepared.plan.runs.stale:
             return prepared
         lifted = fingerprint(statement_text(text))
         compiled = plans.by_fingerprint.get(lifted.key, version)
-        if compiled is None or compiled.stale:
+        if compiled is None or compiled.runs.stale:
             types = {name: type_of(value) for name, value in lifted.parameters.items()}
             corrections = None if past else self.feedback.corrections.for_plan(version[1])
             revision = 0 if compiled is None else compiled.revision + 1
@@ -116,7 +117,7 @@ class Preparation(Struct):
                 prepared = _prepared(text, self._compile(text, view, {}, given), {}, False)
                 plans.by_text.put(text, version, prepared)
                 return prepared
-            compiled.revision = revision
+            compiled = replace(compiled, revision=revision)
             if compiled.logical.mode is StatementMode.EXPLAIN:
                 return _prepared(text, compiled, lifted.parameters, True)  # each shows what is known by then
             plans.by_fingerprint.put(lifted.key, version, compiled)

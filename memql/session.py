@@ -305,7 +305,7 @@ class QueryEngine:
                 return StatementResult(logical.columns, values, len(values[0]) if values else 1, summary)
         if logical.mode is StatementMode.EXPLAIN:
             return self._explained(text, physical, prepared.current(overlay or view))
-        is_measured = physical.watched or logical.mode is StatementMode.PROFILE
+        is_measured = physical.runs.watched or logical.mode is StatementMode.PROFILE
         profile = Profile(time.perf_counter_ns) if is_measured else None
         context = self._context(view, parameters, options, profile, _position(overlay or view), caller)
         context.overlay = overlay
@@ -335,7 +335,7 @@ class QueryEngine:
         except RecursionError:
             raise too_complex() from None
         finally:
-            if profile is not None and physical.watched:
+            if profile is not None and physical.runs.watched:
                 self.preparation.feedback.ran(physical, profile)
         counters = before if writer is None else writer.statement_counters(before)
         summary = Summary(text, logical.statement_type, counters, notifications=prepared.current(view))

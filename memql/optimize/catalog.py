@@ -69,8 +69,14 @@ class PlanningCatalog:
         other = PlanningCatalog(
             self.view, self._use_facts, self.disabled, self.parameters, self.corrections, self.costs
         )
-        other.scope = self.scope
+        other.scope, other._online = self.scope, self._online
         other.statistics = self.statistics
+        return other
+
+    def scoped(self, scope: Scope) -> PlanningCatalog:
+        """Return a catalog for input columns ``scope`` that records facts and choices in this one."""
+        other = self.trial()
+        other.scope, other.facts, other.used = scope, self.facts, self.used
         return other
 
     def adopt(self, trial: PlanningCatalog) -> None:

@@ -62,25 +62,19 @@ def factorised(
     guard, apart = independent
     if not holds(guard, catalog.view) or (apart and any(a.function in ("min", "max") for a in items)):
         return otherwise
-    best: FactorisedAggregation | None = None
-    chosen = catalog
+    candidates: list[tuple[float, FactorNode, PlanningCatalog]] = []
     for root in roots:
         trial = catalog.trial()
         tree = _Trees(graph, items, trial, apart).rooted(root)
-        rows, cost = _cost(tree, keys, items, trial)
-        if best is None or best.estimate is None or cost < best.estimate.cost:
-            estimate = Estimate(min(rows, otherwise.estimate.rows) if keys else 1.0, cost)
-            best = FactorisedAggregation(otherwise, tree, keys, items, guard, estimate=estimate)
-            chosen = trial
-    assert best is not None and best.estimate is not None
-    if best.estimate.cost > otherwise.estimate.cost:
-        return otherwise
+        candidates.append((_cost(tree, keys, items, trial)[1], tree, trial))
+    cost, tree, trial = min(candidates, key=lambda candidate: candidate[0])
     known = otherwise.estimate
-    made = Alternative("rows made and aggregated", known.rows, known.cost)
-    best.estimate = replace(best.estimate, rows=known.rows, alternatives=(made,))
-    catalog.adopt(chosen)
+    if cost > known.cost:
+        return otherwise
+    catalog.adopt(trial)
     catalog.use(NAME)
-    return best
+    estimate = Estimate(known.rows, cost, (Alternative("rows made and aggregated", known.rows, known.cost),))
+    return FactorisedAggregation(otherwise, tree, keys, items, guard, estimate=estimate)
 
 
 def _begins_at_one(operator: Operator) -> bool:
@@ -96,28 +90,29 @@ def _begins_at_one(operator: Operator) -> bool:
 
 def bound_by_top(
     source: Operator, keys: Sequence[nodes.SortKey], limit: Expr, skip: Expr | None, catalog: PlanningCatalog
-) -> None:
+) -> Operator:
     """Tell an aggregation below a Top that only its first nodes by the first key, an aggregate of its, are wanted.
 
     What is between them, and the other keys, must be unable to fail: it is then computed for fewer rows.
     """
     key = keys[0].expression
     if not catalog.enabled(FIRST) or not isinstance(key, Variable) or not all(is_safe(k.expression) for k in keys):
-        return
-    name = key.name
-    while isinstance(source, Project):
-        items = dict(source.items)
-        if not all(map(is_safe, items.values())) or any(map(subqueries_in, items.values())):
-            return
-        below = items.get(name, Variable(name) if source.keep else None)
-        if not isinstance(below, Variable):
-            return
-        name, source = below.name, source.input
-    if not isinstance(source, FactorisedAggregation) or not source.is_by_node:
-        return
-    if any(a.variable == name and a.function in ("count", "sum") for a in source.aggregates):
-        source.first = First(name, keys[0].descending, limit, skip)
-        catalog.use(FIRST)
+        return source
+    return _bounded(source, First(key.name, keys[0].descending, limit, skip), catalog)
+
+
+def _bounded(operator: Operator, first: First, catalog: PlanningCatalog) -> Operator:
+    name = first.variable
+    if isinstance(operator, Project):
+        items = dict(operator.items)
+        below = items.get(name, Variable(name) if operator.keep else None)
+        if isinstance(below, Variable) and all(is_safe(e) and not subqueries_in(e) for e in items.values()):
+            return operator.with_fields(input=_bounded(operator.input, replace(first, variable=below.name), catalog))
+    elif isinstance(operator, FactorisedAggregation) and operator.is_by_node:
+        if any(a.variable == name and a.function in ("count", "sum") for a in operator.aggregates):
+            catalog.use(FIRST)
+            return operator.with_fields(first=first)
+    return operator
 
 
 _Found = tuple[PatternGraph, tuple[tuple[str, Expr], ...], tuple[nodes.Aggregate, ...]]

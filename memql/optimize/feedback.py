@@ -43,12 +43,12 @@ class Feedback:
 
     def ran(self, plan: PhysicalPlan, profile: Profile) -> None:
         """A watched run is over, or was broken off: learn from it."""
-        plan.watched = False
+        plan.runs.watched = False
         if not plan.logical.read_only or plan.revision >= REPLANS_MAX:
             return
         operators = list(_operators(plan.root))
         measured = [m for operator in operators if (m := profile.measured(operator)) is not None]
-        plan.usual_ns = sum(m.time_ns for m in measured)
+        plan.runs.usual_ns = sum(m.time_ns for m in measured)
         if sum(m.rows for m in measured) < ROWS_MIN:
             return
         wrong = False
@@ -61,13 +61,13 @@ class Feedback:
                 self.corrections.learn(part, factor ** (1 / len(parts)))
                 wrong = True
         if wrong:
-            plan.stale = True
+            plan.runs.stale = True
             self.replanned += 1
 
     def took(self, plan: PhysicalPlan, time_ns: int) -> None:
         """A run that was not watched took longer than ``SLOW_NS``."""
-        if plan.logical.read_only and plan.revision < REPLANS_MAX and time_ns > SLOWER * plan.usual_ns:
-            plan.watched = True
+        if plan.logical.read_only and plan.revision < REPLANS_MAX and time_ns > SLOWER * plan.runs.usual_ns:
+            plan.runs.watched = True
 
 
 def _operators(root: Operator) -> Iterator[Operator]:

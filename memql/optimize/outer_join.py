@@ -74,8 +74,7 @@ def outer_join(
     inside = tuple(p for p in graph.predicates if free_variables(p) <= own)
     shown = (required | frozenset().union(*map(free_variables, across), frozenset())) & own - graph.arguments
     wanted = shown | graph.arguments | frozenset().union(*(free_variables(its) for _, its in values), frozenset())
-    trial = catalog.trial()
-    trial.scope = EMPTY
+    trial = catalog.trial().scoped(EMPTY)
     apart = replace(graph, predicates=inside, arguments=frozenset())
     start = ArgumentScan(estimate=Estimate(1.0))
     found = plan_match(apart, start, trial, wanted, frozenset(), physical_expression)

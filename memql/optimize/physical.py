@@ -6,11 +6,15 @@ estimates. Choices that depend on cost are made for pattern graphs (``pattern_pl
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from typing import assert_never
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+from typing import Any, ClassVar, TypeVar
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from ..cost.cardinality import group_rows, list_rows
-from ..cost.scope import EMPTY, scope_of
+from ..cost.scope import EMPTY, Scope, scope_of
 from ..exec.rows import aggregate, distinct, eager, limit, procedure, project, sort, union, unwind
 from ..exec.rows.filter import Filter
 from ..exec.rows.results import ProduceResults
@@ -23,7 +27,7 @@ from ..exec.writes import schema
 from ..exec.writes import update as write
 from ..exec.writes.merge import Merge
 from ..plan import nodes
-from ..plan.expr import Expr, Literal, Subquery, Variable, free_variables, map_children
+from ..plan.expr import Expr, Literal, Subquery, Variable, free_variables, is_expression, map_children
 from ..plan.nodes import ApplyKind, LogicalNode
 from ..plan.properties import argument_variables, effects, is_volatile, output_columns, plan_is_volatile, writes
 from ..syntax.ast_expr import SubqueryKind
@@ -43,341 +47,326 @@ FEW_ROWS = 10_000.0
 """A LIMIT of no more is better served by plans that give their first rows early."""
 
 
+_Item = TypeVar("_Item", bound=Struct)
+
+
+class PlanContext(Struct, frozen=True):
+    """What the ancestors of a logical node imply for its physical plan."""
+
+    outer: Scope = EMPTY
+    """The columns of the argument that an inner plan starts from."""
+    limited: bool = False
+    """A LIMIT above stops after a few rows, and no blocking operator lies between."""
+    existential: bool = False
+    """The consumer needs only the first row, as EXISTS does."""
+    optional: tuple[LogicalNode, float] | None = None
+    """The Match of the enclosing OPTIONAL MATCH, and the estimated number of outer rows."""
+
+    def blocking(self) -> PlanContext:
+        """Return the context below an operator that consumes all of its input."""
+        return replace(self, limited=False)
+
+
 class PhysicalPlanner:
-    """Plans one statement against one view's statistics, indexes and facts."""
+    """Plans one statement against the statistics, indexes and facts of one view."""
 
-    def __init__(self, catalog: PlanningCatalog, sets: frozenset[int] = frozenset(), read_only: bool = False) -> None:
+    def __init__(self, catalog: PlanningCatalog, root: LogicalNode) -> None:
         self._catalog = catalog
-        self._read_only = read_only
-        """What is found once stays true: the statement does not write."""
-        self._sets = sets
-        """Identities of the matches whose rows nobody counts."""
-        self._existential = False
+        self._costs = catalog.costs
+        self._read_only = not writes(root)
+        self._sets = matches_as_sets(root)
+        """The ``id`` of each Match whose duplicate rows cannot affect the result."""
         self._subqueries: dict[str, Subquery] = {}
-        self._few = False
-        """Whether a LIMIT above stops after a few rows, and nothing between must see all of them."""
-        self._outer = EMPTY
-        """The columns of the argument that an inner plan starts from."""
-        self._optional: tuple[LogicalNode, float] | None = None
-        """The match of the OPTIONAL MATCH that is planned, and for how many rows it will be asked."""
 
-    def plan(self, node: LogicalNode, required: frozenset[str]) -> Operator:
-        """Operators whose output has at least the columns of ``required``."""
-        few = self._few
-        if isinstance(node, nodes.Limit):
-            self._few = _limited(node.count, FEW_ROWS + 1.0) <= FEW_ROWS or not isinstance(node.count, Literal)
-        elif isinstance(node, (nodes.Aggregation, nodes.Distinct, nodes.Sort, nodes.Top, nodes.Eager)):
-            self._few = False
-        operator = self._plan(node, required)
-        self._few = few
-        if operator.estimate is None:
-            below = operator.children
-            rows = below[0].estimate.rows if below and below[0].estimate else 1.0
-            cost = sum(c.estimate.cost for c in below if c.estimate)
-            operator.estimate = Estimate(rows, cost + rows * self._catalog.costs.other_row_ns)
-        return operator
+    def plan(self, node: LogicalNode, required: frozenset[str], context: PlanContext) -> Operator:
+        """Return the physical plan of ``node``; its output has at least the columns ``required``."""
+        operator = self.METHODS[type(node)](self, node, required, context)
+        if operator.estimate is not None:
+            return operator
+        inputs = operator.children
+        rows = _rows(inputs[0]) if inputs else 1.0
+        return operator.with_fields(estimate=Estimate(rows, sum(map(_cost, inputs)) + rows * self._costs.other_row_ns))
 
-    def _plan(self, node: LogicalNode, required: frozenset[str]) -> Operator:
-        match node:
-            case nodes.Argument(variables):
-                return ArgumentScan(variables, estimate=Estimate(1.0))
-            case nodes.Match(input, graph):
-                below = required | graph.arguments | _read(graph.predicates)
-                below |= _read(r.hop_predicate for r in graph.relationships if r.hop_predicate is not None)
-                available = output_columns(input)
-                source = self.plan(input, below & available)
-                fold = not self._existential
-                self._catalog.scope = scope_of(input, self._outer)
-                outside, self._outer = self._outer, scope_of(node, self._outer)
-                try:
-                    as_set = id(node) in self._sets
-                    made = plan_match(
-                        graph, source, self._catalog, required, available, self.expression, fold, as_set, not self._few
-                    )
-                    if self._optional is None or self._optional[0] is not node:
-                        return made
-                    asking = self._optional[1]
-                    return outer_join(graph, made, asking, self._catalog, required, available, self.expression)
-                finally:
-                    self._outer = outside
-            case nodes.Selection(input, predicate):
-                source = self._rows_for((predicate,), self.plan(input, required | free_variables(predicate)))
-                rows = source.estimate.rows if source.estimate else 1.0
-                cost = source.estimate.cost if source.estimate else 0.0
-                scope = scope_of(input, self._outer)
-                about, resolved = self._catalog.selectivity_of(scope), scope.resolved(predicate)
-                estimate = Estimate(
-                    rows * about.of(resolved),
-                    cost + rows * self._catalog.costs.filter_row_ns,
-                    parts=(about.part(resolved),),
-                )
-                return Filter(source, self.expression(predicate), live=required, estimate=estimate)
-            case nodes.Projection(input, items, keep):
-                return self._projection(input, items, keep, required)
-            case nodes.Aggregation(input, keys, aggregates):
-                aggregates = tuple(x for x in aggregates if x.variable in required)
-                below = _read(e for _, e in keys) | _read(a for x in aggregates for a in x.arguments)
-                source = self._rows_for((e for x in aggregates for e in x.arguments), self.plan(input, below))
-                source = self._rows_for((e for _, e in keys), source)
-                groups = self._groups([e for _, e in keys], input, _rows(source)) if keys else 1.0
-                made = aggregate.Aggregation(
-                    source,
-                    tuple((name, self.expression(e)) for name, e in keys),
-                    tuple(self._aggregate(a) for a in aggregates),
-                    estimate=Estimate(groups, _cost(source) + _rows(source) * self._catalog.costs.group_row_ns),
-                )
-                return factorised(node, aggregates, made, self._catalog)
-            case nodes.Distinct(input, columns):
-                source = self.plan(input, frozenset(columns))
-                groups = self._groups([Variable(name) for name in columns], input, _rows(source))
-                estimate = Estimate(groups, _cost(source) + _rows(source) * self._catalog.costs.group_row_ns)
-                return distinct.Distinct(source, columns, estimate=estimate)
-            case nodes.Sort(input, keys):
-                source = self._rows_for((k.expression for k in keys), self.plan(input, required | _keys_read(keys)))
-                return sort.Sort(source, self._sort_keys(keys))
-            case nodes.Top(input, keys, count, skip):
-                source = self._rows_for((k.expression for k in keys), self.plan(input, required | _keys_read(keys)))
-                skipped = None if skip is None else self.expression(skip)
-                updates = writes(input)
-                bound_by_top(source, keys, self.expression(count), skipped, self._catalog)
-                top = sort.Top(source, self._sort_keys(keys), self.expression(count), skipped, updates)
-                top.estimate = Estimate(
-                    _limited(count, _rows(source)), _cost(source) + _rows(source) * self._catalog.costs.top_row_ns
-                )
-                return top
-            case nodes.Skip(input, count):
-                return limit.Skip(self.plan(input, required), self.expression(count))
-            case nodes.Limit(input, count):
-                source = self.plan(input, required)
-                return limit.Limit(
-                    source,
-                    self.expression(count),
-                    writes(input),
-                    estimate=Estimate(_limited(count, _rows(source)), _cost(source)),
-                )
-            case nodes.Unwind(input, source, variable):
-                below = (required - {variable}) | free_variables(source)
-                child = self._rows_for((source,), self.plan(input, below))
-                rows = _rows(child) * list_rows(source, self._catalog.parameters)
-                return unwind.Unwind(
-                    child,
-                    self.expression(source),
-                    variable,
-                    estimate=Estimate(rows, _cost(child) + rows * self._catalog.costs.other_row_ns),
-                )
-            case nodes.Apply():
-                return self._apply(node, required)
-            case nodes.Foreach(input, variable, source, inner):
-                arguments = argument_variables(inner)
-                below = required | free_variables(source) | (frozenset(arguments) - {variable})
-                child = self.plan(input, below)
-                body = self.plan(inner, frozenset())
-                return apply.Foreach(child, variable, self.expression(source), body, arguments, True)
-            case nodes.Union(inputs, columns, all):
-                wanted = frozenset(columns)
-                planned = tuple(self.plan(i, wanted) for i in inputs)
-                rows = sum(map(_rows, planned))
-                return union.Union(planned, columns, all, estimate=Estimate(rows, sum(map(_cost, planned))))
-            case nodes.ProcedureCall(input, name, arguments, yields):
-                made = frozenset(variable for _, variable in yields)
-                child = self.plan(input, (required - made) | _read(arguments))
-                return procedure.ProcedureCall(child, name, self._expressions(arguments), yields)
-            case nodes.VectorSearch(input, variable, index, query, count, score):
-                made = {variable} | ({score} if score else set())
-                child = self.plan(input, (required - made) | free_variables(query) | free_variables(count))
-                return VectorSearch(child, variable, index, self.expression(query), self.expression(count), score)
-            case nodes.TextSearch(input, variable, index, query, count, score):
-                made = {variable} | ({score} if score else set())
-                reads = free_variables(query) | (frozenset() if count is None else free_variables(count))
-                child = self.plan(input, (required - made) | reads)
-                bound = None if count is None else self.expression(count)
-                return TextSearch(child, variable, index, self.expression(query), bound, score)
-            case nodes.Create() | nodes.Update() | nodes.Delete() | nodes.Merge():
-                return self._write(node, required)
-            case nodes.Eager(input):
-                return eager.Eager(self.plan(input, required))
-            case nodes.ProduceResults(input, columns):
-                return ProduceResults(self.plan(input, frozenset(v for _, v in columns)), columns)
-            case nodes.CreateIndex(definition, if_not_exists):
-                return schema.CreateIndex(definition, if_not_exists, estimate=Estimate(0.0))
-            case nodes.DropIndex(name, if_exists, constraint):
-                return schema.DropIndex(name, if_exists, constraint, estimate=Estimate(0.0))
-            case nodes.ShowIndexes(columns, constraints):
-                return schema.ShowIndexes(columns, constraints, estimate=Estimate(10.0))
-            case _:
-                assert_never(node)
+    # --- reading
 
-    def _groups(self, keys: Sequence[Expr], input: LogicalNode, rows: float) -> float:
-        """Distinct combinations of ``keys`` among the rows of ``input``."""
-        scope = scope_of(input, self._outer)
-        about = self._catalog.selectivity_of(scope)
-        return max(1.0, group_rows(rows, (about.distinct(scope.resolved(key)) for key in keys), GROUPS_GUESS))
+    def _argument(self, node: nodes.Argument, required: frozenset[str], context: PlanContext) -> Operator:
+        return ArgumentScan(node.variables, estimate=Estimate(1.0))
+
+    def _match(self, node: nodes.Match, required: frozenset[str], context: PlanContext) -> Operator:
+        graph, available = node.graph, output_columns(node.input)
+        below = required | graph.arguments | _read(graph.predicates)
+        below |= _read(r.hop_predicate for r in graph.relationships)
+        source = self.plan(node.input, below & available, context)
+        catalog = self._catalog.scoped(scope_of(node.input, context.outer))
+        expression = partial(self._expression, context=PlanContext(scope_of(node, context.outer)))
+        fold, as_set, joins = not context.existential, id(node) in self._sets, not context.limited
+        matched = plan_match(graph, source, catalog, required, available, expression, fold, as_set, joins)
+        if context.optional is None or context.optional[0] is not node:
+            return matched
+        return outer_join(graph, matched, context.optional[1], catalog, required, available, expression)
+
+    def _vector_search(self, node: nodes.VectorSearch, required: frozenset[str], context: PlanContext) -> Operator:
+        below = (required - {node.variable, node.score}) | _read((node.query, node.limit))
+        source = self.plan(node.input, below, context)
+        query, count = self._expressions((node.query, node.limit), context)
+        return VectorSearch(source, node.variable, node.index, query, count, node.score)
+
+    def _text_search(self, node: nodes.TextSearch, required: frozenset[str], context: PlanContext) -> Operator:
+        below = (required - {node.variable, node.score}) | _read((node.query, node.limit))
+        source = self.plan(node.input, below, context)
+        count = None if node.limit is None else self._expression(node.limit, context)
+        return TextSearch(source, node.variable, node.index, self._expression(node.query, context), count, node.score)
+
+    def _procedure_call(self, node: nodes.ProcedureCall, required: frozenset[str], context: PlanContext) -> Operator:
+        below = (required - {variable for _, variable in node.yields}) | _read(node.arguments)
+        source = self.plan(node.input, below, context)
+        return procedure.ProcedureCall(source, node.procedure, self._expressions(node.arguments, context), node.yields)
+
+    # --- relational operators
+
+    def _selection(self, node: nodes.Selection, required: frozenset[str], context: PlanContext) -> Operator:
+        predicate = node.predicate
+        source = _unweighted_for((predicate,), self.plan(node.input, required | free_variables(predicate), context))
+        scope = scope_of(node.input, context.outer)
+        selectivity, resolved = self._catalog.selectivity_of(scope), scope.resolved(predicate)
+        cost = _cost(source) + _rows(source) * self._costs.filter_row_ns
+        estimate = Estimate(_rows(source) * selectivity.of(resolved), cost, parts=(selectivity.part(resolved),))
+        return Filter(source, self._expression(predicate, context), live=required, estimate=estimate)
+
+    def _projection(self, node: nodes.Projection, required: frozenset[str], context: PlanContext) -> Operator:
+        # Unused items are never evaluated, even if they would fail: `WITH 1 / 0 AS x RETURN 1` succeeds.
+        wanted = tuple((n, e) for n, e in node.items if n in required)
+        below = _read(e for _, e in wanted)
+        if node.keep:
+            below |= required - {n for n, _ in wanted}
+            if not wanted:
+                return self.plan(node.input, below, context)
+        source = _unweighted_for((e for _, e in wanted), self.plan(node.input, below, context))
+        return project.Project(source, tuple((n, self._expression(e, context)) for n, e in wanted), node.keep)
+
+    def _aggregation(self, node: nodes.Aggregation, required: frozenset[str], context: PlanContext) -> Operator:
+        aggregates = tuple(a for a in node.aggregates if a.variable in required)
+        keys = [e for _, e in node.keys]
+        evaluated = keys + [e for a in aggregates for e in a.arguments]
+        source = _unweighted_for(evaluated, self.plan(node.input, _read(evaluated), context.blocking()))
+        groups = self._groups(keys, node.input, _rows(source), context) if keys else 1.0
+        by_rows = aggregate.Aggregation(
+            source,
+            tuple((name, self._expression(e, context)) for name, e in node.keys),
+            tuple(replace(a, arguments=self._expressions(a.arguments, context)) for a in aggregates),
+            estimate=Estimate(groups, _cost(source) + _rows(source) * self._costs.group_row_ns),
+        )
+        return factorised(node, aggregates, by_rows, self._catalog.scoped(context.outer))
+
+    def _distinct(self, node: nodes.Distinct, required: frozenset[str], context: PlanContext) -> Operator:
+        source = self.plan(node.input, frozenset(node.columns), context.blocking())
+        groups = self._groups([Variable(name) for name in node.columns], node.input, _rows(source), context)
+        estimate = Estimate(groups, _cost(source) + _rows(source) * self._costs.group_row_ns)
+        return distinct.Distinct(source, node.columns, estimate=estimate)
+
+    def _sort(self, node: nodes.Sort, required: frozenset[str], context: PlanContext) -> Operator:
+        keys = [key.expression for key in node.keys]
+        source = _unweighted_for(keys, self.plan(node.input, required | _read(keys), context.blocking()))
+        return sort.Sort(source, self._items(node.keys, context))
+
+    def _top(self, node: nodes.Top, required: frozenset[str], context: PlanContext) -> Operator:
+        keys = [key.expression for key in node.keys]
+        source = _unweighted_for(keys, self.plan(node.input, required | _read(keys), context.blocking()))
+        skip = None if node.skip is None else self._expression(node.skip, context)
+        count = self._expression(node.limit, context)
+        source = bound_by_top(source, node.keys, count, skip, self._catalog)
+        estimate = Estimate(_limited(count, _rows(source)), _cost(source) + _rows(source) * self._costs.top_row_ns)
+        return sort.Top(source, self._items(node.keys, context), count, skip, writes(node.input), estimate=estimate)
+
+    def _skip(self, node: nodes.Skip, required: frozenset[str], context: PlanContext) -> Operator:
+        return limit.Skip(self.plan(node.input, required, context), self._expression(node.count, context))
+
+    def _limit(self, node: nodes.Limit, required: frozenset[str], context: PlanContext) -> Operator:
+        few = not isinstance(node.count, Literal) or _limited(node.count, FEW_ROWS + 1.0) <= FEW_ROWS
+        source = self.plan(node.input, required, replace(context, limited=few))
+        estimate = Estimate(_limited(node.count, _rows(source)), _cost(source))
+        return limit.Limit(source, self._expression(node.count, context), writes(node.input), estimate=estimate)
+
+    def _unwind(self, node: nodes.Unwind, required: frozenset[str], context: PlanContext) -> Operator:
+        below = (required - {node.variable}) | free_variables(node.source)
+        source = _unweighted_for((node.source,), self.plan(node.input, below, context))
+        rows = _rows(source) * list_rows(node.source, self._catalog.parameters)
+        estimate = Estimate(rows, _cost(source) + rows * self._costs.other_row_ns)
+        return unwind.Unwind(source, self._expression(node.source, context), node.variable, estimate=estimate)
+
+    def _union(self, node: nodes.Union, required: frozenset[str], context: PlanContext) -> Operator:
+        inputs = tuple(self.plan(input, frozenset(node.columns), context) for input in node.inputs)
+        estimate = Estimate(sum(map(_rows, inputs)), sum(map(_cost, inputs)))
+        return union.Union(inputs, node.columns, node.all, estimate=estimate)
+
+    def _apply(self, node: nodes.Apply, required: frozenset[str], context: PlanContext) -> Operator:
+        kind, arguments = node.kind, argument_variables(node.inner)
+        outer = self.plan(node.outer, (required - frozenset(node.variables)) | frozenset(arguments), context)
+        shown = tuple(v for v in node.variables if v in required)
+        volatile, updates = plan_is_volatile(node.inner), writes(node.inner)
+        if volatile:
+            outer = ExpandWeights(outer, estimate=outer.estimate)
+        may_join = kind is ApplyKind.OPTIONAL and not context.limited and self._read_only
+        inside = PlanContext(
+            scope_of(node.outer, context.outer),
+            existential=kind in (ApplyKind.SEMI, ApplyKind.ANTI),
+            optional=(match_of(node.inner), _rows(outer)) if may_join else None,
+        )
+        inner = self.plan(node.inner, frozenset(shown), inside)
+        repeated = not isinstance(node.outer, nodes.Argument) and kind in (ApplyKind.CROSS, ApplyKind.OPTIONAL)
+        if repeated and not updates and not volatile:
+            inner = once(inner, arguments, self._catalog)
+        per_row = updates and (own := effects(node.inner)).conflicts_with(own)
+        rows = _rows(outer) * (max(_rows(inner), 1.0) if kind is ApplyKind.OPTIONAL else _rows(inner))
+        if kind in (ApplyKind.SEMI, ApplyKind.ANTI, ApplyKind.UNIT):
+            rows = _rows(outer)
+        cost = _cost(outer) + _rows(outer) * max(_cost(inner), self._costs.apply_row_ns)
+        return apply.Apply(outer, inner, kind, shown, arguments, updates, per_row, estimate=Estimate(rows, cost))
+
+    def _eager(self, node: nodes.Eager, required: frozenset[str], context: PlanContext) -> Operator:
+        return eager.Eager(self.plan(node.input, required, context.blocking()))
+
+    def _produce_results(self, node: nodes.ProduceResults, required: frozenset[str], context: PlanContext) -> Operator:
+        return ProduceResults(self.plan(node.input, frozenset(v for _, v in node.columns), context), node.columns)
+
+    # --- writing
+
+    def _create(self, node: nodes.Create, required: frozenset[str], context: PlanContext) -> Operator:
+        below = required | (_creation_reads(node) - {n.variable for n in node.nodes})
+        source = self.plan(node.input, below & output_columns(node.input), context)
+        elements = self._items(node.nodes, context), self._items(node.relationships, context)
+        return write.Create(source, *elements, reads_what_it_writes(node))
+
+    def _update(self, node: nodes.Update, required: frozenset[str], context: PlanContext) -> Operator:
+        source = self.plan(node.input, (required | _item_reads(node.items)) & output_columns(node.input), context)
+        conflict = update_conflict(node.items)
+        return write.Update(source, self._items(node.items, context), conflict.always, tuple(sorted(conflict.subjects)))
+
+    def _delete(self, node: nodes.Delete, required: frozenset[str], context: PlanContext) -> Operator:
+        source = self.plan(node.input, (required | _read(node.targets)) & output_columns(node.input), context)
+        return write.Delete(source, self._expressions(node.targets, context), node.detach)
+
+    def _merge(self, node: nodes.Merge, required: frozenset[str], context: PlanContext) -> Operator:
+        below = required | set(node.arguments) | _creation_reads(node) | _item_reads(node.on_create + node.on_match)
+        below |= _read(e for e, _ in node.non_null)
+        conflict = merge_conflict(node)
+        return Merge(
+            self.plan(node.input, below & output_columns(node.input), context),
+            self.plan(node.match, frozenset(node.variables), context),
+            self._items(node.nodes, context),
+            self._items(node.relationships, context),
+            self._items(node.on_create, context),
+            self._items(node.on_match, context),
+            node.arguments,
+            node.variables,
+            tuple((self._expression(e, context), v) for e, v in node.non_null),
+            conflict.always,
+            tuple(sorted(conflict.subjects)),
+            bool(update_conflict(node.on_match)),
+        )
+
+    def _foreach(self, node: nodes.Foreach, required: frozenset[str], context: PlanContext) -> Operator:
+        arguments = argument_variables(node.inner)
+        below = required | free_variables(node.source) | (frozenset(arguments) - {node.variable})
+        source = self.plan(node.input, below, context)
+        body = self.plan(node.inner, frozenset(), context)
+        return apply.Foreach(source, node.variable, self._expression(node.source, context), body, arguments, True)
+
+    # --- schema
+
+    def _create_index(self, node: nodes.CreateIndex, required: frozenset[str], context: PlanContext) -> Operator:
+        return schema.CreateIndex(node.definition, node.if_not_exists, estimate=Estimate(0.0))
+
+    def _drop_index(self, node: nodes.DropIndex, required: frozenset[str], context: PlanContext) -> Operator:
+        return schema.DropIndex(node.name, node.if_exists, node.constraint, estimate=Estimate(0.0))
+
+    def _show_indexes(self, node: nodes.ShowIndexes, required: frozenset[str], context: PlanContext) -> Operator:
+        return schema.ShowIndexes(node.columns, node.constraints, estimate=Estimate(10.0))
+
+    METHODS: ClassVar[Mapping[type, Callable[[Any, Any, frozenset[str], PlanContext], Operator]]] = {
+        nodes.Aggregation: _aggregation,
+        nodes.Apply: _apply,
+        nodes.Argument: _argument,
+        nodes.Create: _create,
+        nodes.CreateIndex: _create_index,
+        nodes.Delete: _delete,
+        nodes.Distinct: _distinct,
+        nodes.DropIndex: _drop_index,
+        nodes.Eager: _eager,
+        nodes.Foreach: _foreach,
+        nodes.Limit: _limit,
+        nodes.Match: _match,
+        nodes.Merge: _merge,
+        nodes.ProcedureCall: _procedure_call,
+        nodes.ProduceResults: _produce_results,
+        nodes.Projection: _projection,
+        nodes.Selection: _selection,
+        nodes.ShowIndexes: _show_indexes,
+        nodes.Skip: _skip,
+        nodes.Sort: _sort,
+        nodes.TextSearch: _text_search,
+        nodes.Top: _top,
+        nodes.Union: _union,
+        nodes.Unwind: _unwind,
+        nodes.Update: _update,
+        nodes.VectorSearch: _vector_search,
+    }
+    """The method that plans each class of logical node."""
 
     # --- expressions
 
-    def expression(self, expr: Expr) -> Expr:
-        """``expr`` with the plans of its subqueries made physical."""
+    def _expression(self, expr: Expr, context: PlanContext) -> Expr:
+        """Return ``expr`` with physical plans in its subqueries."""
         if isinstance(expr, Subquery):
-            if isinstance(expr.plan, Operator):
-                return expr
-            volatile = plan_is_volatile(expr.plan)
-            key = repr(expr)
-            if key in self._subqueries:
-                return self._subqueries[key]
-            wanted = frozenset() if expr.result is None else frozenset((expr.result,))
-            plan = self._inner(expr.plan, wanted, expr.kind is SubqueryKind.EXISTS)
-            if expr.kind is SubqueryKind.EXISTS:
-                plan = semijoin(expr.plan, plan, self._catalog, self.expression)
-            if not volatile:
-                plan = once(plan, expr.arguments, self._catalog)
-            planned = Subquery(expr.kind, plan, expr.arguments, expr.result)
-            if not volatile:
-                self._subqueries[key] = planned  # equal ones share their plan, and with it their values
-            return planned
-        return map_children(expr, self.expression)
+            return self._subquery(expr, context)
+        return map_children(expr, partial(self._expression, context=context))
 
-    def _inner(self, node: LogicalNode, required: frozenset[str], existential: bool) -> Operator:
-        """An inner plan; of an ``existential`` one no more than the first row is asked."""
-        outside, self._existential = self._existential, existential
-        few, self._few = self._few, False
-        try:
-            return self.plan(node, required)
-        finally:
-            self._existential, self._few = outside, few
+    def _subquery(self, subquery: Subquery, context: PlanContext) -> Subquery:
+        logical = subquery.plan
+        if isinstance(logical, Operator):
+            return subquery
+        key = repr(subquery)
+        if key in self._subqueries:
+            return self._subqueries[key]
+        exists = subquery.kind is SubqueryKind.EXISTS
+        required = frozenset() if subquery.result is None else frozenset((subquery.result,))
+        plan = self.plan(logical, required, PlanContext(context.outer, existential=exists))
+        if exists:
+            expression = partial(self._expression, context=context)
+            plan = semijoin(logical, plan, self._catalog.scoped(context.outer), expression)
+        if plan_is_volatile(logical):
+            return replace(subquery, plan=plan)
+        # Equal subqueries share one plan, and with it their results.
+        self._subqueries[key] = replace(subquery, plan=once(plan, subquery.arguments, self._catalog))
+        return self._subqueries[key]
 
-    def _expressions(self, items: Iterable[Expr]) -> tuple[Expr, ...]:
-        return tuple(self.expression(e) for e in items)
+    def _expressions(self, items: Iterable[Expr], context: PlanContext) -> tuple[Expr, ...]:
+        return tuple(self._expression(e, context) for e in items)
 
-    def _aggregate(self, item: nodes.Aggregate) -> nodes.Aggregate:
-        arguments = self._expressions(item.arguments)
-        return nodes.Aggregate(item.variable, item.function, arguments, item.distinct, item.span)
-
-    def _sort_keys(self, keys: tuple[nodes.SortKey, ...]) -> tuple[nodes.SortKey, ...]:
-        return tuple(nodes.SortKey(self.expression(k.expression), k.descending) for k in keys)
-
-    def _rows_for(self, expressions: Iterable[Expr], source: Operator) -> Operator:
-        """``source``, with weights made into rows where an expression must be evaluated once for each."""
-        if not any(map(is_volatile, expressions)) or isinstance(source, ExpandWeights):
-            return source
-        return ExpandWeights(source, estimate=source.estimate)
-
-    # --- operators with more to decide
-
-    def _projection(
-        self, input: LogicalNode, items: tuple[tuple[str, Expr], ...], keep: bool, required: frozenset[str]
-    ) -> Operator:
-        # What nothing reads is never computed, whatever it would be: `WITH 1 / 0 AS x RETURN 1` succeeds.
-        wanted = tuple((n, e) for n, e in items if n in required)
-        below = _read(e for _, e in wanted)
-        if keep:
-            below |= required - {n for n, _ in wanted}
-            if not wanted:
-                return self.plan(input, below)
-        source = self._rows_for((e for _, e in wanted), self.plan(input, below))
-        return project.Project(source, tuple((n, self.expression(e)) for n, e in wanted), keep)
-
-    def _apply(self, node: nodes.Apply, required: frozenset[str]) -> Operator:
-        arguments = argument_variables(node.inner)
-        outer = self.plan(node.outer, (required - frozenset(node.variables)) | frozenset(arguments))
-        shown = tuple(v for v in node.variables if v in required)
-        if plan_is_volatile(node.inner):
-            outer = ExpandWeights(outer, estimate=outer.estimate)
-        if node.kind is ApplyKind.OPTIONAL and not self._few and self._read_only:
-            self._optional = match_of(node.inner), _rows(outer)
-        outside, self._outer = self._outer, scope_of(node.outer, self._outer)
-        inner = self._inner(node.inner, frozenset(shown), node.kind in (ApplyKind.SEMI, ApplyKind.ANTI))
-        self._outer = outside
-        inner_effects = effects(node.inner) if writes(node.inner) else None
-        repeated = not isinstance(node.outer, nodes.Argument) and node.kind in (ApplyKind.CROSS, ApplyKind.OPTIONAL)
-        if repeated and inner_effects is None and not plan_is_volatile(node.inner):
-            inner = once(inner, arguments, self._catalog)
-        per_row = inner_effects is not None and inner_effects.conflicts_with(inner_effects)
-        rows = _rows(outer) * (max(_rows(inner), 1.0) if node.kind is ApplyKind.OPTIONAL else _rows(inner))
-        if node.kind in (ApplyKind.SEMI, ApplyKind.ANTI, ApplyKind.UNIT):
-            rows = _rows(outer)
-        cost = _cost(outer) + _rows(outer) * max(_cost(inner), self._catalog.costs.apply_row_ns)
-        return apply.Apply(
-            outer,
-            inner,
-            node.kind,
-            shown,
-            arguments,
-            inner_effects is not None,
-            per_row,
-            estimate=Estimate(rows, cost),
-        )
-
-    def _write(
-        self, node: nodes.Create | nodes.Update | nodes.Delete | nodes.Merge, required: frozenset[str]
-    ) -> Operator:
-        below = (required | _own_reads(node)) & output_columns(node.input)
-        child = self.plan(node.input, below)
-        match node:
-            case nodes.Create(_, new_nodes, new_relationships):
-                elements = self._new_nodes(new_nodes), self._new_relationships(new_relationships)
-                return write.Create(child, *elements, reads_what_it_writes(node))
-            case nodes.Update(_, items):
-                conflict = update_conflict(items)
-                return write.Update(child, self._items(items), conflict.always, tuple(sorted(conflict.subjects)))
-            case nodes.Delete(_, targets, detach):
-                return write.Delete(child, self._expressions(targets), detach)
-            case nodes.Merge():
-                conflict = merge_conflict(node)
-                shared = update_conflict(node.on_match)
-                return Merge(
-                    child,
-                    self.plan(node.match, frozenset(node.variables)),
-                    self._new_nodes(node.nodes),
-                    self._new_relationships(node.relationships),
-                    self._items(node.on_create),
-                    self._items(node.on_match),
-                    node.arguments,
-                    node.variables,
-                    tuple((self.expression(e), v) for e, v in node.non_null),
-                    conflict.always,
-                    tuple(sorted(conflict.subjects)),
-                    bool(shared),
-                )
-            case _:
-                assert_never(node)
-
-    def _new_nodes(self, items: tuple[nodes.NewNode, ...]) -> tuple[nodes.NewNode, ...]:
+    def _items(self, items: tuple[_Item, ...], context: PlanContext) -> tuple[_Item, ...]:
+        """Plan the subqueries in sort keys, new elements or update items."""
         return tuple(
-            nodes.NewNode(n.variable, n.labels, None if n.properties is None else self.expression(n.properties))
-            for n in items
+            replace(item, **{name: self._expression(e, context) for name, e in _expression_fields(item)})
+            for item in items
         )
 
-    def _new_relationships(self, items: tuple[nodes.NewRelationship, ...]) -> tuple[nodes.NewRelationship, ...]:
-        return tuple(
-            nodes.NewRelationship(
-                r.variable,
-                r.source,
-                r.target,
-                r.type,
-                None if r.properties is None else self.expression(r.properties),
-            )
-            for r in items
-        )
-
-    def _items(self, items: tuple[nodes.UpdateItem, ...]) -> tuple[nodes.UpdateItem, ...]:
-        planned: list[nodes.UpdateItem] = []
-        for item in items:
-            match item:
-                case nodes.SetPropertyItem(target, key, value):
-                    planned.append(nodes.SetPropertyItem(*self._expressions((target, key, value))))
-                case nodes.SetPropertiesItem(target, value, merge):
-                    planned.append(nodes.SetPropertiesItem(self.expression(target), self.expression(value), merge))
-                case nodes.SetLabelsItem(target, labels, remove):
-                    planned.append(nodes.SetLabelsItem(self.expression(target), labels, remove))
-        return tuple(planned)
+    def _groups(self, keys: Sequence[Expr], input: LogicalNode, rows: float, context: PlanContext) -> float:
+        """Estimate the number of distinct ``keys`` among the ``rows`` rows of ``input``."""
+        scope = scope_of(input, context.outer)
+        selectivity = self._catalog.selectivity_of(scope)
+        return max(1.0, group_rows(rows, (selectivity.distinct(scope.resolved(key)) for key in keys), GROUPS_GUESS))
 
 
 def plan_physical(root: LogicalNode, catalog: PlanningCatalog) -> Operator:
-    """The physical plan of a whole statement; results of an update pass a barrier so that all of it is done first."""
-    planner = PhysicalPlanner(catalog, matches_as_sets(root), not writes(root))
-    if isinstance(root, nodes.ProduceResults):
-        return planner.plan(root, frozenset(v for _, v in root.columns))
-    return planner.plan(root, frozenset())
+    """Return the physical plan of a whole statement."""
+    return PhysicalPlanner(catalog, root).plan(root, frozenset(), PlanContext())
+
+
+def _unweighted_for(expressions: Iterable[Expr], source: Operator) -> Operator:
+    """Expand the weights of ``source`` into rows if a volatile expression must be evaluated once per row."""
+    if not any(map(is_volatile, expressions)) or isinstance(source, ExpandWeights):
+        return source
+    return ExpandWeights(source, estimate=source.estimate)
 
 
 def _rows(operator: Operator) -> float:
@@ -388,51 +377,22 @@ def _cost(operator: Operator) -> float:
     return 0.0 if operator.estimate is None else operator.estimate.cost
 
 
-def _read(items: Iterable[Expr]) -> frozenset[str]:
-    return frozenset().union(*map(free_variables, items), frozenset())
-
-
-def _keys_read(keys: tuple[nodes.SortKey, ...]) -> frozenset[str]:
-    return _read(k.expression for k in keys)
+def _read(items: Iterable[Expr | None]) -> frozenset[str]:
+    return frozenset().union(*(free_variables(e) for e in items if e is not None))
 
 
 def _limited(count: Expr, rows: float) -> float:
     return min(rows, float(count.value)) if isinstance(count, Literal) and isinstance(count.value, int) else rows
 
 
-def _own_reads(node: nodes.Create | nodes.Update | nodes.Delete | nodes.Merge) -> frozenset[str]:
-    """The input columns that an update reads itself."""
-    found: set[str] = set()
-    match node:
-        case nodes.Create(_, new_nodes, new_relationships):
-            found |= _read(n.properties for n in new_nodes if n.properties is not None)
-            found |= _read(r.properties for r in new_relationships if r.properties is not None)
-            found |= {v for r in new_relationships for v in (r.source, r.target)}
-            found -= {n.variable for n in new_nodes}
-        case nodes.Update(_, items):
-            found |= _item_reads(items)
-        case nodes.Delete(_, targets, _):
-            found |= _read(targets)
-        case nodes.Merge():
-            found |= set(node.arguments)
-            found |= _item_reads(node.on_create) | _item_reads(node.on_match)
-            found |= _read(n.properties for n in node.nodes if n.properties is not None)
-            found |= _read(r.properties for r in node.relationships if r.properties is not None)
-            found |= {v for r in node.relationships for v in (r.source, r.target)}
-            found |= _read(e for e, _ in node.non_null)
-        case _:
-            assert_never(node)
-    return frozenset(found)
+def _expression_fields(item: Struct) -> list[tuple[str, Expr]]:
+    return [(name, value) for name in item.__struct_fields__ if is_expression(value := getattr(item, name))]
 
 
-def _item_reads(items: tuple[nodes.UpdateItem, ...]) -> set[str]:
-    found: set[str] = set()
-    for item in items:
-        match item:
-            case nodes.SetPropertyItem(target, key, value):
-                found |= free_variables(target) | free_variables(key) | free_variables(value)
-            case nodes.SetPropertiesItem(target, value, _):
-                found |= free_variables(target) | free_variables(value)
-            case nodes.SetLabelsItem(target, _, _):
-                found |= free_variables(target)
-    return found
+def _item_reads(items: Iterable[Struct]) -> frozenset[str]:
+    return _read(e for item in items for _, e in _expression_fields(item))
+
+
+def _creation_reads(node: nodes.Create | nodes.Merge) -> frozenset[str]:
+    """Return the variables that new elements read: in their properties, and as endpoints."""
+    return _item_reads(node.nodes + node.relationships) | {v for r in node.relationships for v in (r.source, r.target)}

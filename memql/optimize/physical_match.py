@@ -111,7 +111,7 @@ def plan_match(
         outer = _tested_arguments(graph, input, Estimate(rows, base))
         arguments = tuple(sorted(match.reads(costed) & available))
         inner = match.whole(costed, ArgumentScan(arguments, estimate=Estimate(1.0)), required, 0.0)
-        inner.estimate = Estimate(costed[-1].rows / max(rows, 1.0), costed[-1].cost / max(rows, 1.0))
+        inner = inner.with_fields(estimate=Estimate(costed[-1].rows / max(rows, 1.0), costed[-1].cost / max(rows, 1.0)))
         made = tuple(sorted(v for v in required - available if v in match.variables))
         estimate = Estimate(costed[-1].rows, base + costed[-1].cost)
         return Apply(outer, inner, ApplyKind.CROSS, made, arguments, estimate=estimate)
@@ -186,9 +186,7 @@ class _Match:
                         item = costed[position]
                         terms.append(following.predicate)
                         parts += parts_of(following, self._labels, self._selectivity, self._name)
-                    test = self._expression(conjunction(tuple(terms)))
-                    operator = Filter(operator, test, step.lenient, later[position])
-                    self._tell_attempts(operator, terms)
+                    operator = self._filter(operator, terms, step.lenient, later[position])
                 case BindNode(path):
                     bind = path.physical(self._expression)
                     operator = bind.operator(operator, path.variable not in live)
@@ -215,20 +213,23 @@ class _Match:
                     operator = self._join(step, operator, solved, live)
                     solved |= step.relationships
             others = tuple(replace(o, cost=base + o.cost) for o in item.alternatives) if base else item.alternatives
-            operator.estimate = Estimate(item.rows, base + item.cost, others, parts)
+            operator = operator.with_fields(estimate=Estimate(item.rows, base + item.cost, others, parts))
             position += 1
         return operator
 
-    def _tell_attempts(self, filter: Filter, terms: Sequence[Expr]) -> None:
-        """What a lenient filter has tested need not be tested again unless it failed."""
-        if filter.lenient:
-            filter.attempt = Attempt()
-            self._attempts.update((id(term), filter.attempt) for term in terms)
-            return
+    def _filter(self, input: Operator, terms: Sequence[Expr], lenient: bool, live: frozenset[str]) -> Filter:
+        """Build a filter. It skips terms that an earlier lenient filter has evaluated without an error."""
+        test = self._expression(conjunction(tuple(terms)))
+        if lenient:
+            attempt = Attempt()
+            self._attempts.update((id(term), attempt) for term in terms)
+            return Filter(input, test, lenient, live, attempt)
         attempts = frozenset(self._attempts[id(term)] for term in terms if id(term) in self._attempts)
         rest = tuple(term for term in terms if id(term) not in self._attempts)
-        if attempts and not subqueries_in(rest):  # of a subquery there is one plan
-            filter.untried = Untried.of(attempts, self._expression(conjunction(rest)) if rest else None)
+        untried = None
+        if attempts and not subqueries_in(rest):  # a subquery must not be planned twice
+            untried = Untried.of(attempts, self._expression(conjunction(rest)) if rest else None)
+        return Filter(input, test, lenient, live, untried=untried)
 
     def reads(self, costed: Sequence[Costed]) -> frozenset[str]:
         """What the steps read of their input, and a little more."""
@@ -313,7 +314,7 @@ class _Match:
         tests = [_labels_hold(node) for node in labelled]
         tests += [_differs(relationship, self._relationship(other)) for other in apart]
         if tests:
-            operator.estimate = Estimate(costed.rows, base + costed.cost)
+            operator = operator.with_fields(estimate=Estimate(costed.rows, base + costed.cost))
             operator = Filter(operator, conjunction(tuple(tests)))
         return operator
 
@@ -333,7 +334,7 @@ class _Match:
         )
         labelled = [n for v in fresh if (n := self._nodes[v]).labels and v not in self._graph.arguments]
         if labelled:
-            operator.estimate = Estimate(costed.rows, base + costed.cost)
+            operator = operator.with_fields(estimate=Estimate(costed.rows, base + costed.cost))
             operator = Filter(operator, conjunction(tuple(_labels_hold(n) for n in labelled)))
         return operator
 

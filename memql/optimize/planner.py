@@ -31,7 +31,18 @@ class Reasons(Struct, frozen=True):
     asked: tuple[Asked, ...]
 
 
-class PhysicalPlan(Struct):
+class RunState(Struct):
+    """The mutable record that ``feedback`` keeps about the runs of a plan."""
+
+    watched: bool = False
+    """The next run counts the rows of each operator."""
+    stale: bool = False
+    """The estimates proved wrong, so the statement must be planned again."""
+    usual_ns: int = 0
+    """The duration of the last watched run."""
+
+
+class PhysicalPlan(Struct, frozen=True):
     """A plan that can be run, any number of times and by several threads at once.
 
     ``facts``: the plan is right only on views of which these hold; ``for_view`` gives one that is. ``corrections``:
@@ -50,16 +61,11 @@ class PhysicalPlan(Struct):
     costs: Costs = DEFAULT_COSTS
     revision: int = 0
     """How often its statement was planned again."""
-    watched: bool = False
-    """The next run counts the rows of its operators."""
-    stale: bool = False
-    """Its estimates proved wrong: it is to be planned again."""
-    usual_ns: int = 0
-    """How long the run took that was watched last."""
+    runs: RunState = field(default_factory=RunState)
     reasons: Reasons | None = None
     """What EXPLAIN VERBOSE says of how it came about; kept for such statements alone."""
-    _without_facts: PhysicalPlan | None = None
-    _as_writer: PhysicalPlan | None = None
+    _variants: dict[str, PhysicalPlan] = field(default_factory=dict)
+    """The cached results of ``for_view`` and ``for_writer``."""
 
     def for_view(self, view: GraphView, planning: GraphView | None = None) -> PhysicalPlan:
         """This plan, or where one of its facts is not true of ``view`` another that rests on none.
@@ -68,18 +74,18 @@ class PhysicalPlan(Struct):
         """
         if not self.facts or all(map(view.fact, self.facts)):
             return self
-        if self._without_facts is None:
-            self._without_facts = plan(
+        if "without_facts" not in self._variants:
+            self._variants["without_facts"] = plan(
                 self.logical, planning or view, self.disabled_rules, use_facts=False, costs=self.costs
             )
-        return self._without_facts
+        return self._variants["without_facts"]
 
     def for_writer(self, view: GraphView) -> PhysicalPlan:
         """This plan where a procedure that does not declare its mode may write to what the plan reads."""
-        if self._as_writer is None:
+        if "as_writer" not in self._variants:
             logical = replace(self.logical, root=as_writer(self.logical.root), read_only=False, may_write=False)
-            self._as_writer = plan(logical, view, self.disabled_rules, costs=self.costs)
-        return self._as_writer
+            self._variants["as_writer"] = plan(logical, view, self.disabled_rules, costs=self.costs)
+        return self._variants["as_writer"]
 
 
 def plan(
@@ -128,6 +134,6 @@ def plan(
         line,
         corrections.used,
         costs,
-        watched=logical.read_only,
+        runs=RunState(watched=logical.read_only),
         reasons=None if firings is None or asked is None else Reasons(tuple(firings), asked.answers()),
     )

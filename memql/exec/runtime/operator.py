@@ -13,10 +13,12 @@ raises; batches hold at most ``context.batch_rows`` rows and are never empty.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from copy import copy
+from typing import TYPE_CHECKING, Self
 
 import numpy as np
 from msgspec import Struct
+from msgspec.structs import force_setattr
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray
@@ -107,6 +109,21 @@ class Operator(Struct, eq=False, kw_only=True):
     """A physical operator. Fields that are operators are its children."""
 
     estimate: Estimate | None = None
+    _assigned: frozenset[str] = frozenset()
+
+    def __setattr__(self, name: str, value: object) -> None:
+        # Unlike ``frozen=True``, this lets ``__post_init__`` assign each private field once.
+        if not name.startswith("_") or name in self._assigned:
+            raise AttributeError(f"{self.name}.{name} is immutable: all runs of a cached plan share the operator.")
+        force_setattr(self, name, value)
+        force_setattr(self, "_assigned", self._assigned | {name})
+
+    def with_fields(self, **fields: object) -> Self:
+        """Return a copy with other inputs, estimate or hints; it shares the compiled expressions of the original."""
+        other = copy(self)
+        for name, value in fields.items():
+            force_setattr(other, name, value)
+        return other
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         """Yield the operator's rows for this frame, in non-empty batches."""

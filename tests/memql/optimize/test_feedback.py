@@ -59,7 +59,7 @@ def test_wrong_statistics_are_corrected_by_a_run_and_the_second_plan_is_another(
     assert first.rows == second.rows
     assert before != after
     plan = current(db, TEXT)
-    assert plan.revision == 1 and not plan.stale
+    assert plan.revision == 1 and not plan.runs.stale
     assert any("flag" in part and factor > 100 for part, factor in plan.corrections.items())
     explained = db.execute(f"EXPLAIN {TEXT}").summary.plan
     assert "Estimates corrected by what runs have shown: " in explained and ".flag" in explained
@@ -78,7 +78,7 @@ def test_a_plan_that_writes_is_not_made_again(db, wrong):
     text = "MATCH (a:A {flag: true}) SET a.seen = 1"
     db.execute(text)
     db.execute(text)
-    assert current(db, text).revision == 0 and not current(db, text).stale
+    assert current(db, text).revision == 0 and not current(db, text).runs.stale
 
 
 def test_right_estimates_and_small_runs_leave_a_plan_as_it_is(db):
@@ -86,7 +86,7 @@ def test_right_estimates_and_small_runs_leave_a_plan_as_it_is(db):
         db.execute(text)
         plan = current(db, text)
         db.execute(text)
-        assert current(db, text) is plan and not plan.watched
+        assert current(db, text) is plan and not plan.runs.watched
 
 
 def test_a_statement_is_planned_again_a_bounded_number_of_times(db, monkeypatch):
@@ -100,13 +100,13 @@ def test_a_statement_is_planned_again_a_bounded_number_of_times(db, monkeypatch)
 def test_a_run_that_takes_much_longer_than_usual_lets_the_next_one_be_watched(db):
     db.execute(TEXT)
     plan, learning = current(db, TEXT), db.query_engine.preparation.feedback
-    plan.usual_ns = 1_000_000
+    plan.runs.usual_ns = 1_000_000
     learning.took(plan, 2_000_000)
-    assert not plan.watched
+    assert not plan.runs.watched
     learning.took(plan, 20_000_000)
-    assert plan.watched
+    assert plan.runs.watched
     db.execute(TEXT)
-    assert not plan.watched
+    assert not plan.runs.watched
 
 
 def test_what_was_learnt_ends_with_the_statistics_that_it_was_learnt_of(db, wrong):
