@@ -23,13 +23,13 @@ from ..exec.rows.project import Project
 from ..exec.runtime.operator import Alternative, Estimate, Operator
 from ..exec.scans.index_scan import NodeById, NodeIndexSeek
 from ..exec.trees.factorised import FactorisedAggregation, measures
-from ..exec.trees.messages import holds
+from ..exec.trees.message_passing import holds
 from ..plan import nodes
 from ..plan.expr import Expr, Property, Variable, conjunction, free_variables, rewrite_up, subqueries_in
-from ..plan.factors import FactorEdge, FactorNode, First, Guard
 from ..plan.failure import cannot_fail, is_safe
 from ..plan.pattern import PatternGraph, PatternRelationship
 from ..plan.properties import is_volatile
+from ..plan.tree import First, Guard, TreeEdge, TreeNode
 from .catalog import PlanningCatalog
 
 NAME: Final = "factorised_aggregation"
@@ -62,7 +62,7 @@ def factorised(
     guard, apart = independent
     if not holds(guard, catalog.view) or (apart and any(a.function in ("min", "max") for a in items)):
         return otherwise
-    candidates: list[tuple[float, FactorNode, PlanningCatalog]] = []
+    candidates: list[tuple[float, TreeNode, PlanningCatalog]] = []
     for root in roots:
         trial = catalog.trial()
         tree = _Trees(graph, items, trial, apart).rooted(root)
@@ -289,11 +289,11 @@ class _Trees(Struct):
     apart: dict[str, str]
     """Relationships that must differ, each by the other."""
 
-    def rooted(self, root: str) -> FactorNode:
+    def rooted(self, root: str) -> TreeNode:
         """The tree, most selective branches first."""
         return self._node(root, None)
 
-    def _node(self, name: str, came: str | None) -> FactorNode:
+    def _node(self, name: str, came: str | None) -> TreeNode:
         labels = next(n.labels for n in self.graph.nodes if n.variable == name)
         own = tuple(p for p in self.graph.predicates if free_variables(p) == {name})
         selectivity = self.catalog.selectivity(self.graph)
@@ -313,11 +313,11 @@ class _Trees(Struct):
             if (other := self.apart.get(variable)) in place and i < place[other]
         )
         carried = dict.fromkeys(m for a in self.items for m in measures(a) if m.variable == name)
-        return FactorNode(
+        return TreeNode(
             name, labels, conjunction(own) if own else None, tuple(e for e, _ in edges), tuple(carried), rows, pairs
         )
 
-    def _back(self, node: FactorNode, relationship: PatternRelationship) -> int | None:
+    def _back(self, node: TreeNode, relationship: PatternRelationship) -> int | None:
         """Which branch of the far node must not be the relationship that leads there."""
         other = self.apart.get(relationship.variable)
         below = [
@@ -331,7 +331,7 @@ class _Trees(Struct):
         far = rest.target if rest.source == node.variable else rest.source
         return next(i for i, edge in enumerate(node.edges) if edge.node.variable == far)
 
-    def _edge(self, relationship: PatternRelationship, near: str) -> FactorEdge:
+    def _edge(self, relationship: PatternRelationship, near: str) -> TreeEdge:
         away = relationship.source == near
         far = relationship.target if away else relationship.source
         direction = relationship.direction if away else relationship.direction.reversed
@@ -343,11 +343,11 @@ class _Trees(Struct):
         if high == 1:
             labels = self.catalog.labels_to_check(relationship.types, direction, labels)
         back = self._back(node, relationship)
-        return FactorEdge(relationship.types, direction, low, high, labels, node, back)
+        return TreeEdge(relationship.types, direction, low, high, labels, node, back)
 
 
 def _cost(
-    tree: FactorNode,
+    tree: TreeNode,
     keys: Sequence[tuple[str, Expr]],
     items: Sequence[nodes.Aggregate],
     catalog: PlanningCatalog,
@@ -360,7 +360,7 @@ def _cost(
     return rows, cost + rows * costs.message_node_ns * numbers
 
 
-def _node_cost(node: FactorNode, catalog: PlanningCatalog) -> tuple[float, float]:
+def _node_cost(node: TreeNode, catalog: PlanningCatalog) -> tuple[float, float]:
     statistics, costs = catalog.statistics, catalog.costs
     rows, cost = label_rows(statistics, node.labels), costs.operator_ns
     cost += rows * costs.message_node_ns / 2

@@ -14,16 +14,16 @@ from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
 from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr, Property, Variable
-from ...plan.factors import FactorNode, First, Guard, Measure
 from ...plan.nodes import Aggregate
 from ...plan.printer import show, show_variable
+from ...plan.tree import First, Guard, Measure, TreeNode
 from ..rows.aggregate import Aggregation
 from ..rows.limit import row_count
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import Predicate, arrow
-from .message import Message, Unsuited, extreme
-from .messages import Messages, compiled, holds
+from .message_passing import MessagePassing, compiled, holds
+from .semiring import Message, Unsuited, extreme
 
 RANGES: Final = 128
 """Ranges of nodes whose best ones are compared, at least."""
@@ -50,7 +50,7 @@ class FactorisedAggregation(Operator):
     """
 
     otherwise: Operator
-    root: FactorNode
+    root: TreeNode
     keys: tuple[tuple[str, Expr], ...]
     aggregates: tuple[Aggregate, ...]
     guard: Guard
@@ -101,12 +101,12 @@ class FactorisedAggregation(Operator):
             strings: dict[Measure, StringColumn] = {}
             if frame.n == 1 and holds(self.guard, context.view):
                 try:
-                    messages = Messages(self._predicates or {}, context)
-                    message = messages.of(self.root, is_root=True)
+                    passing = MessagePassing(self._predicates or {}, context)
+                    message = passing.of(self.root, is_root=True)
                     if self.first is not None:
                         message = self._first(message, self.first, frame, context)
                     memory.add(8 * len(message.slots) * (2 + len(message.sums) + len(message.extremes)))
-                    found, strings = self._columns(message), messages.strings
+                    found, strings = self._columns(message), passing.strings
                 except Unsuited:
                     found = None
             if found is None:
@@ -164,7 +164,7 @@ class FactorisedAggregation(Operator):
         return ", ".join(parts) + bound + " BY MESSAGES " + ", ".join(_shown(self.root) or [f"({self.root.variable})"])
 
 
-def _shown(node: FactorNode, back: int | None = None) -> list[str]:
+def _shown(node: TreeNode, back: int | None = None) -> list[str]:
     parts: list[str] = []
     paired = {i for pair in node.pairs for i in pair} | {back}
     for number, edge in enumerate(node.edges):

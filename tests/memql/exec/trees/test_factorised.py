@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 import memoradb
 from memoradb.core.errors import MemQLError
-from memoradb.memql.exec.trees import factorised, messages
+from memoradb.memql.exec.trees import factorised, message_passing
 from memoradb.memql.optimize import factorising
 from memoradb.memql.session import Options
 from memoradb.result import Result
@@ -130,7 +130,7 @@ def always_chosen(monkeypatch):
 def sides(request, monkeypatch):
     """From which side relationships are looked at."""
     if request.param != "as it is":
-        monkeypatch.setattr(messages, "LISTED_SHARE", 0 if request.param == "listed" else 1 << 20)
+        monkeypatch.setattr(message_passing, "LISTED_SHARE", 0 if request.param == "listed" else 1 << 20)
 
 
 SLOW = settings(

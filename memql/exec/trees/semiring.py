@@ -15,7 +15,7 @@ from memoradb.core.arrays import true_positions
 from memoradb.core.columns import IntArray
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
-from ...plan.factors import Measure
+from ...plan.tree import Measure
 
 Numbers: TypeAlias = NDArray[Any]
 

@@ -21,10 +21,10 @@ from memoradb.core.values import INTEGER_MAX
 from memoradb.storage.view import Direction, Element, GraphView, LoopFree
 
 from ...kernels.compile import compile_predicate
-from ...plan.factors import FactorEdge, FactorNode, Guard, Measure, common_types
+from ...plan.tree import Guard, Measure, TreeEdge, TreeNode, common_types
 from ..runtime.context import Context
 from ..runtime.traversal import Predicate, degree_slices, labelled
-from .message import Message, Numbers, Unsuited, added, combined, extreme, joined, largest, less, neutral, times
+from .semiring import Message, Numbers, Unsuited, added, combined, extreme, joined, largest, less, neutral, times
 
 EARLY_SHARE: Final = 8
 """A branch goes before the node's own predicate where it is expected to hold at one in so many nodes at most."""
@@ -36,7 +36,7 @@ FEW_SHARE: Final = 8
 """Relationships fewer than one for so many nodes are sorted by their ends, not scattered over all nodes."""
 
 
-def compiled(root: FactorNode) -> dict[str, Predicate]:
+def compiled(root: TreeNode) -> dict[str, Predicate]:
     """The predicates of a tree, by variable."""
     return {n.variable: compile_predicate(n.predicate) for n in root.nodes() if n.predicate is not None}
 
@@ -52,7 +52,7 @@ def holds(guard: Guard, view: GraphView) -> bool:
     return not any(labelled(a + b, view) for a, b in guard.apart)
 
 
-class Messages:
+class MessagePassing:
     """The messages of one run."""
 
     def __init__(self, predicates: dict[str, Predicate], context: Context) -> None:
@@ -65,7 +65,7 @@ class Messages:
         """Of measures whose numbers are ranks of strings: the strings by rank."""
 
     def of(
-        self, node: FactorNode, within: IntArray | None = None, without: int | None = None, is_root: bool = False
+        self, node: TreeNode, within: IntArray | None = None, without: int | None = None, is_root: bool = False
     ) -> Message:
         """The message of ``node``, of the nodes ``within`` only (ascending), or ``without`` one of its branches.
 
@@ -103,14 +103,14 @@ class Messages:
             self._all = slots_of(self._context.view.nodes())
         return self._all
 
-    def _candidates(self, node: FactorNode, within: IntArray | None) -> IntArray:
+    def _candidates(self, node: TreeNode, within: IntArray | None) -> IntArray:
         if within is None:
             return slots_of(labelled(node.labels, self._context.view)) if node.labels else self._everywhere
         for label in node.labels:
             within = within.compress(self._context.view.has_label(within, label))
         return within
 
-    def _satisfying(self, node: FactorNode, slots: IntArray) -> IntArray:
+    def _satisfying(self, node: TreeNode, slots: IntArray) -> IntArray:
         """Positions of the nodes on which the predicate is true."""
         predicate, size = self._predicates[node.variable], self._context.expand_rows_max
         parts: list[IntArray] = []
@@ -156,7 +156,7 @@ class Messages:
             raise Unsuited
         return data if nulls is None else np.where(nulls, neutral(measure, data), data)
 
-    def _over(self, edge: FactorEdge, slots: IntArray) -> Message:
+    def _over(self, edge: TreeEdge, slots: IntArray) -> Message:
         """For each of ``slots`` what its neighbours by ``edge`` add up to; it may be none."""
         view, types = self._context.view, edge.types or None
         if edge.is_plain:
@@ -173,7 +173,7 @@ class Messages:
         counted = degrees if not edge.labels and edge.node.predicate is None and not edge.node.edges else None
         return self._spread(self.of(edge.node), types, back, slots, total, counted)
 
-    def _over_and_back(self, edge: FactorEdge, next_edge: FactorEdge, slots: IntArray) -> Message:
+    def _over_and_back(self, edge: TreeEdge, next_edge: TreeEdge, slots: IntArray) -> Message:
         """The same where the branch ``next_edge`` of the far node must not follow the relationship back.
 
         Less, for each relationship that both might take, what hangs from the near node as if it were the end of that
@@ -189,7 +189,7 @@ class Messages:
         ends = self._aligned(self.of(next_edge.node), slots)
         return less(self._spread(whole, edge.types or None, back, slots, None), combined(taken, ends))
 
-    def _over_pair(self, one: FactorEdge, other: FactorEdge, slots: IntArray) -> Message:
+    def _over_pair(self, one: TreeEdge, other: TreeEdge, slots: IntArray) -> Message:
         """For each of ``slots`` the ways by two branches, less those in which both take the same relationship."""
         ways = combined(self._over(one, slots), self._over(other, slots))
         a, b = self.of(one.node), self.of(other.node)
@@ -198,7 +198,7 @@ class Messages:
         same = self._spread(combined(a.take(in_a), b.take(in_b)), types, one.direction.reversed, slots, None)
         return less(ways, same)
 
-    def _over_hops(self, edge: FactorEdge, slots: IntArray, back: Direction) -> Message:
+    def _over_hops(self, edge: TreeEdge, slots: IntArray, back: Direction) -> Message:
         types = edge.types or None
         found: Message | None = None
         message = self.of(edge.node)
@@ -227,7 +227,7 @@ class Messages:
         dense[slots] = data
         return dense
 
-    def _looked_up(self, edge: FactorEdge, slots: IntArray, degrees: IntArray) -> Message:
+    def _looked_up(self, edge: TreeEdge, slots: IntArray, degrees: IntArray) -> Message:
         """From few nodes: list their relationships, and ask only the nodes that these lead to."""
         view, types = self._context.view, edge.types or None
         positions: list[IntArray] = [np.zeros(0, np.int64)]

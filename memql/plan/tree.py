@@ -19,7 +19,7 @@ class Measure(Struct, frozen=True):
     kind: str
 
 
-class FactorNode(Struct, frozen=True):
+class TreeNode(Struct, frozen=True):
     """A node with the branches that hang from it. ``rows``: how many nodes are expected to satisfy its own terms.
 
     ``pairs``: positions in ``edges`` of two whose relationships must differ, though they lead the same way.
@@ -28,7 +28,7 @@ class FactorNode(Struct, frozen=True):
     variable: str
     labels: tuple[str, ...] = ()
     predicate: Expr | None = None
-    edges: tuple[FactorEdge, ...] = ()
+    edges: tuple[TreeEdge, ...] = ()
     measures: tuple[Measure, ...] = ()
     rows: float = 1.0
     pairs: tuple[tuple[int, int], ...] = ()
@@ -38,14 +38,14 @@ class FactorNode(Struct, frozen=True):
         """Whether a measure is of this node or of one below it."""
         return bool(self.measures) or any(edge.node.carries for edge in self.edges)
 
-    def nodes(self) -> Iterator[FactorNode]:
+    def nodes(self) -> Iterator[TreeNode]:
         """This node and all below it."""
         yield self
         for edge in self.edges:
             yield from edge.node.nodes()
 
 
-class FactorEdge(Struct, frozen=True):
+class TreeEdge(Struct, frozen=True):
     """A relationship; ``direction`` as seen from the node that it hangs from, ``high`` hops at most.
 
     ``labels``: those of ``node`` that the relationship does not imply. ``back``: the position among the branches of
@@ -57,7 +57,7 @@ class FactorEdge(Struct, frozen=True):
     low: int
     high: int
     labels: tuple[str, ...]
-    node: FactorNode
+    node: TreeNode
     back: int | None = None
 
     @property
