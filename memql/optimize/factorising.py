@@ -10,10 +10,10 @@ Relationships that must be different must be so by their types, by their place, 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from math import prod
 from typing import Final
 
-from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.storage.view import Direction
@@ -25,12 +25,14 @@ from ..exec.scans.index_scan import NodeById, NodeIndexSeek
 from ..exec.trees.factorised import FactorisedAggregation, measures
 from ..exec.trees.message_passing import holds
 from ..plan import nodes
-from ..plan.expr import Expr, Property, Variable, conjunction, free_variables, rewrite_up, subqueries_in
-from ..plan.failure import cannot_fail, is_safe
+from ..plan.expr import Expr, Property, Variable, free_variables, rewrite_up, subqueries_in
+from ..plan.failure import is_safe
 from ..plan.pattern import PatternGraph, PatternRelationship
 from ..plan.properties import is_volatile
-from ..plan.tree import First, Guard, TreeEdge, TreeNode
+from ..plan.tree import First, TreeNode
 from .catalog import PlanningCatalog
+from .pattern_tree import TreeBuilder, fits_tree, predicates_on
+from .uniqueness import Uniqueness
 
 NAME: Final = "factorised_aggregation"
 
@@ -56,17 +58,18 @@ def factorised(
     roots = _roots(graph, keys, items)
     if not roots or not _is_tree(graph) or not _predicates_fit(graph) or _begins_at_one(otherwise):
         return otherwise
-    independent = _guard(graph)
+    independent = Uniqueness(graph, catalog).guard()
     if independent is None:
         return otherwise
-    guard, apart = independent
-    if not holds(guard, catalog.view) or (apart and any(a.function in ("min", "max") for a in items)):
+    guard, partners = independent
+    if not holds(guard, catalog.view) or (partners and any(a.function in ("min", "max") for a in items)):
         return otherwise
+    carried, rows = tuple(dict.fromkeys(m for a in items for m in measures(a))), _candidate_rows(graph, catalog)
     candidates: list[tuple[float, TreeNode, PlanningCatalog]] = []
     for root in roots:
         trial = catalog.trial()
-        tree = _Trees(graph, items, trial, apart).rooted(root)
-        candidates.append((_cost(tree, keys, items, trial)[1], tree, trial))
+        tree = TreeBuilder(graph, graph.relationships, partners, trial, carried, rows).rooted(root)
+        candidates.append((_cost(tree, keys, items, trial), tree, trial))
     cost, tree, trial = min(candidates, key=lambda candidate: candidate[0])
     known = otherwise.estimate
     if cost > known.cost:
@@ -122,24 +125,21 @@ def _over_match(node: nodes.Aggregation, aggregates: Sequence[nodes.Aggregate]) 
     """The pattern below an aggregation, and what this reads said in the pattern's variables."""
     keys, items, below = node.keys, tuple(aggregates), node.input
     while isinstance(below, nodes.Projection):
-        named, keep = dict(below.items), below.keep
+        named = dict(below.items)
         if any(is_volatile(e) or subqueries_in(e) for e in named.values()):
             return None
-
-        def said(expr: Expr, named: dict[str, Expr] = named, keep: bool = keep) -> Expr:
-            def replaced(part: Expr) -> Expr:
-                return named.get(part.name, part) if isinstance(part, Variable) else part
-
-            return rewrite_up(expr, replaced)
-
-        keys = tuple((name, said(e)) for name, e in keys)
-        items = tuple(replace(a, arguments=tuple(map(said, a.arguments))) for a in items)
+        keys = tuple((name, _inlined(e, named)) for name, e in keys)
+        items = tuple(replace(a, arguments=tuple(_inlined(e, named) for e in a.arguments)) for a in items)
         below = below.input
     match below:
         case nodes.Match(nodes.Argument(()), graph) if not graph.arguments:
             return graph, keys, items
         case _:
             return None
+
+
+def _inlined(expr: Expr, named: dict[str, Expr]) -> Expr:
+    return rewrite_up(expr, lambda part: named.get(part.name, part) if isinstance(part, Variable) else part)
 
 
 def _roots(graph: PatternGraph, keys: Sequence[tuple[str, Expr]], items: Sequence[nodes.Aggregate]) -> tuple[str, ...]:
@@ -175,21 +175,10 @@ def _roots(graph: PatternGraph, keys: Sequence[tuple[str, Expr]], items: Sequenc
 def _is_tree(graph: PatternGraph) -> bool:
     if not graph.relationships or len(graph.nodes) != len(graph.relationships) + 1:
         return False
-    joined = {n.variable: n.variable for n in graph.nodes}
-
-    def head(name: str) -> str:
-        while joined[name] != name:
-            name = joined[name]
-        return name
-
-    for relationship in graph.relationships:
-        if not {relationship.source, relationship.target} <= joined.keys() or not _is_short(relationship):
-            return False
-        a, b = head(relationship.source), head(relationship.target)
-        if a == b:
-            return False
-        joined[a] = b
-    return True
+    reached = {graph.nodes[0].variable}
+    for _ in graph.relationships:
+        reached |= {r.other_end(v) for r in graph.relationships for v in (r.source, r.target) if v in reached}
+    return reached == {n.variable for n in graph.nodes} and all(map(_is_short, graph.relationships))
 
 
 def _is_short(relationship: PatternRelationship) -> bool:
@@ -204,160 +193,27 @@ def _is_short(relationship: PatternRelationship) -> bool:
 
 def _predicates_fit(graph: PatternGraph) -> bool:
     names = {n.variable for n in graph.nodes}
-    for predicate in graph.predicates:
-        read = free_variables(predicate)
-        if len(read) != 1 or not read <= names or not cannot_fail(predicate):
-            return False
-        if is_volatile(predicate) or subqueries_in(predicate):
-            return False
-    return True
+    return all(fits_tree(p) and free_variables(p) <= names for p in graph.predicates)
 
 
-# --- relationships that must be different -------------------------------------------------------------------------
-
-
-def _guard(graph: PatternGraph) -> tuple[Guard, dict[str, str]] | None:
-    """What must hold for no two relationships to be the same one, but for pairs that are to be corrected.
-
-    These have a node in common and lead the same way: the ways in which they are the same can be counted. None where
-    there is more to it.
-    """
-    pairs: dict[str, str] = {}
-    loop_free: set[tuple[str, ...]] = set()
-    apart: set[tuple[tuple[str, ...], tuple[str, ...]]] = set()
-    labels = {n.variable: n.labels for n in graph.nodes}
-    for relationship in graph.relationships:
-        if relationship.length is not None and relationship.length.high == HOPS_MAX:
-            loop_free.add(relationship.types)
-    for a, b in _pairs(graph):
-        if a.types and b.types and not set(a.types) & set(b.types):
-            continue
-        if a.length is not None and b.length is not None:
-            return None
-        if a.length is not None:
-            a, b = b, a
-        ways = _ways_to_be_same(a, b)
-        if ways is None:
-            return None
-        types = tuple(sorted(set(a.types) & set(b.types))) if a.types and b.types else a.types or b.types
-        for one, other in ways:
-            # Both ends of the same relationship are the same: ends that follow each other make it a self-loop.
-            if one[1] == other[0] or other[1] == one[0]:
-                loop_free.add(types)
-                continue
-            labelled = ((labels[x], labels[y]) for x, y in zip(one, other, strict=True) if x and y)
-            different = next(((x, y) for x, y in labelled if x and y and not set(x) & set(y)), None)
-            if different is not None:
-                apart.add(different)
-                continue
-            single = a.length is None and b.length is None
-            if not single or a.variable in pairs or b.variable in pairs or (one[0] != other[0] and one[1] != other[1]):
-                return None
-            pairs[a.variable], pairs[b.variable] = b.variable, a.variable
-    return Guard(frozenset(loop_free), frozenset(apart)), pairs
-
-
-def _pairs(graph: PatternGraph) -> Iterator[tuple[PatternRelationship, PatternRelationship]]:
-    for number, a in enumerate(graph.relationships):
-        for b in graph.relationships[number + 1 :]:
-            if any(a.variable in group and b.variable in group for group in graph.uniqueness):
-                yield a, b
-
-
-_Ends = tuple[str, str]
-
-
-def _ways_to_be_same(a: PatternRelationship, b: PatternRelationship) -> list[tuple[_Ends, _Ends]] | None:
-    """(start and end of a, of the hop of b that might be it); "" is a node that no variable names."""
-    if Direction.BOTH in (a.direction, b.direction):
-        return None
-    one = (a.source, a.target)
-    if b.length is None or b.length.high == 1:
-        return [(one, (b.source, b.target))]
-    return [(one, (b.source, "")), (one, ("", b.target))]
-
-
-# --- trees --------------------------------------------------------------------------------------------------------
-
-
-class _Trees(Struct):
-    """A graph as a tree that hangs from one of its nodes."""
-
-    graph: PatternGraph
-    items: tuple[nodes.Aggregate, ...]
-    catalog: PlanningCatalog
-    apart: dict[str, str]
-    """Relationships that must differ, each by the other."""
-
-    def rooted(self, root: str) -> TreeNode:
-        """The tree, most selective branches first."""
-        return self._node(root, None)
-
-    def _node(self, name: str, came: str | None) -> TreeNode:
-        labels = next(n.labels for n in self.graph.nodes if n.variable == name)
-        own = tuple(p for p in self.graph.predicates if free_variables(p) == {name})
-        selectivity = self.catalog.selectivity(self.graph)
-        rows = label_rows(self.catalog.statistics, labels)
-        for predicate in own:
-            rows *= selectivity.of(predicate)
-        edges = [
-            (self._edge(r, name), r.variable)
-            for r in self.graph.relationships
-            if name in (r.source, r.target) and r.variable != came
-        ]
-        edges.sort(key=lambda e: e[0].node.rows)
-        place = {variable: i for i, (_, variable) in enumerate(edges)}
-        pairs = tuple(
-            (i, place[other])
-            for i, (_, variable) in enumerate(edges)
-            if (other := self.apart.get(variable)) in place and i < place[other]
-        )
-        carried = dict.fromkeys(m for a in self.items for m in measures(a) if m.variable == name)
-        return TreeNode(
-            name, labels, conjunction(own) if own else None, tuple(e for e, _ in edges), tuple(carried), rows, pairs
-        )
-
-    def _back(self, node: TreeNode, relationship: PatternRelationship) -> int | None:
-        """Which branch of the far node must not be the relationship that leads there."""
-        other = self.apart.get(relationship.variable)
-        below = [
-            r.variable
-            for r in self.graph.relationships
-            if node.variable in (r.source, r.target) and r.variable != relationship.variable
-        ]
-        if other not in below:
-            return None
-        rest = next(r for r in self.graph.relationships if r.variable == other)
-        far = rest.target if rest.source == node.variable else rest.source
-        return next(i for i, edge in enumerate(node.edges) if edge.node.variable == far)
-
-    def _edge(self, relationship: PatternRelationship, near: str) -> TreeEdge:
-        away = relationship.source == near
-        far = relationship.target if away else relationship.source
-        direction = relationship.direction if away else relationship.direction.reversed
-        node = self._node(far, relationship.variable)
-        low, high = 1, 1
-        if relationship.length is not None:
-            low, high = relationship.length.low, relationship.length.high or 1
-        labels = node.labels
-        if high == 1:
-            labels = self.catalog.labels_to_check(relationship.types, direction, labels)
-        back = self._back(node, relationship)
-        return TreeEdge(relationship.types, direction, low, high, labels, node, back)
+def _candidate_rows(graph: PatternGraph, catalog: PlanningCatalog) -> dict[str, float]:
+    """Estimate for each node variable how many nodes satisfy its own labels and predicates."""
+    share = catalog.selectivity(graph).of
+    return {
+        n.variable: prod(map(share, predicates_on(n.variable, graph)), start=label_rows(catalog.statistics, n.labels))
+        for n in graph.nodes
+    }
 
 
 def _cost(
-    tree: TreeNode,
-    keys: Sequence[tuple[str, Expr]],
-    items: Sequence[nodes.Aggregate],
-    catalog: PlanningCatalog,
-) -> tuple[float, float]:
-    """(nodes of the root that have matches, nanoseconds)."""
+    tree: TreeNode, keys: Sequence[tuple[str, Expr]], items: Sequence[nodes.Aggregate], catalog: PlanningCatalog
+) -> float:
+    """Estimate the nanoseconds for passing messages up ``tree`` and grouping at its root."""
     rows, cost = _node_cost(tree, catalog)
     costs, numbers = catalog.costs, 1 + len(items)
     if keys and not any(e == Variable(tree.variable) for _, e in keys):
         cost += rows * costs.message_group_ns * (len(keys) + len(items)) + costs.operator_ns
-    return rows, cost + rows * costs.message_node_ns * numbers
+    return cost + rows * costs.message_node_ns * numbers
 
 
 def _node_cost(node: TreeNode, catalog: PlanningCatalog) -> tuple[float, float]:

@@ -37,7 +37,7 @@ def ordered(
     for folding in foldings(graph, required, catalog) if fold else ():
         steps = order_pattern(folding.graph, catalog, rows, available, joins)
         steps = _failing_last(with_counts(steps, folding, catalog, rows))
-        considered.append((steps, f"folded from {', '.join(show_variable(source) for source, _ in folding.branches)}"))
+        considered.append((steps, f"folded from {', '.join(show_variable(tree.variable) for tree in folding.trees)}"))
         if _cost(steps) <= _cost(best[1]):
             best, chosen = (folding.graph, steps), folding.catalog
     if chosen is not None:

@@ -193,8 +193,8 @@ class _Match:
                 case BindRelationship() as step:
                     operator = self._seek_relationship(step, operator, solved, live, item, base)
                     solved.add(step.relationship.variable)
-                case Count(source, branches):
-                    operator = Fold(operator, source, branches)
+                case Count(root):
+                    operator = Fold(operator, root)
                 case Project(relationship):
                     operator = self._project(relationship, operator, item, base)
                 case Follow() as step:
@@ -249,8 +249,8 @@ class _Match:
                 return path.needs
             case BindRelationship(path, relationship):
                 return path.needs | (self._uniqueness.of(relationship.variable) & solved)
-            case Count(source, _):
-                return frozenset((source,))
+            case Count(root):
+                return frozenset((root.variable,))
             case Project(relationship):
                 return frozenset((relationship.variable, relationship.source, relationship.target))
             case Follow(relationship):

@@ -14,7 +14,6 @@ from ..exec.subqueries.uncorrelated import Once
 from ..exec.trees.semijoin import Semijoin
 from ..plan import nodes
 from ..plan.expr import Expr
-from ..plan.fold import Branches
 from ..plan.nodes import LogicalNode
 from .catalog import PlanningCatalog
 from .folding import foldings
@@ -41,21 +40,13 @@ def semijoin(
     if not catalog.enabled("semijoin_exists") or source not in {n.variable for n in graph.nodes}:
         return search
     for folding in foldings(graph, frozenset(), catalog):
-        left = folding.graph
-        if left.relationships or len(folding.branches) != 1 or folding.branches[0][0] != source:
-            continue
-        branches = folding.branches[0][1]
-        if _has_pairs(branches):
+        left, (root, *others) = folding.graph, folding.trees
+        if left.relationships or others or root.variable != source or any(node.pairs for node in root.nodes()):
             continue
         catalog.adopt(folding.catalog)
         catalog.use("semijoin_exists")
         argument = ArgumentScan(variables, estimate=Estimate(1.0))
         available = frozenset(variables)
         tested = plan_match(left, argument, catalog, frozenset((source,)), available, physical_expression)
-        return Semijoin(tested, search, source, branches, estimate=search.estimate)
+        return Semijoin(tested, search, root, estimate=search.estimate)
     return search
-
-
-def _has_pairs(branches: Branches) -> bool:
-    below = (edge.node.branches for edge in branches.edges)
-    return bool(branches.pairs) or any(b is not None and _has_pairs(b) for b in below)

@@ -9,13 +9,16 @@ first only where b is c, so that the second would be a self-loop.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from itertools import combinations
 from typing import Final
 
 from memoradb.storage.view import Direction
 
 from ..plan.pattern import PatternGraph, PatternRelationship
+from ..plan.tree import Guard, common_types
 from .catalog import PlanningCatalog
+
+_Pair = tuple[str, str]
 
 LOOKED_AT_MAX: Final = 40
 """Relationships of a pattern up to which every pair is reasoned about: the work grows with the cube."""
@@ -30,6 +33,7 @@ class Uniqueness:
         self._by_name = {r.variable: r for r in graph.relationships}
         self._known: dict[str, frozenset[str]] = {}
         self._by_types: dict[tuple[str, ...], frozenset[str]] = {}
+        self._loops: dict[tuple[str, str], list[list[tuple[str, ...]]]] = {}
         self._looks = len(graph.relationships) <= LOOKED_AT_MAX
 
     def of(self, variable: str) -> frozenset[str]:
@@ -39,7 +43,7 @@ class Uniqueness:
             mine = self._by_name[variable]
             others = frozenset().union(*(g for g in self._graph.uniqueness if variable in g)) - {variable}
             if self._looks:
-                apart = frozenset(o for o in others if o in self._by_name and self._may_be_same(mine, self._by_name[o]))
+                apart = frozenset(o for o in others if o in self._by_name and self.may_be_same(mine, self._by_name[o]))
             else:
                 apart = others & self._sharing(mine.types)
             known = self._known[variable] = apart
@@ -53,33 +57,82 @@ class Uniqueness:
             found = self._by_types[types] = frozenset(r.variable for r in sharing)
         return found
 
-    def _may_be_same(self, a: PatternRelationship, b: PatternRelationship) -> bool:
-        if a.types and b.types and not set(a.types) & set(b.types):
+    def may_be_same(
+        self, a: PatternRelationship, b: PatternRelationship, catalog: PlanningCatalog | None = None
+    ) -> bool:
+        """Return whether ``a`` and ``b`` must differ but could match the same relationship.
+
+        The facts that rule this out are recorded in ``catalog``, by default the one given to the constructor.
+        """
+        if not self._compete(a, b):
             return False
         if a.length is not None or b.length is not None:
             return True
-        ways = [((a.source, b.source), (a.target, b.target))]
-        if Direction.BOTH in (a.direction, b.direction):
-            ways.append(((a.source, b.target), (a.target, b.source)))
-        trial = self._catalog.trial()
-        if not all(self._needs_a_loop(pairs, trial) for pairs in ways):
+        key = a.variable, b.variable
+        if key not in self._loops:
+            self._loops[key] = [self._forced_loops(a, b, *ends) for ends in _overlaps(a, b)]
+        if not all(self._loops[key]):
             return True
-        self._catalog.adopt(trial)
+        trial = self._catalog.trial()
+        if not all(any(map(trial.loop_free, loops)) for loops in self._loops[key]):
+            return True
+        (catalog or self._catalog).adopt(trial)
         return False
 
-    def _needs_a_loop(self, same: Sequence[tuple[str, str]], catalog: PlanningCatalog) -> bool:
-        """Whether a relationship of types without self-loops would be one, were these pairs of nodes the same."""
-        classes: dict[str, str] = {}
+    def guard(self) -> tuple[Guard, dict[str, str]] | None:
+        """Return a run-time condition that rules out all overlaps, and the pairs to correct instead.
 
-        def root(name: str) -> str:
-            while name in classes:
-                name = classes[name]
-            return name
+        A pair can be corrected by inclusion-exclusion if both are single hops that share their start or end node and
+        neither is in another pair. Return None if an overlap can be neither ruled out nor corrected.
+        """
+        relationships = self._graph.relationships
+        labels = {n.variable: n.labels for n in self._graph.nodes}
+        loop_free = {r.types for r in relationships if r.length is not None and r.length.high != 1}
+        apart: set[tuple[tuple[str, ...], tuple[str, ...]]] = set()
+        partners: dict[str, str] = {}
+        for a, b in combinations(sorted(relationships, key=lambda r: r.length is not None), 2):
+            if not self._compete(a, b):
+                continue
+            if a.length is not None or Direction.BOTH in (a.direction, b.direction):
+                return None
+            for start, end in _overlaps(a, b):
+                merged = ((labels.get(x), labels.get(y)) for x, y in (start, end))
+                adjacent = b.length is None and (a.source == b.source or a.target == b.target)
+                if set(start) & set(end):
+                    loop_free.add(common_types(a.types, b.types))
+                elif disjoint := next(((x, y) for x, y in merged if x and y and not set(x) & set(y)), None):
+                    apart.add(disjoint)
+                elif adjacent and a.variable not in partners and b.variable not in partners:
+                    partners |= {a.variable: b.variable, b.variable: a.variable}
+                else:
+                    return None
+        return Guard(frozenset(loop_free), frozenset(apart)), partners
 
-        for first, second in same:
-            if root(first) != root(second):
-                classes[root(first)] = root(second)
-        return any(
-            r.length is None and root(r.source) == root(r.target) and catalog.loop_free(r.types)
-            for r in self._graph.relationships
-        )
+    def _compete(self, a: PatternRelationship, b: PatternRelationship) -> bool:
+        """Return whether two relationships come from the same MATCH and can have the same type."""
+        if a.types and b.types and set(a.types).isdisjoint(b.types):
+            return False
+        return any(a.variable in group and b.variable in group for group in self._graph.uniqueness)
+
+    def _forced_loops(
+        self, a: PatternRelationship, b: PatternRelationship, start: _Pair, end: _Pair
+    ) -> list[tuple[str, ...]]:
+        """Return the types of each relationship that an overlap of ``a`` and ``b`` would turn into a self-loop."""
+        found, merged = [], (start, end)
+        if set(start) & set(end):
+            found, merged = [common_types(a.types, b.types)], (start + end,)
+        for r in self._graph.relationships:
+            if r.length is None and (r.source == r.target or any(r.source in m and r.target in m for m in merged)):
+                found.append(r.types)
+        return found
+
+
+def _overlaps(a: PatternRelationship, b: PatternRelationship) -> list[tuple[_Pair, _Pair]]:
+    """List how the single hop ``a`` can be a hop of ``b``: the nodes that then coincide at its start and its end.
+
+    ``b`` has at most two hops; "" stands for the node between them.
+    """
+    hops = [(b.source, b.target)] if b.length is None or b.length.high == 1 else [(b.source, ""), ("", b.target)]
+    if Direction.BOTH in (a.direction, b.direction):
+        hops += [(end, start) for start, end in hops]
+    return [((a.source, start), (a.target, end)) for start, end in hops]

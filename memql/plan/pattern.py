@@ -48,6 +48,14 @@ class PatternRelationship(Struct, frozen=True):
     reversed: bool = False
     """Written with ``<-``: the list of a variable-length relationship then runs from target to source."""
 
+    def other_end(self, node: str) -> str:
+        """Return the endpoint opposite ``node``."""
+        return self.target if node == self.source else self.source
+
+    def direction_from(self, node: str) -> Direction:
+        """Return the direction as seen from the endpoint ``node``."""
+        return self.direction if node == self.source else self.direction.reversed
+
 
 class PatternGraph(Struct, frozen=True):
     """One MATCH. ``arguments`` are the variables that the input already binds."""

@@ -54,10 +54,10 @@ class TreeEdge(Struct, frozen=True):
 
     types: tuple[str, ...]
     direction: Direction
-    low: int
-    high: int
-    labels: tuple[str, ...]
     node: TreeNode
+    labels: tuple[str, ...] = ()
+    low: int = 1
+    high: int = 1
     back: int | None = None
 
     @property

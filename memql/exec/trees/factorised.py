@@ -21,9 +21,10 @@ from ..rows.aggregate import Aggregation
 from ..rows.limit import row_count
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import Predicate, arrow
-from .message_passing import MessagePassing, compiled, holds
-from .semiring import Message, Unsuited, extreme
+from ..runtime.traversal import Predicate
+from .message_passing import MessagePassing, holds
+from .primitives import compile_predicates, show_tree
+from .semiring import Message, Unsuited, extreme, largest
 
 RANGES: Final = 128
 """Ranges of nodes whose best ones are compared, at least."""
@@ -61,7 +62,7 @@ class FactorisedAggregation(Operator):
     """By several nodes at once where the keys are properties: sums of sums. In a list so as to be no child."""
 
     def __post_init__(self) -> None:
-        self._predicates = compiled(self.root)
+        self._predicates = compile_predicates(self.root)
         self._keys = tuple((name, compile_expression(e)) for name, e in self.keys)
         if self.keys and not self.is_by_node:
             parts = tuple(Aggregate(name, kind, (Variable(name),)) for a in self.aggregates for name, kind in _parts(a))
@@ -161,21 +162,7 @@ class FactorisedAggregation(Operator):
             inner = ", ".join(map(show, a.arguments)) if a.arguments else "*"
             parts.append(f"{a.function}({'DISTINCT ' if a.distinct else ''}{inner}) AS {show_variable(a.variable)}")
         bound = "" if self.first is None else f" FIRST {show(self.first.limit)} BY {show_variable(self.first.variable)}"
-        return ", ".join(parts) + bound + " BY MESSAGES " + ", ".join(_shown(self.root) or [f"({self.root.variable})"])
-
-
-def _shown(node: TreeNode, back: int | None = None) -> list[str]:
-    parts: list[str] = []
-    paired = {i for pair in node.pairs for i in pair} | {back}
-    for number, edge in enumerate(node.edges):
-        length = "" if edge.high == 1 else f"*{edge.low}..{edge.high}"
-        text = arrow(node.variable, None, edge.node.variable, edge.types, edge.direction, edge.labels, length)
-        if edge.node.predicate is not None:
-            text += f" WHERE {show(edge.node.predicate)}"
-        if edge.back is not None or number in paired:
-            text += " (differs)"
-        parts += [text, *_shown(edge.node, edge.back)]
-    return parts
+        return ", ".join(parts) + bound + " BY MESSAGES " + show_tree(self.root)
 
 
 # --- an aggregate in parts -------------------------------------------------------------------------------------
@@ -242,7 +229,7 @@ def _finished(item: Aggregate, columns: dict[str, Column], strings: dict[Measure
     sums, counts = (columns[name] for name, _ in parts)
     if isinstance(sums, TypedColumn) and isinstance(counts, TypedColumn) and sums.mask is None:
         data, number = sums.data, counts.data
-        if data.dtype == np.float64 or not len(data) or max(abs(int(data.min())), abs(int(data.max()))) < 1 << 53:
+        if largest(data) < 1 << 53:
             none = number == 0
             with np.errstate(all="ignore"):
                 means = data / np.where(none, 1, number)
@@ -260,8 +247,7 @@ def _total(aggregates: tuple[Aggregate, ...], message: Message, counts: IntArray
             if part.mask is not None:
                 part = TypedColumn(part.kind, part.data.compress(~part.mask))
             if kind == "sum":
-                if part.data.dtype != np.float64:
-                    _bounded(part.data)
+                _bounded(part.data)
                 with np.errstate(all="ignore"):
                     columns[name] = TypedColumn(part.kind, np.add.reduce(part.data, keepdims=True))
             elif not len(part):
@@ -274,7 +260,7 @@ def _total(aggregates: tuple[Aggregate, ...], message: Message, counts: IntArray
 
 def _bounded(data: IntArray) -> None:
     """Unsuited where the sum of integers might leave 64 bits."""
-    if len(data) and max(abs(int(data.min())), abs(int(data.max()))) * len(data) > INTEGER_MAX:
+    if largest(data) * len(data) > INTEGER_MAX:
         total = sum(data.tolist())
         if not INTEGER_MIN <= total <= INTEGER_MAX or int(data.min()) < 0:
             raise Unsuited

@@ -10,23 +10,23 @@ in which both take the same relationship.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from functools import reduce
 
 import numpy as np
 
 from memoradb.core.arithmetic import checked
 from memoradb.core.arrays import is_ascending, slots_of
 from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, node_column
+from memoradb.core.columns import IntArray
 from memoradb.core.values import INTEGER_MAX
 from memoradb.storage.view import Direction
 
-from ...kernels.compile import compile_predicate
 from ...kernels.grouping import firsts, numbered
-from ...plan.fold import Branches, FoldEdge, FoldNode
-from ...plan.printer import show
+from ...plan.tree import TreeEdge, TreeNode, common_types
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import Predicate, arrow, degree_slices, multiplied, summed, with_nodes
+from ..runtime.traversal import Predicate, degree_slices, multiplied, summed, with_nodes
+from .primitives import compile_predicates, satisfying, show_tree
 
 SPARSE_SHARE = 16
 """Counts are remembered by node once more than one in so many nodes was asked for."""
@@ -36,26 +36,25 @@ class Fold(Operator):
     """Each row weighs as many times more as ``branches`` have matches from its ``source``; rows without any go."""
 
     input: Operator
-    source: str
-    branches: Branches
+    root: TreeNode
     _predicates: dict[str, Predicate] | None = None
 
     def __post_init__(self) -> None:
-        self._predicates = dict(_compiled(self.branches))
+        self._predicates = compile_predicates(self.root)
 
     @property
     def makes_rows(self) -> bool:
         return False
 
     def _counts(self) -> NodeCounts:
-        return NodeCounts(None, self.branches, self._predicates or {})
+        return NodeCounts(self.root, (), self._predicates or {})
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         # An operator below may write between two batches: counts are kept over batches on snapshots only.
         changing = context.view.is_writable
         counts = context.kept(self, self._counts)
         for batch in context.batches(self.input, frame):
-            batch, (sources,) = with_nodes(batch, self.source)
+            batch, (sources,) = with_nodes(batch, self.root.variable)
             if not batch.length:
                 continue
             if changing and not context.unchanging:
@@ -75,30 +74,7 @@ class Fold(Operator):
         return ("fold_patterns",)
 
     def describe(self) -> str:
-        return ", ".join(_shown(self.source, self.branches))
-
-
-def _compiled(branches: Branches) -> Iterator[tuple[str, Predicate]]:
-    """The predicates of a folded tree, by variable."""
-    for edge in branches.edges:
-        if edge.node.predicate is not None:
-            yield edge.node.variable, compile_predicate(edge.node.predicate)
-        if edge.node.branches is not None:
-            yield from _compiled(edge.node.branches)
-
-
-def _shown(source: str, branches: Branches) -> list[str]:
-    parts: list[str] = []
-    for number, edge in enumerate(branches.edges):
-        text = arrow(source, None, edge.node.variable, edge.types, edge.direction, edge.node.labels)
-        if edge.node.predicate is not None:
-            text += f" WHERE {show(edge.node.predicate)}"
-        if any(number in pair for pair in branches.pairs):
-            text += " (differs)"
-        parts.append(text)
-        if edge.node.branches is not None:
-            parts.extend(_shown(edge.node.variable, edge.node.branches))
-    return parts
+        return show_tree(self.root)
 
 
 class NodeCounts:
@@ -107,28 +83,21 @@ class NodeCounts:
     Each node is counted once, but where so few are asked for that remembering them would cost more.
     """
 
-    def __init__(self, node: FoldNode | None, branches: Branches | None, predicates: Mapping[str, Predicate]) -> None:
-        """``branches``: those of ``node``, or of the bound node where it is None. ``predicates``: by variable."""
+    def __init__(self, node: TreeNode, labels: tuple[str, ...], predicates: Mapping[str, Predicate]) -> None:
         self._node = node
-        self._branches = branches
-        self._allowed = None if node is None or node.predicate is None else predicates[node.variable]
-        edges = branches.edges if branches else ()
-        self._ends = [NodeCounts(edge.node, edge.node.branches, predicates) for edge in edges]
+        self._labels = labels
+        self._predicate = predicates.get(node.variable)
+        self._is_plain = not labels and node.predicate is None and not node.edges
+        self._ends = [NodeCounts(edge.node, edge.labels, predicates) for edge in node.edges]
         self._known = np.zeros(0, np.int64)
         """By node, -1 where it was not counted yet; made once many nodes were asked for."""
         self._asked = 0
         self.all_sums: IntArray | None = None
         """By node: the sum of these counts over its neighbours, once it was worth to make it for all."""
 
-    @property
-    def is_plain(self) -> bool:
-        """Whether every node counts once: then a neighbour sum is a degree."""
-        node = self._node
-        return node is not None and not node.labels and node.predicate is None and node.branches is None
-
     def of(self, nodes: IntArray, context: Context) -> IntArray:
         """The number for each of ``nodes``."""
-        if self.is_plain:
+        if self._is_plain:
             return np.ones(len(nodes), np.int64)
         top = int(nodes.max()) + 1 if len(nodes) else 0
         self._asked += len(nodes)
@@ -161,37 +130,26 @@ class NodeCounts:
         context.check()
         out = np.zeros(len(nodes), np.int64)
         rows = np.arange(len(nodes))
-        if self._node is not None:
-            for label in self._node.labels:
-                rows = rows.compress(context.view.has_label(nodes.take(rows), label))
-            if self._allowed is not None and len(rows):
-                batch = Batch({self._node.variable: node_column(nodes.take(rows))}, len(rows))
-                rows = rows.take(self._allowed(batch, context))
-        if self._branches is None or not len(rows):
-            out[rows] = 1
-            return out
-        out[rows] = self._products(nodes.take(rows), self._branches, context)
+        for label in self._labels:
+            rows = rows.compress(context.view.has_label(nodes.take(rows), label))
+        if self._predicate is not None:
+            rows = rows.take(satisfying(self._predicate, self._node.variable, nodes.take(rows), context))
+        out[rows] = self._products(nodes.take(rows), context) if self._ends and len(rows) else 1
         return out
 
-    def _products(self, nodes: IntArray, branches: Branches, context: Context) -> IntArray:
+    def _products(self, nodes: IntArray, context: Context) -> IntArray:
         """The product over the branches, pairs that must differ corrected."""
-        sums = [self._sum(nodes, edge, end, context) for edge, end in zip(branches.edges, self._ends, strict=True)]
-        paired = {i for pair in branches.pairs for i in pair}
-        total: IntArray | None = None
-        for i, ways in enumerate(sums):
-            if i not in paired:
-                total = ways if total is None else product(total, ways)
-        for i, j in branches.pairs:
-            ways = product(sums[i], sums[j]) - self._same(nodes, i, j, branches, context)
-            total = ways if total is None else product(total, ways)
-        assert total is not None
-        return total
+        sums = [self._sum(nodes, edge, end, context) for edge, end in zip(self._node.edges, self._ends, strict=True)]
+        paired = {i for pair in self._node.pairs for i in pair}
+        factors = [ways for i, ways in enumerate(sums) if i not in paired]
+        factors += [product(sums[i], sums[j]) - self._same(nodes, i, j, context) for i, j in self._node.pairs]
+        return reduce(product, factors)
 
-    def _sum(self, nodes: IntArray, edge: FoldEdge, end: NodeCounts, context: Context) -> IntArray:
+    def _sum(self, nodes: IntArray, edge: TreeEdge, end: NodeCounts, context: Context) -> IntArray:
         """For each node the sum of ``end``'s numbers over its neighbours by ``edge``."""
         types = edge.types or None
         degrees = context.view.degrees(nodes, types, edge.direction)
-        if end.is_plain:
+        if end._is_plain:
             return degrees
         if (known := end.all_sums) is not None:
             return known.take(nodes)
@@ -214,13 +172,10 @@ class NodeCounts:
             out[start:stop] = summed(end.of(found.node, context), found.source_position, stop - start)
         return out
 
-    def _same(self, nodes: IntArray, i: int, j: int, branches: Branches, context: Context) -> IntArray:
+    def _same(self, nodes: IntArray, i: int, j: int, context: Context) -> IntArray:
         """For each node in how many ways branches i and j take the same relationship."""
-        first, second = branches.edges[i], branches.edges[j]
-        types = first.types or second.types
-        if first.types and second.types:
-            types = tuple(t for t in first.types if t in second.types)
-        view = context.view
+        first, second = self._node.edges[i], self._node.edges[j]
+        view, types = context.view, common_types(first.types, second.types)
         out = np.zeros(len(nodes), np.int64)
         degrees = view.degrees(nodes, types or None, first.direction)
         for start, stop in degree_slices(degrees, 8 * context.expand_rows_max):

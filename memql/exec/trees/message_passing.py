@@ -15,16 +15,17 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, StringColumn, TypedColumn, node_column
+from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, StringColumn, TypedColumn
 from memoradb.core.values import INTEGER_MAX
 from memoradb.storage.view import Direction, Element, GraphView, LoopFree
 
-from ...kernels.compile import compile_predicate
 from ...plan.tree import Guard, Measure, TreeEdge, TreeNode, common_types
 from ..runtime.context import Context
 from ..runtime.traversal import Predicate, degree_slices, labelled
+from .primitives import satisfying
 from .semiring import Message, Numbers, Unsuited, added, combined, extreme, joined, largest, less, neutral, times
+
+_Types = tuple[str, ...] | None
 
 EARLY_SHARE: Final = 8
 """A branch goes before the node's own predicate where it is expected to hold at one in so many nodes at most."""
@@ -34,11 +35,6 @@ LISTED_SHARE: Final = 4
 
 FEW_SHARE: Final = 8
 """Relationships fewer than one for so many nodes are sorted by their ends, not scattered over all nodes."""
-
-
-def compiled(root: TreeNode) -> dict[str, Predicate]:
-    """The predicates of a tree, by variable."""
-    return {n.variable: compile_predicate(n.predicate) for n in root.nodes() if n.predicate is not None}
 
 
 def holds(guard: Guard, view: GraphView) -> bool:
@@ -86,7 +82,8 @@ class MessagePassing:
             if position is None:
                 if node.predicate is not None:
                     message = message.matched()
-                    message = message.take(self._satisfying(node, message.slots))
+                    predicate = self._predicates[node.variable]
+                    message = message.take(satisfying(predicate, node.variable, message.slots, self._context))
             elif position in first:
                 two = node.edges[position], node.edges[first[position]]
                 message = joined(message, self._over_pair(*two, message.slots), counting, is_root and position == last)
@@ -109,17 +106,6 @@ class MessagePassing:
         for label in node.labels:
             within = within.compress(self._context.view.has_label(within, label))
         return within
-
-    def _satisfying(self, node: TreeNode, slots: IntArray) -> IntArray:
-        """Positions of the nodes on which the predicate is true."""
-        predicate, size = self._predicates[node.variable], self._context.expand_rows_max
-        parts: list[IntArray] = []
-        for start in range(0, len(slots), size):
-            self._context.check()
-            piece = slots[start : start + size]
-            found = predicate(Batch({node.variable: node_column(piece)}, len(piece)), self._context)
-            parts.append(found + start if start else found)
-        return parts[0] if len(parts) == 1 else np.concatenate(parts)
 
     def _measure(self, message: Message, measure: Measure) -> None:
         """Add a measure of the node itself: a property of it, once for each way."""
@@ -227,17 +213,22 @@ class MessagePassing:
         dense[slots] = data
         return dense
 
-    def _looked_up(self, edge: TreeEdge, slots: IntArray, degrees: IntArray) -> Message:
-        """From few nodes: list their relationships, and ask only the nodes that these lead to."""
-        view, types = self._context.view, edge.types or None
+    def _neighbours(
+        self, slots: IntArray, degrees: IntArray, types: _Types, direction: Direction
+    ) -> tuple[IntArray, IntArray]:
+        """List the relationships of ``slots`` as (positions in ``slots``, nodes at the other end)."""
         positions: list[IntArray] = [np.zeros(0, np.int64)]
         ends: list[IntArray] = [np.zeros(0, np.int64)]
         for start, stop in degree_slices(degrees, self._context.expand_rows_max):
             self._context.check()
-            found = view.expand(slots[start:stop], types, edge.direction)
+            found = self._context.view.expand(slots[start:stop], types, direction)
             positions.append(found.source_position + start)
             ends.append(found.node)
-        position, end = np.concatenate(positions), np.concatenate(ends)
+        return np.concatenate(positions), np.concatenate(ends)
+
+    def _looked_up(self, edge: TreeEdge, slots: IntArray, degrees: IntArray) -> Message:
+        """From few nodes: list their relationships, and ask only the nodes that these lead to."""
+        position, end = self._neighbours(slots, degrees, edge.types or None, edge.direction)
         met = np.zeros(self._top, np.bool_)
         met[end] = True
         message = self.of(edge.node, np.flatnonzero(met))
@@ -250,7 +241,7 @@ class MessagePassing:
     def _spread(
         self,
         message: Message,
-        types: tuple[str, ...] | None,
+        types: _Types,
         back: Direction,
         onto: IntArray | None,
         total: int | None,
@@ -295,22 +286,10 @@ class MessagePassing:
         return out.take(np.flatnonzero(counts)) if onto is None else out
 
     def _spread_few(
-        self,
-        message: Message,
-        degrees: IntArray,
-        types: tuple[str, ...] | None,
-        back: Direction,
-        onto: IntArray | None,
+        self, message: Message, degrees: IntArray, types: _Types, back: Direction, onto: IntArray | None
     ) -> Message:
         """The same over few relationships: no array of all nodes is made."""
-        sources: list[IntArray] = [np.zeros(0, np.int64)]
-        ends: list[IntArray] = [np.zeros(0, np.int64)]
-        for start, stop in degree_slices(degrees, self._context.expand_rows_max):
-            self._context.check()
-            found = self._context.view.expand(message.slots[start:stop], types, back)
-            sources.append(found.source_position + start)
-            ends.append(found.node)
-        source, end = np.concatenate(sources), np.concatenate(ends)
+        source, end = self._neighbours(message.slots, degrees, types, back)
         if onto is None:
             onto = distinct(end)
         elif len(onto):
@@ -323,13 +302,7 @@ class MessagePassing:
         return self._gathered(message, source, np.searchsorted(onto, end), onto, len(onto))
 
     def _extremes_over(
-        self,
-        measure: Measure,
-        slots: IntArray,
-        data: Numbers,
-        types: tuple[str, ...] | None,
-        direction: Direction,
-        onto: IntArray,
+        self, measure: Measure, slots: IntArray, data: Numbers, types: _Types, direction: Direction, onto: IntArray
     ) -> Numbers:
         view = self._context.view
         dense = np.full(self._top, neutral(measure, data), data.dtype)

@@ -9,20 +9,21 @@ few rows that is more than they need, so they look for their first match instead
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import reduce
 
 import numpy as np
+from msgspec import Struct
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray, Kind, node_column
+from memoradb.core.columns import BoolArray, IntArray, Kind
 
 from ...kernels.compile import compile_predicate
-from ...plan.expr import Expr
-from ...plan.fold import Branches, FoldEdge, FoldNode
-from ...plan.printer import show
+from ...plan.tree import TreeEdge, TreeNode
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import arrow, degree_slices, element_slots, labelled
+from ..runtime.traversal import degree_slices, element_slots, labelled
+from .primitives import satisfying, show_tree
 
 SET_SHARE = 32
 """The set is made once more rows have asked than one for so many nodes: one looks at few neighbours, the set at all."""
@@ -31,14 +32,11 @@ SUMS_SHARE = 4
 """Members with more than one in so many of all relationships are added up by neighbour, not listed."""
 
 
-class Asked:
-    """What one run remembers: how many rows have asked, and the set once it is made."""
+class _Probes(Struct):
+    """The state of one run: the number of probe rows so far, and the node set once it is built."""
 
-    __slots__ = ("members", "rows")
-
-    def __init__(self) -> None:
-        self.rows = 0
-        self.members: BoolArray | None = None
+    rows: int = 0
+    members: BoolArray | None = None
 
 
 class Semijoin(Operator):
@@ -49,8 +47,7 @@ class Semijoin(Operator):
 
     input: Operator
     search: Operator
-    source: str
-    branches: Branches
+    root: TreeNode
 
     @property
     def makes_rows(self) -> bool:
@@ -61,16 +58,16 @@ class Semijoin(Operator):
         return False
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        asked = context.kept(self, Asked)
-        asked.rows += frame.n
-        if asked.members is None:
-            if asked.rows * SET_SHARE < context.view.statistics.nodes():
+        probes = context.kept(self, _Probes)
+        probes.rows += frame.n
+        if probes.members is None:
+            if probes.rows * SET_SHARE < context.view.statistics.nodes():
                 yield from context.batches(self.search, frame)
                 return
-            asked.members = members(self.branches, context)
+            probes.members = _members(self.root, slots_of(context.view.nodes()), context)
         for batch in context.batches(self.input, frame):
-            slots, live = element_slots(batch.columns[self.source], Kind.NODE)
-            hits = np.flatnonzero(asked.members.take(slots, mode="clip"))
+            slots, live = element_slots(batch.columns[self.root.variable], Kind.NODE)
+            hits = np.flatnonzero(probes.members.take(slots, mode="clip"))
             hits = hits if live is None else live.take(hits)
             if len(hits):
                 yield batch if len(hits) == batch.length else batch.take(hits)
@@ -84,43 +81,27 @@ class Semijoin(Operator):
         return ("semijoin_exists",)
 
     def describe(self) -> str:
-        return ", ".join(_shown(self.source, self.branches))
+        return show_tree(self.root)
 
 
-def _shown(source: str, branches: Branches) -> list[str]:
-    parts: list[str] = []
-    for edge in branches.edges:
-        text = arrow(source, None, edge.node.variable, edge.types, edge.direction, edge.node.labels)
-        parts.append(text + ("" if edge.node.predicate is None else f" WHERE {show(edge.node.predicate)}"))
-        if edge.node.branches is not None:
-            parts.extend(_shown(edge.node.variable, edge.node.branches))
-    return parts
+def _members(node: TreeNode, everywhere: IntArray, context: Context) -> BoolArray:
+    """Return a mask of the node slots from which every edge of ``node`` matches. ``everywhere``: all live slots."""
+    assert not node.pairs
+    return reduce(np.logical_and, (_reached(edge, everywhere, context) for edge in node.edges))
 
 
-def members(branches: Branches, context: Context) -> BoolArray:
-    """By node slot: whether every branch has a match from there. ``branches`` hold no pairs."""
-    assert not branches.pairs
-    found: BoolArray | None = None
-    for edge in branches.edges:
-        reached = _reached(edge, context)
-        found = reached if found is None else found & reached
-    assert found is not None
-    return found
-
-
-def _slots(context: Context) -> IntArray:
-    return np.asarray(context.view.nodes().to_array(), np.int64)
-
-
-def _reached(edge: FoldEdge, context: Context) -> BoolArray:
-    """By node slot: whether a relationship of ``edge`` leads from there to a node that satisfies its end."""
-    view, types = context.view, edge.types or None
-    everywhere = _slots(context)
+def _reached(edge: TreeEdge, everywhere: IntArray, context: Context) -> BoolArray:
+    """Return a mask of the node slots from which ``edge`` and its subtree match."""
+    view, types, node = context.view, edge.types or None, edge.node
     out = np.zeros(int(everywhere[-1]) + 1 if len(everywhere) else 1, np.bool_)
-    if _is_plain(edge.node):
+    if edge.is_plain:
         out[everywhere] = view.degrees(everywhere, types, edge.direction) > 0
         return out
-    ends = _satisfying(edge.node, everywhere, context)
+    ends = slots_of(labelled(edge.labels, view)) if edge.labels else everywhere
+    if node.edges and len(ends):
+        ends = ends.compress(_members(node, everywhere, context).take(ends))
+    if node.predicate is not None:
+        ends = ends.take(satisfying(compile_predicate(node.predicate), node.variable, ends, context))
     if not len(ends):
         return out
     back = edge.direction.reversed
@@ -134,30 +115,3 @@ def _reached(edge: FoldEdge, context: Context) -> BoolArray:
         context.check()
         out[view.expand(ends[start:stop], types, back).node] = True
     return out
-
-
-def _is_plain(node: FoldNode) -> bool:
-    return not node.labels and node.predicate is None and node.branches is None
-
-
-def _satisfying(node: FoldNode, everywhere: IntArray, context: Context) -> IntArray:
-    """The slots of the nodes that have the labels, satisfy the predicate and from which the branches match."""
-    view = context.view
-    slots = everywhere
-    if node.labels:
-        slots = slots_of(labelled(node.labels, view))
-    if node.branches is not None and len(slots):
-        slots = slots.compress(members(node.branches, context).take(slots))
-    if node.predicate is None or not len(slots):
-        return slots
-    return _filtered(node.variable, node.predicate, slots, context)
-
-
-def _filtered(variable: str, predicate: Expr, slots: IntArray, context: Context) -> IntArray:
-    allowed = compile_predicate(predicate)
-    kept: list[IntArray] = []
-    for start in range(0, len(slots), context.expand_rows_max):
-        context.check()
-        part = slots[start : start + context.expand_rows_max]
-        kept.append(part.take(allowed(Batch({variable: node_column(part)}, len(part)), context)))
-    return np.concatenate(kept)

@@ -15,9 +15,9 @@ from memoradb.storage.view import Direction
 from ...exec.runtime.operator import Alternative
 from ...exec.runtime.traversal import arrow
 from ...plan.expr import Expr
-from ...plan.fold import Branches
 from ...plan.pattern import PatternRelationship
 from ...plan.printer import show, show_variable
+from ...plan.tree import TreeNode
 from .access_path import AccessPath
 
 
@@ -103,8 +103,7 @@ class Test(Struct, frozen=True):
 class Count(Struct, frozen=True):
     """Multiply by the matches of the branches that hang from a node that is bound now."""
 
-    source: str
-    branches: Branches
+    root: TreeNode
 
     @property
     def binds(self) -> frozenset[str]:
@@ -197,8 +196,8 @@ def shown(step: Step) -> str:
             return f"ends of {show_variable(relationship.variable)}"
         case Test(predicate, _):
             return show(predicate)
-        case Count(source, _):
-            return f"count from {show_variable(source)}"
+        case Count(root):
+            return f"count from {show_variable(root.variable)}"
 
 
 def _arrow(step: Follow) -> str:

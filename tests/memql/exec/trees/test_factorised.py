@@ -123,7 +123,7 @@ def same_every_way(execute, text):
 @pytest.fixture(autouse=True)
 def always_chosen(monkeypatch):
     """Graphs here are so small that rows are as cheap."""
-    monkeypatch.setattr(factorising, "_cost", lambda *_: (1.0, 0.0))
+    monkeypatch.setattr(factorising, "_cost", lambda *_: 0.0)
 
 
 @pytest.fixture(params=["as it is", "listed", "added up"], autouse=True)

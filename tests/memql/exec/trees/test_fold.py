@@ -16,7 +16,7 @@ from memoradb.memql.exec.trees import fold
 from memoradb.memql.exec.trees.fold import Fold, product
 from memoradb.memql.explain.lines import physical_lines
 from memoradb.memql.plan.expr import Call, Literal, Property, Variable
-from memoradb.memql.plan.fold import Branches, FoldEdge, FoldNode
+from memoradb.memql.plan.tree import TreeEdge, TreeNode
 from memoradb.storage.view import Direction
 from tests.memql.exec.simple_graph import SimpleGraph, same_at_every_bound
 
@@ -36,6 +36,10 @@ def scan():
     return NodeScan(ArgumentScan(), "a")
 
 
+def edge(types, direction, variable, labels=(), predicate=None, edges=()):
+    return TreeEdge(types, direction, TreeNode(variable, labels, predicate, edges), labels)
+
+
 @pytest.fixture(scope="module", params=[fold.SPARSE_SHARE, 0], ids=["as it is", "nothing remembered"], autouse=True)
 def sparse_share(request: pytest.FixtureRequest) -> Iterator[None]:
     """Graphs here are small: without this no node would be counted without being remembered."""
@@ -52,10 +56,8 @@ def test_a_folded_hop_weighs_what_its_matches_are(graph, types, direction, wante
         hop = Expand(scan(), "a", "r", "b", types, direction, wanted)
         return Filter(hop, small) if filtered else hop
 
-    node = FoldNode(wanted, small if filtered else None, "b")
-    folded = same_at_every_bound(
-        lambda: Fold(scan(), "a", Branches((FoldEdge("r", types, direction, node),))), graph, "a"
-    )
+    root = TreeNode("a", edges=(edge(types, direction, "b", wanted, small if filtered else None),))
+    folded = same_at_every_bound(lambda: Fold(scan(), root), graph, "a")
     assert folded == same_at_every_bound(expanded, graph, "a")
 
 
@@ -65,12 +67,9 @@ def test_two_branches_that_must_differ_are_corrected(graph, first, second, one, 
         hop = Expand(scan(), "a", "r", "b", first, one, near)
         return Expand(hop, "a", "s", "c", second, other, far, ("r",))
 
-    branches = Branches(
-        (FoldEdge("r", first, one, FoldNode(near, None, "b")), FoldEdge("s", second, other, FoldNode(far, None, "c"))),
-        ((0, 1),),
-    )
+    root = TreeNode("a", edges=(edge(first, one, "b", near), edge(second, other, "c", far)), pairs=((0, 1),))
     assume(not first or not second or set(first) & set(second))
-    folded = same_at_every_bound(lambda: Fold(scan(), "a", branches), graph, "a")
+    folded = same_at_every_bound(lambda: Fold(scan(), root), graph, "a")
     assert folded == same_at_every_bound(expanded, graph, "a")
 
 
@@ -79,9 +78,9 @@ def test_a_branch_of_two_hops_passes_numbers_on(graph, one, other, wanted):
     def expanded():
         return Expand(Expand(scan(), "a", "r", "b", ("T",), one), "b", "s", "c", ("U",), other, wanted)
 
-    leaf = FoldEdge("s", ("U",), other, FoldNode(wanted, None, "c"))
-    branches = Branches((FoldEdge("r", ("T",), one, FoldNode((), None, "b", Branches((leaf,)))),))
-    folded = same_at_every_bound(lambda: Fold(scan(), "a", branches), graph, "a")
+    leaf = edge(("U",), other, "c", wanted)
+    root = TreeNode("a", edges=(edge(("T",), one, "b", edges=(leaf,)),))
+    folded = same_at_every_bound(lambda: Fold(scan(), root), graph, "a")
     assert folded == same_at_every_bound(expanded, graph, "a")
 
 
