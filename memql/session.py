@@ -286,14 +286,16 @@ class QueryEngine:
         if overlay is not None and physical.logical.may_write and not options.read_only:
             physical = physical.for_writer(overlay)
         logical = physical.logical
-        if not logical.read_only and options.read_only and logical.mode is not StatementMode.EXPLAIN:
+        if logical.mode is StatementMode.EXPLAIN:
+            return self._explained(text, physical, prepared.current(overlay or view))
+        if options.read_only and not logical.read_only:
             raise MemQLError(
                 "This connection may only read, and the statement writes.",
                 code="Neo.ClientError.Statement.AccessMode",
                 gqlstatus="25G02",
             )
         parameters = {**given, **prepared.literals} if prepared.literals else given
-        if not logical.parameters <= parameters.keys() and logical.mode is not StatementMode.EXPLAIN:
+        if not logical.parameters <= parameters.keys():
             raise _missing(text, min(logical.parameters - parameters.keys()), given)
         if physical.line is not None and logical.mode is StatementMode.EXECUTE and options.memory_bytes_max is None:
             if (cancellation := self._cancellation(options)) is not None:
@@ -303,8 +305,6 @@ class QueryEngine:
                 notifications = prepared.current(overlay or view)
                 summary = Summary(text, logical.statement_type, counters, notifications=notifications)
                 return StatementResult(logical.columns, values, len(values[0]) if values else 1, summary)
-        if logical.mode is StatementMode.EXPLAIN:
-            return self._explained(text, physical, prepared.current(overlay or view))
         is_measured = physical.runs.watched or logical.mode is StatementMode.PROFILE
         profile = Profile(time.perf_counter_ns) if is_measured else None
         context = self._context(view, parameters, options, profile, _position(overlay or view), caller)

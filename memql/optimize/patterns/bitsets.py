@@ -13,7 +13,7 @@ from memoradb.storage.view import Follows
 
 from ...cost.evaluation import cheap_first
 from ...plan.expr import Expr, Subquery, children, free_variables
-from ...plan.pattern import PatternGraph, PatternRelationship
+from ...plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..catalog import PlanningCatalog
 from .access_path import access_paths, relationship_paths
 from .partial_plan import State
@@ -44,6 +44,12 @@ class PatternIndex:
         self.bit |= {n.variable: 1 << i for i, n in enumerate(free)}
         fresh = [r for r in graph.relationships if r.variable not in graph.arguments]
         self.bit |= {r.variable: self.input << (i + 1) for i, r in enumerate(fresh)}
+        self._index_relationships(graph, fresh)
+        reads = [free_variables(p) for p in graph.predicates]
+        self._index_predicates(graph, reads)
+        self._find_access_paths(free, fresh, reads)
+
+    def _index_relationships(self, graph: PatternGraph, fresh: Sequence[PatternRelationship]) -> None:
         self.number = {r.variable: 1 << i for i, r in enumerate(graph.relationships)}
         self._all_relationships = (1 << len(graph.relationships)) - 1
         self.incident: dict[str, list[PatternRelationship]] = {n.variable: [] for n in graph.nodes}
@@ -61,15 +67,19 @@ class PatternIndex:
             if r.shortest is None
         ]
         self._follows: dict[tuple[int, bool, bool, bool], Follow] = {}
-        # What reads nothing is tested with the input.
-        reads = [free_variables(p) for p in graph.predicates]
+        self.is_small = len(graph.relationships) <= FEW
+        """Whether all relationships are looked at after each step."""
+        self.slow = [r for r in fresh if r.length is not None or r.shortest is not None]
+
+    def _index_predicates(self, graph: PatternGraph, reads: Sequence[frozenset[str]]) -> None:
+        # A predicate without variables is evaluated on the input rows.
         self.reads = [self.mask_of(names) or self.input for names in reads]
         self.alike: dict[int, int] = {}
         """By what they read: the predicates."""
         for number, mask in enumerate(self.reads):
             self.alike[mask] = self.alike.get(mask, 0) | 1 << number
         self.has_subquery = [_has_subquery(p) for p in graph.predicates]
-        ranks = {id(p): rank for rank, p in enumerate(cheap_first(graph.predicates, catalog.costs))}
+        ranks = {id(p): rank for rank, p in enumerate(cheap_first(graph.predicates, self.catalog.costs))}
         self.rank = [ranks[id(p)] for p in graph.predicates]
         """The order to test them in."""
         self.subject = [
@@ -81,14 +91,19 @@ class PatternIndex:
             if name is not None:
                 self.about[name] = self.about.get(name, 0) | 1 << number
         self._position = {id(p): i for i, p in enumerate(graph.predicates)}
-        about: dict[str, list[Expr]] = {}
-        for predicate, names in zip(graph.predicates, reads, strict=True):
-            for name in names:
-                about.setdefault(name, []).append(predicate)
         self.readers: dict[int, list[int]] = {}
         for number, mask in enumerate(self.reads):
             for bit in bits(mask):
                 self.readers.setdefault(bit, []).append(number)
+
+    def _find_access_paths(
+        self, free: Sequence[PatternNode], fresh: Sequence[PatternRelationship], reads: Sequence[frozenset[str]]
+    ) -> None:
+        graph, catalog = self.graph, self.catalog
+        about: dict[str, list[Expr]] = {}
+        for predicate, names in zip(graph.predicates, reads, strict=True):
+            for name in names:
+                about.setdefault(name, []).append(predicate)
         self.paths = {n.variable: access_paths(n, about.get(n.variable, ()), catalog, self.selectivity) for n in free}
         self.path_answers = {
             id(path): self._numbers_of(path.answers) for paths in self.paths.values() for path in paths
@@ -98,9 +113,6 @@ class PatternIndex:
         ]
         for _, path in self.relationship_paths:
             self.path_answers[id(path)] = self._numbers_of(path.answers)
-        self.is_small = len(graph.relationships) <= FEW
-        """Whether all relationships are looked at after each step."""
-        self.slow = [r for r in fresh if r.length is not None or r.shortest is not None]
 
     def mask_of(self, variables: Iterable[str]) -> int:
         """The bits of variables: that of the input for all that is not the pattern's own."""

@@ -13,9 +13,7 @@ next (Fegaras 1998), from a queue, so that planning takes some microseconds for 
 
 from __future__ import annotations
 
-import heapq
 from collections.abc import Sequence
-from itertools import count
 from typing import Final
 
 from msgspec.structs import replace
@@ -24,10 +22,10 @@ from ...exec.runtime.operator import Alternative
 from ...plan.expr import free_variables
 from ...plan.pattern import PatternGraph
 from ..catalog import PlanningCatalog
-from .access_path import AccessPath
 from .bitsets import PatternIndex
 from .estimates import Estimates
 from .extensions import Extensions
+from .greedy import SEEK_ROWS_MAX, GreedySearch
 from .joins import Joins
 from .partial_plan import State
 from .steps import (
@@ -43,9 +41,6 @@ VERTICES_MAX: Final = 13
 
 PAIRS_MAX: Final = 600
 """Pairs of subgraphs up to which all are looked at: some tens of milliseconds."""
-
-SEEK_ROWS_MAX: Final = 1_000.0
-"""A node of which an index gives no more is worth beginning with, wherever in the pattern it stands."""
 
 ALTERNATIVES_KEPT: Final = 4
 """Ways not taken that a step remembers, for EXPLAIN."""
@@ -271,66 +266,7 @@ class PatternPlanner:
         return all(state.solved == 0 for state in best[self._pattern.input])
 
     def _greedy(self, state: State) -> State:
-        """Go on from ``state`` by whatever multiplies rows least, until all is bound."""
-        queue: list[tuple[float, int, int]] = []
-        numbers = count()
-        needing: dict[int, list[tuple[str, AccessPath]]] = {}
-
-        def offer(vertices: int, growth: float) -> None:
-            heapq.heappush(queue, (growth, next(numbers), vertices))
-
-        def offer_path(variable: str, path: AccessPath) -> None:
-            if self._pattern.mask_of(path.needs) & ~state.bound == 0 and path.lookup != "scan":
-                offer(self._pattern.bit[variable], path.rows * self._estimates.share(variable, path))
-
-        def reach(variable: str) -> None:
-            for relationship in self._pattern.incident[variable]:
-                far = relationship.target if relationship.source == variable else relationship.source
-                if (
-                    not self._pattern.bit[far] & state.bound
-                    and relationship.variable not in self._pattern.graph.arguments
-                ):
-                    for reached in self._extensions.follow(state, relationship):
-                        offer(self._pattern.bit[far], reached.rows / max(state.rows, 1e-9) * self._estimates.share(far))
-            for needed in needing.get(self._pattern.bit[variable], ()):
-                offer_path(*needed)
-
-        for relationship, path in self._pattern.relationship_paths:
-            ends = self._pattern.mask_of((relationship.source, relationship.target))
-            if self._pattern.mask_of(path.needs) & ~state.bound == 0:
-                offer(ends, path.rows)
-        for variable, paths in self._pattern.paths.items():
-            for path in paths:
-                for bit in bits(self._pattern.mask_of(path.needs)):
-                    needing.setdefault(1 << bit, []).append((variable, path))
-                if path.rows <= SEEK_ROWS_MAX:
-                    offer_path(variable, path)
-        for variable in self._pattern.labels:
-            if self._pattern.bit[variable] & state.bound:
-                reach(variable)
-        waiting = [(min(p.rows for p in paths), variable) for variable, paths in self._pattern.paths.items()]
-        heapq.heapify(waiting)
-        while state.bound & self._pattern.all_nodes != self._pattern.all_nodes:
-            if queue:
-                vertices = heapq.heappop(queue)[2]
-                if vertices & state.bound:
-                    continue
-                choices = [found[0] for found in self._extensions.extended(state, vertices, True)]
-            else:
-                vertices = self._pattern.bit[heapq.heappop(waiting)[1]]
-                if vertices & state.bound:
-                    continue
-                paths = self._pattern.paths[self._pattern.vertices[vertices.bit_length() - 1]]
-                choices = [
-                    self._extensions.bind(state, p)[0]
-                    for p in paths
-                    if self._pattern.mask_of(p.needs) & ~state.bound == 0
-                ]
-            if choices:
-                state = min(choices, key=lambda s: s.cost + s.rows)
-                for vertex in bits(vertices):
-                    reach(self._pattern.vertices[vertex])
-        return self._extensions.closed(state, None)[0]
+        return GreedySearch(self._pattern, self._estimates, self._extensions).complete(state)
 
 
 def _shown_chain(chain: Sequence[State]) -> str:
