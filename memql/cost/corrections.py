@@ -85,11 +85,6 @@ def part_of_predicate(predicate: Expr, labels: Mapping[str, Sequence[str]]) -> s
     return show(named(predicate))
 
 
-def part_of_nodes(labels: Sequence[str], predicates: Sequence[str]) -> str:
-    """The name of the nodes with labels that an index finds by predicates."""
-    return " and ".join((f"({_labels(labels)})", *predicates))
-
-
 def part_of_relationships(
     source_labels: Sequence[str], types: Sequence[str], target_labels: Sequence[str], direction: Direction, into: bool
 ) -> str:

@@ -9,7 +9,6 @@ from memoradb.storage.view import (
     Direction,
     EndsLabelled,
     Fact,
-    Follows,
     GraphView,
     IndexDefinition,
     LoopFree,
@@ -116,11 +115,6 @@ class PlanningCatalog:
         """The labels of a pattern's nodes, with those that the input's have already."""
         known = self.scope.labels
         return {n.variable: tuple(dict.fromkeys((*n.labels, *known.get(n.variable, ())))) for n in graph.nodes}
-
-    def repeated_degree(self, labels: Sequence[str], types: Sequence[str], direction: Direction) -> float:
-        """Mean degree of a node that such a relationship has led to or from already: E[d²] / E[d]."""
-        follows = Follows(tuple(types), direction)
-        return self.statistics.degree_after(labels, follows, follows)
 
     def labels_to_check(self, types: Sequence[str], direction: Direction, labels: tuple[str, ...]) -> tuple[str, ...]:
         """Those of ``labels`` that a relationship's far end may lack; ``direction`` as seen from the near end."""

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 import memoradb
 from memoradb.memql.optimize.catalog import PlanningCatalog
 from memoradb.memql.optimize.planner import plan
-from memoradb.storage.view import Direction, EndsLabelled, LoopFree, NeverNull
+from memoradb.storage.view import Direction, EndsLabelled, Follows, LoopFree, NeverNull
 
 QUERIES = [
     "MATCH (:A)-[f:T]->(:B) RETURN count(f)",
@@ -123,6 +123,11 @@ def test_a_statement_that_writes_rests_on_no_fact(db):
 def test_a_hub_is_expected_to_be_met_again(db):
     db.execute("CREATE (h:H) WITH h UNWIND range(1, 99) AS i CREATE (:H)-[:U]->(h)")
     catalog = PlanningCatalog(db.storage.snapshot())
-    assert catalog.repeated_degree(("H",), ("U",), Direction.IN) == pytest.approx(99.0)
-    assert catalog.repeated_degree(("H",), ("U",), Direction.OUT) == pytest.approx(1.0)
-    assert catalog.repeated_degree(("H",), ("Absent",), Direction.OUT) == 0.0
+
+    def repeated_degree(labels, types, direction):
+        follows = Follows(types, direction)
+        return catalog.statistics.degree_after(labels, follows, follows)
+
+    assert repeated_degree(("H",), ("U",), Direction.IN) == pytest.approx(99.0)
+    assert repeated_degree(("H",), ("U",), Direction.OUT) == pytest.approx(1.0)
+    assert repeated_degree(("H",), ("Absent",), Direction.OUT) == 0.0
