@@ -1,8 +1,7 @@
-"""From a text to its plan, through the plan caches.
+"""Compile statement text into a plan, through a thread-safe two-level cache.
 
-The first level answers a text that was seen before; the second the same statement with other literals, by its
-fingerprint; what is in neither is parsed, bound, rewritten and planned. The present and the past have caches of their
-own. Safe to use from several threads.
+The first level is keyed by the exact text. The second is keyed by fingerprint, so statements that differ only in
+literals share a plan. A miss parses, binds, rewrites and plans. AS OF statements have separate caches.
 """
 
 from __future__ import annotations
@@ -35,10 +34,10 @@ from .types import Type
 
 
 class Prepared(Struct, frozen=True):
-    """A plan, and what one text of it has of its own.
+    """A shared plan, together with the data that is specific to one statement text.
 
-    ``literals`` are the values that were lifted out of the text. ``fingerprinted``: the plan was made from the text's
-    fingerprint, and its spans point there. ``notifications`` stand beside the remarks that they are made of.
+    ``literals`` holds the values lifted from the text. If ``fingerprinted``, the plan's spans refer to the fingerprint
+    and not to the text. ``notifications`` pairs each binder remark with its notification.
     """
 
     plan: PhysicalPlan
@@ -47,7 +46,7 @@ class Prepared(Struct, frozen=True):
     notifications: Sequence[tuple[Remark, Notification]] = ()
 
     def current(self, view: GraphView) -> Sequence[Notification]:
-        """The notifications that are true of ``view``: a name that was unknown may have come into the graph since."""
+        """Return the notifications that still apply: a name unknown at compile time may exist in ``view``."""
         if not self.notifications:
             return ()
         known: dict[NotificationKind, Callable[[], Sequence[str]]] = {
@@ -66,16 +65,16 @@ class Plans(Struct):
 
 
 class Preparation(Struct):
-    """Compiles statements, and remembers what it compiled."""
+    """Compiles statements and caches their plans."""
 
     functions: FunctionRegistry
     procedures: ProcedureRegistry
     costs: Costs = DEFAULT_COSTS
     present: Plans = field(default_factory=Plans)
     past: Plans = field(default_factory=Plans)
-    """Of statements with AS OF, without it: whatever the moment, they share their plans."""
+    """The plans of AS OF statements, keyed without that clause, so that different points in time share them."""
     feedback: Feedback = field(default_factory=Feedback)
-    """What runs have shown of plans of the present."""
+    """The run-time feedback for plans on the current graph."""
     _timed: PlanCache[Timed] = field(default_factory=PlanCache)
 
     def prepare(
@@ -86,13 +85,13 @@ class Preparation(Struct):
         past: bool = False,
         given: Mapping[str, Value] | None = None,
     ) -> Prepared:
-        """The plan for ``text``, from the cache where it was seen before, whatever its literals.
+        """Return the plan for ``text``, compiling it on a cache miss.
 
-        ``past``: ``view`` is one of many states of the past; their plans are kept by schema and rough size.
-        ``given``: values of parameters, for the estimates of a plan that has to be made.
+        ``past`` marks ``view`` as historical; such plans are cached per schema version and approximate graph size.
+        ``given`` supplies parameter values for the estimates of a new plan.
 
         Raises:
-            MemQLError: the text is not a statement that can be run; with its position.
+            MemQLError: the statement is invalid; the error includes its position.
         """
         given = given or {}
         if disabled_rules:
@@ -113,23 +112,23 @@ class Preparation(Struct):
             try:
                 compiled = self._compile(lifted.key, view, types, {**given, **lifted.parameters}, corrections)
             except MemoraDBError:
-                # The error must point into the text as written; should that compile, its plan is as good.
+                # Compile the original text, so that the error points into it. If that succeeds, use its plan.
                 prepared = _prepared(text, self._compile(text, view, {}, given), {}, False)
                 plans.by_text.put(text, version, prepared)
                 return prepared
             compiled = replace(compiled, revision=revision)
             if compiled.logical.mode is StatementMode.EXPLAIN:
-                return _prepared(text, compiled, lifted.parameters, True)  # each shows what is known by then
+                return _prepared(text, compiled, lifted.parameters, True)  # uncached, to show current estimates
             plans.by_fingerprint.put(lifted.key, version, compiled)
         prepared = _prepared(text, compiled, lifted.parameters, True)
         plans.by_text.put(text, version, prepared)
         return prepared
 
     def timed(self, text: str, view: GraphView) -> Timed:
-        """A statement that begins with AS OF, taken apart.
+        """Split an AS OF statement into its point in time and the remaining statement.
 
         Raises:
-            MemQLError: it is no statement, it writes, or its moment is no constant; with its position.
+            MemQLError: the statement is invalid or writes, or its point in time is not constant.
         """
         timed = self._timed.get(text, (0, 0))
         if timed is None:
@@ -165,14 +164,14 @@ class Preparation(Struct):
             raise too_complex(deepest(statement).span).located(text) from None
 
     def forget(self) -> None:
-        """Drop all cached plans: what a procedure or function name means has changed."""
+        """Drop all cached plans, as needed after registering a procedure or function."""
         for plans in (self.present, self.past):
             plans.by_text.clear()
             plans.by_fingerprint.clear()
         self._timed.clear()
 
     def metrics(self) -> dict[str, int | float]:
-        """Counters for monitoring: how often a plan was found by its text, or by its fingerprint."""
+        """Return the counters of the plan caches and of replanning, for monitoring."""
         found: dict[str, int | float] = {}
         for name, plans in (("plan_cache", self.present), ("plan_cache_as_of", self.past)):
             texts, fingerprints = plans.by_text.counters, plans.by_fingerprint.counters
@@ -188,13 +187,13 @@ class Preparation(Struct):
 
 
 def _size(view: GraphView) -> int:
-    """The order of magnitude of a graph: the same for two that are within twice each other, mostly."""
+    """Return a size class of the graph, which changes when its node or relationship count crosses a power of two."""
     statistics = view.statistics
     return statistics.nodes().bit_length() << 8 | statistics.relationships().bit_length()
 
 
 def _prepared(text: str, plan: PhysicalPlan, literals: Mapping[str, Value], fingerprinted: bool) -> Prepared:
-    """A plan for one text, with its remarks placed in it."""
+    """Attach a plan to ``text``, resolving the positions of its remarks in that text."""
     notifications = []
     place = places_in_text(text) if fingerprinted and plan.logical.remarks else None
     for remark in plan.logical.remarks:
@@ -206,7 +205,7 @@ def _prepared(text: str, plan: PhysicalPlan, literals: Mapping[str, Value], fing
 
 
 def too_complex(span: Span | None = None) -> QueryTooComplex:
-    """What is said where the stack is too small for a statement."""
+    """Build the error for a statement that exceeds the recursion limit."""
     return QueryTooComplex(
         "The statement has too many clauses or nests too deep.",
         span=span,

@@ -1,11 +1,11 @@
-"""One statement from text to result: the place to start reading.
+"""Run a statement from text to result. Start reading the query engine here.
 
-``QueryEngine`` joins the compiler to a storage engine::
+``QueryEngine`` connects the compiler to a storage engine::
 
     text -> plan, from a cache or compiled (``preparation``)
          -> a snapshot (read) or a transaction's overlay (write) -> operators -> values
 
-It holds no state of a client: transactions are the caller's and come in as arguments. Safe to use from several threads.
+It is thread-safe and holds no client state: callers own their transactions and pass them in.
 """
 
 from __future__ import annotations
@@ -76,13 +76,13 @@ class QueryEngine:
     clock: Clock = field(default_factory=SystemClock)
     random: Random = field(default_factory=SystemRandom)
     temporary_files: TemporaryFiles = SYSTEM_FILES
-    """Where what does not fit into a statement's memory goes."""
+    """Provides spill files for statements that exceed their memory limit."""
     functions: FunctionRegistry = field(default_factory=FunctionRegistry)
     procedures: ProcedureRegistry = field(default_factory=ProcedureRegistry)
     costs: Costs = DEFAULT_COSTS
     preparation: Preparation = field(init=False)
     running: Running = field(default_factory=Running, init=False)
-    """What the thread that asks is running already: a procedure may ask the database that it closes over."""
+    """The statement that the current thread is running; detects procedures that call back into the database."""
     _moments: Moments = field(init=False)
 
     def __post_init__(self) -> None:
@@ -97,21 +97,21 @@ class QueryEngine:
         past: bool = False,
         given: Mapping[str, Value] | None = None,
     ) -> Prepared:
-        """See ``Preparation.prepare``."""
+        """Return the cached or newly compiled plan for ``text``; see ``Preparation.prepare``."""
         return self.preparation.prepare(text, view, disabled_rules, past, given)
 
     def forget_plans(self) -> None:
-        """Drop all cached plans: what a procedure or function name means has changed."""
+        """Drop all cached plans, as needed after registering a procedure or function."""
         self.preparation.forget()
 
     def metrics(self) -> dict[str, int | float]:
-        """Counters for monitoring."""
+        """Return the plan cache counters, for monitoring."""
         return self.preparation.metrics()
 
     def begin(
         self, isolation: Isolation = "serializable", timeout_ms: int | None = None, origin: Origin | None = None
     ) -> Transaction | NestedTransaction:
-        """An explicit transaction; that of a procedure is a part of the statement that called it."""
+        """Begin an explicit transaction. Inside a procedure, it is nested in the calling statement."""
         caller = self.running.context
         if caller is None:
             return self.storage.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin)
@@ -129,13 +129,13 @@ class QueryEngine:
         options: Options | None = None,
         caller: Context | None = None,
     ) -> StatementResult:
-        """Run one statement to its end, in ``transaction`` or in one of its own.
+        """Run one statement to completion, in ``transaction`` or with auto-commit.
 
-        A statement that fails has no effect; inside a transaction the transaction goes on without it. What a procedure
-        runs is a part of ``caller``, the statement that called it: see ``nested``.
+        A failed statement has no effect and leaves its transaction open. A statement issued by a procedure runs as part
+        of the calling statement, ``caller``; see ``nested``.
 
         Raises:
-            MemoraDBError: any of the tree in ``core.errors``.
+            MemoraDBError: any error from ``core.errors``.
         """
         options = options or PLAIN_OPTIONS
         if type(text) is not str:
@@ -157,7 +157,7 @@ class QueryEngine:
         elif transaction is not None:
             transaction.begin_statement()
             try:
-                # Planning reads, too, but no answer rests on it: nothing of it is noted for the validation.
+                # Plan on the overlay, so that the planner's reads stay out of the transaction's read set.
                 prepared = self.preparation.prepare(text, transaction.overlay, options.disabled_rules, given=given)
                 compiled = self.clock.monotonic_ns()
                 result = self._in_transaction(text, prepared, given, transaction, options)
@@ -173,7 +173,7 @@ class QueryEngine:
                 with self.storage.begin(exclusive=True, origin=options.origin) as own:
                     overlay = own.overlay
                     if overlay.base.schema_version != snapshot.schema_version:
-                        # An index that the plan uses may have gone between planning and getting the writer's lock.
+                        # An index may have been dropped between planning and acquiring the writer lock.
                         prepared = self.preparation.prepare(text, overlay, options.disabled_rules, given=given)
                     result = self.run(text, prepared, given, overlay, options, overlay)
                     _commit(own, result, options)
@@ -206,15 +206,14 @@ class QueryEngine:
             overlay.rollback_to(savepoint)
             raise
 
-    # --- the past
+    # --- AS OF
 
     def _in_the_past(
         self, text: str, given: Mapping[str, Value], transaction: Transaction | None, options: Options
     ) -> tuple[StatementResult, int]:
-        """The result of a statement with AS OF, and when it was compiled.
+        """Run an AS OF statement; return its result and the monotonic time at which compilation ended.
 
-        Inside a transaction it reads what was committed, without the transaction's own changes; the past does not
-        change, so nothing of it has to be validated at the commit.
+        It does not see the transaction's own changes. History is immutable, so its reads need no validation at commit.
         """
         if transaction is None:
             return self._as_of(text, given, options)
@@ -248,7 +247,7 @@ class QueryEngine:
         return result, compiled
 
     def _past_position(self, text: str, given: Mapping[str, Value], options: Options) -> tuple[str, int]:
-        """A statement without its AS OF, and the position that it is to be run at."""
+        """Return the statement without its AS OF clause, and the log position to run it at."""
         if not is_timed(text):
             moment = normalise(options.as_of, "as_of")
             return text, self._moments.position_of(moment, isinstance(moment, int))
@@ -266,7 +265,7 @@ class QueryEngine:
             raise error.located(text) from None
 
     def _until(self, deadline_ns: int, options: Options) -> Options:
-        """The same options with an end that is no later than ``deadline_ns``."""
+        """Return ``options`` with a deadline no later than ``deadline_ns``."""
         cancellation = self._cancellation(options) or Cancellation(self.clock)
         cancellation.end_by(deadline_ns)
         return structs.replace(options, cancellation=cancellation)
@@ -281,7 +280,7 @@ class QueryEngine:
         overlay: GraphWriter | None = None,
         caller: Context | None = None,
     ) -> StatementResult:
-        """Run a plan on ``view``, which shows ``overlay`` where the statement is in a transaction."""
+        """Run a prepared plan on ``view``. In a transaction, ``overlay`` holds the uncommitted changes behind it."""
         physical = prepared.plan.for_view(view, overlay)
         if overlay is not None and physical.logical.may_write and not options.read_only:
             physical = physical.for_writer(overlay)
@@ -319,7 +318,7 @@ class QueryEngine:
             context.close()
 
     def _result(self, text: str, prepared: Prepared, physical: PhysicalPlan, context: Context) -> StatementResult:
-        """Run operators to their end."""
+        """Run the operator tree to completion, and build the result with its summary."""
         logical, profile, view = physical.logical, context.profile, context.overlay or context.view
         writer = None if logical.read_only else context.writer
         before = Counters() if writer is None else writer.statement_counters()
@@ -327,7 +326,7 @@ class QueryEngine:
             pieces, count = self._drain(physical, context, logical.columns)
             if writer is not None:
                 writer.check_deletes()
-                context.check()  # for the last time: a commit is not stopped
+                context.check()  # the last chance to cancel: a commit cannot be interrupted
         except MemQLError as error:
             if prepared.fingerprinted and error.span is not None and error.position is None:
                 error.span = in_text(text, error.span)
@@ -346,7 +345,7 @@ class QueryEngine:
     def _straight(
         self, text: str, physical: PhysicalPlan, view: GraphView, parameters: Mapping[str, Value]
     ) -> tuple[list[list[Value]] | None, Counters]:
-        """What a plan without batches gives, and changes; see ``exec.straight_line``."""
+        """Run the plan's batch-free form (``exec.straight_line``); return its columns and update counters."""
         assert physical.line is not None
         if physical.logical.read_only:
             return physical.line(view, parameters), _NOTHING_CHANGED
@@ -366,14 +365,14 @@ class QueryEngine:
         for batch in context.batches(physical.root, Frame.top()):
             batch = batch.expanded()
             count += batch.length
-            context.hold(batch_bytes(batch))  # a result is held whole until its last row is there
-            # The root's columns stand in result order: names may repeat nothing, positions are enough.
+            context.hold(batch_bytes(batch))  # the buffered result counts towards the memory limit
+            # The root yields its columns in result order, so their names are not needed.
             if columns:
                 pieces.append([shown(column, context.view) for column in batch.columns.values()])
         return pieces, count
 
     def _cancellation(self, options: Options) -> Cancellation | None:
-        """What may stop a statement that begins now."""
+        """Return the caller's cancellation token, a new one for the timeout, or None if there is neither."""
         if options.cancellation is not None or options.timeout_ms is None:
             return options.cancellation
         return Cancellation(self.clock, self.clock.monotonic_ns() + options.timeout_ms * 1_000_000)
@@ -418,7 +417,7 @@ class QueryEngine:
         return StatementResult((), [], 0, summary)
 
     def _describe(self, summary: Summary, physical: PhysicalPlan, profile: Profile | None) -> None:
-        # Imported here: what is not explained does without.
+        # Imported lazily: only EXPLAIN and PROFILE need these modules.
         from .explain.report import report
         from .explain.text import text_of
         from .explain.tree import tree_of
@@ -429,7 +428,7 @@ class QueryEngine:
 
 
 def _commit(transaction: OwnTransaction, result: StatementResult, options: Options) -> Committed:
-    """Commit what a statement alone did; its summary says where it stands."""
+    """Commit an auto-commit transaction, and record its log position and number in the summary."""
     if options.answer is not None:
         transaction.origin = structs.replace(transaction.origin or Origin(), answer=options.answer(result))
     committed = transaction.commit()
@@ -438,17 +437,17 @@ def _commit(transaction: OwnTransaction, result: StatementResult, options: Optio
 
 
 def _kernels_off(disabled: Collection[str]) -> frozenset[str]:
-    """The kernels among the names of ``Options.disabled_rules``."""
+    """Extract the kernel names from ``Options.disabled_rules``."""
     return frozenset(name.removeprefix(KERNEL) for name in disabled if name.startswith(KERNEL))
 
 
 def _position(view: GraphView) -> int:
-    """The log position of what is committed in a view."""
+    """Return the log position of the committed state behind ``view``."""
     return view.base.position if isinstance(view, Overlay) else view.position  # pyright: ignore[reportAttributeAccessIssue]
 
 
 def _missing(text: str, name: str, given: Mapping[str, Value]) -> ParameterMissing:
-    """The error for a parameter without a value, at its first place in the text."""
+    """Build the error for a missing parameter, located at its first use in ``text``."""
     from .syntax.lower_expressions import parameter_name
     from .syntax.tokens import tokenize
 

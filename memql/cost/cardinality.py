@@ -1,9 +1,7 @@
-"""How many rows a step yields, from exact counts and summaries.
+"""Estimate the output rows of scans, expands and groupings from graph statistics.
 
-Whoever orders patterns asks: ``label_rows`` for the nodes with some labels, ``degree`` for the relationships of a mean
-node, ``degree_of_reached`` for those of a node that a relationship led to (it met hubs more often), ``pair_share`` for
-the relationships between two nodes that are both bound, ``trail_rows`` for variable lengths, ``distinct_rows`` for
-what DISTINCT, a grouping or a set of ends keeps.
+``label_rows`` estimates scans, ``degree`` and ``degree_of_reached`` expands, ``pair_share`` expands between two bound
+nodes, ``trail_rows`` variable-length expands, and ``distinct_rows`` DISTINCT and grouping.
 """
 
 from __future__ import annotations
@@ -18,25 +16,25 @@ from memoradb.storage.view import Direction, Follows, Statistics
 from ..plan.expr import Call, Expr, ListOf, Literal, Parameter
 
 LIST_GUESS: Final = 10.0
-"""Elements of a list that is not known."""
+"""The assumed length of a list whose value is unknown."""
 
 UNBOUNDED_HOPS: Final = 6
-"""Hops that an unbounded variable length is estimated at."""
+"""The assumed number of hops of a variable-length relationship without an upper bound."""
 
 LABELS_MAX: Final = 12
-"""Labels up to which variable lengths are followed label by label."""
+"""Variable-length expands are estimated per label if the graph has at most this many labels."""
 
 HOPS_MAX: Final = 12
-"""Hops beyond which rows are not estimated any more."""
+"""The maximum number of hops that an estimate takes into account."""
 
 
 def label_rows(statistics: Statistics, labels: Sequence[str]) -> float:
-    """Nodes that carry all of ``labels``."""
+    """Return the number of nodes that have all of ``labels``."""
     return float(statistics.nodes_with_labels(labels))
 
 
 def label_share(statistics: Statistics, labels: Sequence[str], among: Sequence[str] = ()) -> float:
-    """Share of the nodes with the labels ``among`` that carry all of ``labels`` too."""
+    """Return the fraction of the nodes labelled ``among`` that also have all of ``labels``."""
     total = statistics.nodes_with_labels(among)
     return statistics.nodes_with_labels(tuple(dict.fromkeys((*among, *labels)))) / total if total else 0.0
 
@@ -44,7 +42,7 @@ def label_share(statistics: Statistics, labels: Sequence[str], among: Sequence[s
 def relationship_rows(
     statistics: Statistics, source: str | None, types: Sequence[str], target: str | None, direction: Direction
 ) -> float:
-    """Relationships of ``types`` (none named: of any) between two labels, as seen from the source."""
+    """Count the relationships of ``types`` (empty: any) between two labels, in ``direction`` from the source."""
     wanted: Sequence[str | None] = types or (None,)
     count = 0.0
     for type in wanted:
@@ -62,9 +60,9 @@ def degree(
     target_labels: Sequence[str],
     direction: Direction,
 ) -> float:
-    """Mean number of matching relationships of one source node, over the best-known label of each end.
+    """Estimate the mean number of matching relationships per source node.
 
-    The minimum over the labels of each end: a node that has two labels is in the rarer label's counts too.
+    If an endpoint has several labels, the combination with the smallest mean is used.
     """
     best = None
     for source in source_labels or (None,):
@@ -85,10 +83,10 @@ def degree_of_reached(
     target_labels: Sequence[str],
     direction: Direction,
 ) -> float:
-    """The same of a node that was reached: by ``reached_by`` as seen from where that began.
+    """Estimate the degree of a node that was reached by following ``reached_by``.
 
-    A node of many relationships is reached more often. Where the same types are followed on in the same direction from
-    a node that was followed from already, ``reached_by`` is those, reversed.
+    This differs from the mean degree because traversals reach high-degree nodes more often. For a node that has
+    already been expanded from, pass that expand, reversed, as ``reached_by``.
     """
     kept = degree(statistics, labels, types, target_labels, direction)
     mean = degree(statistics, labels, types, (), direction) if target_labels else kept
@@ -106,7 +104,7 @@ def pair_share(
     target_labels: Sequence[str],
     direction: Direction,
 ) -> float:
-    """Relationships between one source node and one target node, both given: their mean over all pairs."""
+    """Estimate the mean number of relationships between a given source node and a given target node."""
     targets = label_rows(statistics, target_labels)
     return degree(statistics, source_labels, types, target_labels, direction) / targets if targets else 0.0
 
@@ -120,9 +118,9 @@ def trail_rows(
     low: int,
     high: int | None,
 ) -> tuple[float, float]:
-    """(trails from one source node, relationships walked for them): of ``low`` to ``high`` hops, None is unbounded.
+    """Estimate (trails, relationships traversed) per source node for ``low`` to ``high`` hops (None: unbounded).
 
-    After the first hop a node has as many relationships as one that was reached by such a relationship.
+    Hops after the first use ``degree_of_reached``.
     """
     hops = UNBOUNDED_HOPS if high is None else min(high, HOPS_MAX)
     labels = statistics.labels()
@@ -132,7 +130,7 @@ def trail_rows(
     level = degree(statistics, source_labels, types, (), direction)
     onward = degree_of_reached(statistics, (), follows, types, (), direction)
     if direction is Direction.BOTH:
-        onward = max(0.0, onward - 1.0)  # a trail does not turn back
+        onward = max(0.0, onward - 1.0)  # a trail cannot reuse the relationship it arrived by
     ends = trail_end_share(statistics, types, target_labels, direction)
     rows = label_share(statistics, target_labels, source_labels) if low == 0 else 0.0
     walked = 0.0
@@ -153,9 +151,9 @@ def _walk(
     low: int,
     hops: int,
 ) -> tuple[float, float]:
-    """Trails by the labels of the nodes that they pass: what a node has depends on what it is.
+    """Estimate trails hop by hop, tracking how their ends are distributed over labels.
 
-    Labels that share nodes with a larger one are left out: what has both counts as the larger.
+    A label that overlaps a larger one is ignored, so that no node is counted twice.
     """
     follows = Follows(tuple(types), direction)
     counts = {label: statistics.nodes_with_label(label) for label in labels}
@@ -170,7 +168,7 @@ def _walk(
             onward[label] = known = {to: mean for to, mean in known.items() if mean}
             mean = sum(known.values())
             after = degree_of_reached(statistics, (label,), follows, types, (), direction) if mean else 0.0
-            turned = 1.0 if direction is Direction.BOTH else 0.0  # a trail does not turn back
+            turned = 1.0 if direction is Direction.BOTH else 0.0  # a trail cannot reuse a relationship
             hubs[label] = max(0.0, after - turned) / mean if mean else 0.0
         return known
 
@@ -196,7 +194,7 @@ def _walk(
 
 
 def _apart(statistics: Statistics, counts: Mapping[str, int]) -> list[str]:
-    """Labels of which no two have a node in common, the largest first."""
+    """Choose pairwise disjoint labels greedily, largest first."""
     found: list[str] = []
     for label in sorted(counts, key=lambda name: (-counts[name], name)):
         if counts[label] and not any(statistics.nodes_with_labels((label, other)) for other in found):
@@ -207,7 +205,7 @@ def _apart(statistics: Statistics, counts: Mapping[str, int]) -> list[str]:
 def trail_end_share(
     statistics: Statistics, types: Sequence[str], target_labels: Sequence[str], direction: Direction
 ) -> float:
-    """Share of the relationships of ``types`` that end, as followed, at a node with the labels."""
+    """Estimate the fraction of the relationships of ``types`` that lead to a node with ``target_labels``."""
     if not target_labels:
         return 1.0
     total = relationship_rows(statistics, None, types, None, direction)
@@ -217,7 +215,7 @@ def trail_end_share(
 
 
 def distinct_rows(rows: float, values: float) -> float:
-    """How many of ``values`` equally likely values ``rows`` rows have among them (Cardenas 1975)."""
+    """Estimate the distinct values in ``rows`` uniform draws from ``values`` values (Cardenas 1975)."""
     if values <= 1.0:
         return min(rows, max(values, 1.0)) if rows > 0 else 0.0
     if rows <= 0.0:
@@ -226,7 +224,7 @@ def distinct_rows(rows: float, values: float) -> float:
 
 
 def group_rows(rows: float, values: Iterable[float | None], unknown_share: float) -> float:
-    """Groups of ``rows`` rows by keys of so many distinct values each; None: nothing is known of a key."""
+    """Estimate the number of groups. ``values`` holds each key's number of distinct values, or None if unknown."""
     product, unknown = 1.0, False
     for count in values:
         if count is None:
@@ -238,7 +236,7 @@ def group_rows(rows: float, values: Iterable[float | None], unknown_share: float
 
 
 def list_rows(source: Expr, parameters: Mapping[str, Value]) -> float:
-    """Elements of a list that UNWIND takes apart."""
+    """Estimate the rows that UNWIND produces from ``source`` per input row."""
 
     def known(expr: Expr) -> Value:
         return parameters.get(expr.name) if isinstance(expr, Parameter) else getattr(expr, "value", None)

@@ -1,8 +1,8 @@
-"""What runs have shown to be wrong with estimates, by the part of a pattern or the predicate that was estimated.
+"""Correction factors for estimates, learned from executed plans (LEO: Stillger, Lohman, Markl and Kandil 2001).
 
-Parts go by names that no statement's own variables are in: ``(:Person).age > $p`` or ``(:Person)-[:FOLLOWS]->()``. So
-what one statement shows serves all that ask the same (LEO, Stillger, Lohman, Markl and Kandil 2001). A factor is the
-rows that came over those expected, and takes the place of what was known before, which it was measured with.
+A factor is the ratio of actual to estimated rows for a *part*: a predicate or an expand. Part names contain labels
+instead of variables, as in ``(:Person).age > $p``, so other statements can reuse them. A new observation multiplies the
+stored factor, because the estimate already included that factor.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from ..plan.expr import Expr, Variable, map_children
 from ..plan.printer import show
 
 PARTS_MAX: Final = 4_096
-"""Parts that are remembered; the ones that were corrected longest ago go first."""
+"""The maximum number of stored factors; the least recently updated one is evicted first."""
 
 FACTOR_MAX: Final = 1e6
-"""The largest correction either way."""
+"""The largest correction factor; its reciprocal is the smallest."""
 
 
 class Corrections:
-    """Factors by part, for one generation of statistics: new counts make them void. Several threads may learn."""
+    """A thread-safe map from part name to factor, cleared when the statistics generation changes."""
 
     def __init__(self) -> None:
         self._factors: OrderedDict[str, float] = OrderedDict()
@@ -36,7 +36,7 @@ class Corrections:
         return len(self._factors)
 
     def for_plan(self, generation: int) -> Applied:
-        """What a plan made with statistics of ``generation`` may apply."""
+        """Return a copy of the factors that are valid for statistics of ``generation``."""
         with self._lock:
             if generation != self._generation:
                 self._factors.clear()
@@ -44,7 +44,7 @@ class Corrections:
             return Applied(dict(self._factors))
 
     def learn(self, part: str, factor: float) -> None:
-        """An estimate of ``part`` that was made with all that is known was wrong by ``factor``."""
+        """Record that the already corrected estimate of ``part`` was off by ``factor``."""
         with self._lock:
             factor *= self._factors.pop(part, 1.0)
             self._factors[part] = min(FACTOR_MAX, max(1 / FACTOR_MAX, factor))
@@ -53,7 +53,7 @@ class Corrections:
 
 
 class Applied:
-    """The corrections that one plan may apply; ``used`` are those that it did."""
+    """The correction factors available to one plan; ``used`` records those that it applied."""
 
     def __init__(self, factors: Mapping[str, float] | None = None) -> None:
         self._factors = factors or {}
@@ -63,7 +63,7 @@ class Applied:
         return bool(self._factors)
 
     def factor(self, part: str) -> float:
-        """What an estimate of ``part`` is to be multiplied by."""
+        """Return the multiplier for estimates of ``part``, and record its use."""
         found = self._factors.get(part, 1.0)
         if found != 1.0:
             self.used[part] = found
@@ -75,7 +75,7 @@ def _labels(labels: Sequence[str]) -> str:
 
 
 def part_of_predicate(predicate: Expr, labels: Mapping[str, Sequence[str]]) -> str:
-    """The name of a predicate: as it is shown, its variables by the labels or types that they have."""
+    """Return the part name of a predicate: its text, with variables replaced by their labels or types."""
 
     def named(expr: Expr) -> Expr:
         if isinstance(expr, Variable):
@@ -88,7 +88,7 @@ def part_of_predicate(predicate: Expr, labels: Mapping[str, Sequence[str]]) -> s
 def part_of_relationships(
     source_labels: Sequence[str], types: Sequence[str], target_labels: Sequence[str], direction: Direction, into: bool
 ) -> str:
-    """The name of following relationships from a node, ``into``: to one that is bound too."""
+    """Return the part name of an expand. ``into`` means that the target is already bound."""
     left, right = {Direction.OUT: ("-", "->"), Direction.IN: ("<-", "-"), Direction.BOTH: ("-", "-")}[direction]
     far = f"({_labels(target_labels)})"
     return f"({_labels(source_labels)}){left}[:{'|'.join(types)}]{right}{f'into {far}' if into else far}"

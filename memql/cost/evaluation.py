@@ -1,4 +1,4 @@
-"""What evaluating an expression costs for one row, in nanoseconds: enough to tell cheap ones from dear ones."""
+"""Rough per-row costs of expressions, used to evaluate cheap predicates first."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _TEXT: Final = frozenset(("STARTS WITH", "ENDS WITH", "CONTAINS", "tolower", "to
 
 
 def evaluation_ns(expr: Expr, costs: Costs = DEFAULT_COSTS) -> float:
-    """Of the expression with all that is in it."""
+    """Estimate the nanoseconds to evaluate ``expr``, including its operands, for one row."""
     match expr:
         case Literal() | Parameter() | Variable():
             return 0.0
@@ -51,7 +51,7 @@ def evaluation_ns(expr: Expr, costs: Costs = DEFAULT_COSTS) -> float:
 
 
 def cheap_first(terms: Sequence[Expr], costs: Costs = DEFAULT_COSTS) -> list[Expr]:
-    """The terms of an AND in the order to test them: one that may fail stays in its place, and none passes it."""
+    """Sort the terms of an AND by cost. A term that may fail keeps its position, and no term moves past it."""
     cost = partial(evaluation_ns, costs=costs)
     out: list[Expr] = []
     run: list[Expr] = []

@@ -1,4 +1,4 @@
-"""How many rows a pattern gives for one row of its argument: for EXISTS and COUNT, before they are planned."""
+"""Estimate the matches per outer row of a subquery's pattern, before the subquery is planned."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def exists_share(
     graph: PatternGraph, outer: Mapping[str, tuple[str, ...]], statistics: Statistics, inner: Selectivity
 ) -> float:
-    """The share of argument rows for which a pattern has a match; ``outer``: labels of what it starts from."""
+    """Estimate the fraction of outer rows that have a match. ``outer`` maps the outer variables to their labels."""
     rows, branches = pattern_rows(graph, outer, statistics, inner)
     if branches == 1 and not graph.predicates:
         (relationship,) = graph.relationships
@@ -33,7 +33,7 @@ def exists_share(
             some = 1.0 - summary.without / summary.nodes if summary.nodes else 0.0
             if not labels.get(far) or not some:
                 return some
-            # Those that have some have more than the mean.
+            # Use the mean among the nodes that have at least one relationship.
             return some * (1.0 - exp(-rows / some))
     return 1.0 - exp(-rows)
 
@@ -41,7 +41,7 @@ def exists_share(
 def pattern_rows(
     graph: PatternGraph, outer: Mapping[str, tuple[str, ...]], statistics: Statistics, inner: Selectivity
 ) -> tuple[float, int]:
-    """(matches of one argument row, relationships): what follows from what is bound, in the order of the pattern."""
+    """Return the estimated matches per outer row and the number of relationships in the pattern."""
     labels = {n.variable: tuple(dict.fromkeys((*outer.get(n.variable, ()), *n.labels))) for n in graph.nodes}
     bound = set(graph.arguments)
     rows = 1.0

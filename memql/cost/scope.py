@@ -1,7 +1,6 @@
-"""What the columns of a logical plan are: nodes with labels, relationships of types, or expressions over these.
+"""Track what the columns of a logical plan hold: labelled nodes, typed relationships or expressions over them.
 
-Estimates of a grouping, a DISTINCT or a filter after WITH ask for it; a pattern that goes on from a column of its input
-does too, for the labels that the column has.
+This lets estimates after WITH (groupings, DISTINCT, filters, further patterns) find the right statistics.
 """
 
 from __future__ import annotations
@@ -19,22 +18,22 @@ from ..plan.transform import children
 
 
 class Scope(Struct, frozen=True):
-    """Columns: node variables with their labels, relationship variables with their types, and what else is what."""
+    """The labels of node columns, the types of relationship columns and the definitions of computed columns."""
 
     labels: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     types: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     meanings: Mapping[str, Expr] = field(default_factory=dict)
     met_by: Mapping[str, Follows] = field(default_factory=dict)
-    """A relationship that a node variable was met by, as seen from the node."""
+    """For each node variable, a relationship through which it was reached, as seen from the node."""
 
     def resolved(self, expr: Expr) -> Expr:
-        """``expr`` over node and relationship variables, as far as that is known."""
+        """Replace the computed columns in ``expr`` with their definitions."""
         if isinstance(expr, Variable):
             return self.meanings.get(expr.name, expr)
         return map_children(expr, self.resolved)
 
     def with_(self, other: Scope) -> Scope:
-        """The columns of both; a node that both have has the labels of both."""
+        """Merge two scopes; a node that is in both gets the labels from both."""
         labels = dict(self.labels)
         for name, more in other.labels.items():
             labels[name] = tuple(dict.fromkeys((*labels.get(name, ()), *more)))
@@ -42,7 +41,7 @@ class Scope(Struct, frozen=True):
         return Scope(labels, {**self.types, **other.types}, meanings, met_by)
 
     def made(self, items: tuple[tuple[str, Expr], ...], keep: bool) -> Scope:
-        """The columns ``items`` over these, which stay where ``keep``."""
+        """Return the scope after projecting ``items``. With ``keep``, the existing columns remain."""
         labels, types, meanings = dict(self.labels), dict(self.types), dict(self.meanings)
         if not keep:
             labels, types, meanings = {}, {}, {}
@@ -59,7 +58,7 @@ class Scope(Struct, frozen=True):
             elif isinstance(source, Variable) and source.name in self.types:
                 types[name] = self.types[source.name]
             else:
-                # What a column is made of may be no column any more; its labels still tell what the values are like.
+                # Keep the labels of dropped variables: they select the statistics for the computed column.
                 meanings[name] = source
                 labels |= {v: x for v, x in self.labels.items() if v not in labels}
                 types |= {v: x for v, x in self.types.items() if v not in types}
@@ -70,7 +69,7 @@ EMPTY = Scope()
 
 
 def scope_of(node: LogicalNode, outer: Scope = EMPTY) -> Scope:
-    """The columns that ``node`` gives; ``outer`` are those of the argument that it starts from."""
+    """Return the scope of the output of ``node``, given the scope ``outer`` of its Argument leaf."""
     match node:
         case nodes.Argument():
             return outer

@@ -1,10 +1,11 @@
-"""What share of rows a predicate keeps: from statistics where they say, from the textbook's guesses elsewhere.
+"""Estimate the fraction of rows that satisfy a predicate.
 
-A predicate on one property is tried on the values that the property's summary holds (its frequent values, and those
-where buckets end), whatever functions it applies to them; equality, ranges and IN ask the summary itself. Parameters
-have the values that the statement was first run with: a plan serves all values, its estimates are for these. Selinger
-et al. 1979 for the guesses where nothing is known. Terms of a conjunction that speak of the same variable are mostly
-not independent: the more selective one counts whole, each further one by a root more (exponential back-off).
+Equality, ranges and IN use the property's value summary. Other predicates on one property are evaluated on the
+summary's frequent values and histogram bounds. Without statistics, fixed guesses apply (Selinger et al. 1979).
+Parameters take their values from the first execution; the plan stays correct for all values.
+
+Terms on the same variable are usually correlated, so a conjunction uses exponential back-off: the most selective term
+counts fully, the next by its square root, and so on.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ TEXT_GUESS: Final = 0.1
 POINT_GUESS: Final = 0.05
 OTHER_GUESS: Final = 0.5
 LIST_GUESS: Final = 10
-"""Elements of a list that is not known."""
+"""The assumed length of a list whose value is unknown."""
 
 RANGE_OPERATORS: Final = frozenset(("<", "<=", ">", ">="))
 MIRRORED: Final = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "="}
@@ -76,7 +77,7 @@ _TESTS: Final[dict[str, Callable[..., Any]]] = {
     "*": lambda a, b: a * b,
     "/": lambda a, b: a / b,
 }
-"""What an estimate can compute: near enough to the law for that."""
+"""The functions that the estimator can evaluate. They only approximate MemQL semantics."""
 
 
 def _lower(a: Value) -> Value:
@@ -93,19 +94,19 @@ def _ordered(a: Value, b: Value, sign: int, inclusive: bool) -> bool | None:
 
 
 class _Unknown(Exception):
-    """An expression cannot be computed for an estimate."""
+    """The estimator cannot evaluate an expression."""
 
 
 class Selectivity:
-    """Estimates over the variables of one pattern graph.
+    """Estimates predicates over the variables of one pattern graph.
 
     Args:
-        statistics: of the view that the plan is made for.
-        labels: of node variables.
-        types: of relationship variables.
-        parameters: values to estimate with; a parameter that has none may be anything.
-        corrections: what runs have shown of predicates.
-        met_by: relationships that node variables were met by, as seen from the node: it is more often one of many.
+        statistics: the statistics of the view that is being planned for.
+        labels: the labels of each node variable.
+        types: the types of each relationship variable.
+        parameters: the known parameter values.
+        corrections: the factors learned from earlier runs.
+        met_by: the relationship through which each node was reached, as seen from the node; weights it by degree.
     """
 
     def __init__(
@@ -126,12 +127,12 @@ class Selectivity:
         self._known: dict[int, tuple[Expr, float]] = {}
 
     def where(self, met_by: Mapping[str, Follows]) -> Selectivity:
-        """The same where node variables were met by relationships."""
+        """Return an estimator for nodes that were reached through the relationships ``met_by``."""
         known = (self._statistics, self._labels, self._types, self._parameters, self._corrections)
         return Selectivity(*known, {**self._met_by, **met_by})
 
     def of(self, predicate: Expr) -> float:
-        """The share of rows on which ``predicate`` is true, between 0 and 1."""
+        """Estimate the fraction of rows for which ``predicate`` is true, between 0 and 1."""
         known = self._known.get(id(predicate))
         if known is not None:
             return known[1]
@@ -143,7 +144,7 @@ class Selectivity:
         return share
 
     def together(self, predicates: Sequence[Expr]) -> float:
-        """The share on which all of ``predicates`` are true."""
+        """Estimate the selectivity of the conjunction of ``predicates``."""
         share = 1.0
         by_subject: dict[frozenset[str], list[Expr]] = {}
         for predicate in predicates:
@@ -153,7 +154,7 @@ class Selectivity:
         return share
 
     def given(self, predicate: Expr, before: Sequence[Expr]) -> float:
-        """The share of the rows on which ``before`` are true that ``predicate`` keeps."""
+        """Estimate the selectivity of ``predicate`` among the rows that satisfy ``before``."""
         reads = free_variables(predicate)
         same = [term for term in before if free_variables(term) == reads]
         if not same:
@@ -162,11 +163,11 @@ class Selectivity:
         return min(1.0, self._damped([*same, predicate]) / share) if share else 0.0
 
     def part(self, predicate: Expr) -> str:
-        """The name under which runs of any statement speak of ``predicate``."""
+        """Return the name under which corrections for ``predicate`` are stored."""
         return part_of_predicate(predicate, {**self._labels, **self._types})
 
     def distinct(self, expr: Expr) -> float | None:
-        """Distinct values of an expression over all rows that its variables can be; None where nothing is known."""
+        """Estimate the number of distinct values of ``expr``, or return None if it is unknown."""
         match expr:
             case Literal() | Parameter():
                 return 1.0
@@ -191,7 +192,7 @@ class Selectivity:
     # --- conjunctions
 
     def _damped(self, terms: Sequence[Expr]) -> float:
-        """Terms about the same variables: both ends of a range are one term, the others count less and less."""
+        """Combine terms on the same variables by exponential back-off; both bounds of a range count as one term."""
         shares: list[float] = []
         bounds: dict[tuple[str, str], list[tuple[str, Value, Expr]]] = {}
         for term in terms:
@@ -219,7 +220,7 @@ class Selectivity:
         return together
 
     def _bound(self, term: Expr) -> tuple[str, str, str, Value] | None:
-        """(variable, key, operator, value) of one end of a range whose value is known."""
+        """Return (variable, key, operator, value) if ``term`` is a range bound with a known value."""
         match term:
             case Call(operator, (left, right)) if operator in RANGE_OPERATORS:
                 for subject, other, read in ((left, right, operator), (right, left, MIRRORED[operator])):
@@ -302,7 +303,7 @@ class Selectivity:
                 return 1.0
 
     def _summary(self, variable: str, key: str) -> ValueSummary | None:
-        """The values of a property of a variable, by its rarest label or its one type; None for other variables."""
+        """Return a property's value summary for the variable's rarest label or only type; None for non-elements."""
         statistics = self._statistics
         if variable in self._types:
             types = self._types[variable]
@@ -347,7 +348,7 @@ class Selectivity:
         tried = self._tried(Call("=", (left, right)), None)
         if tried is not None:
             return tried
-        # Equal to a value that is not known, or two that vary: each value of the one that has more is met as often.
+        # The value is unknown, or both sides vary: assume uniformity on the side with more distinct values.
         counts = [n for side in (left, right) if free_variables(side) and (n := self.distinct(side)) is not None]
         return 1.0 / max(1.0, *counts) if counts else EQUALITY_GUESS
 
@@ -375,10 +376,10 @@ class Selectivity:
                 return found.range_share(*((end, None) if read in (">", ">=") else (None, end)))
         return self._tried(predicate, RANGE_GUESS)
 
-    # --- trying predicates on values
+    # --- evaluating predicates on sampled values
 
     def _tried(self, predicate: Expr, guess: Any) -> Any:
-        """The share of a property's values on which a predicate of it alone is true; ``guess`` where it cannot say."""
+        """Estimate a single-property predicate by evaluating it on the summary's values; fall back to ``guess``."""
         properties = _properties(predicate)
         if len(properties) != 1:
             return guess
@@ -393,7 +394,7 @@ class Selectivity:
             return guess
 
     def _value(self, expr: Expr, subject: Property | None = None, value: Value = None) -> Value:
-        """An expression's value where ``subject`` has ``value``; _Unknown where it cannot be computed here."""
+        """Evaluate ``expr`` with ``subject`` set to ``value``; raise _Unknown if it is not supported."""
         match expr:
             case Literal(literal):
                 return literal
@@ -421,7 +422,7 @@ def _hashable(value: Value) -> Value:
 
 
 def _properties(expr: Expr) -> set[Property]:
-    """The properties of variables in an expression; a variable otherwise read makes it empty."""
+    """Return the properties that ``expr`` reads, or an empty set if it uses a variable in any other way."""
     found: set[Property] = set()
 
     def visit(inner: Expr) -> bool:

@@ -1,4 +1,4 @@
-"""The table of calibrated costs: JSON, in the data directory as ``costs.json`` or wherever it was written.
+"""Read and write calibrated costs as JSON, normally ``costs.json`` in the data directory.
 
 {"format": 1, "unit": "ns", "costs": {"EXPAND_ROW_NS": 11.2, ...}, "python": "3.11.7", "machine": "x86_64"}
 """
@@ -17,11 +17,11 @@ from .constants import DEFAULT_COSTS
 FILE: Final = "costs.json"
 FORMAT: Final = 1
 COST_MAX: Final = 1e9
-"""A primitive takes less than a second."""
+"""The largest accepted cost, in nanoseconds."""
 
 
 def to_json(costs: Mapping[str, float]) -> bytes:
-    """The table of ``costs``."""
+    """Serialise ``costs`` together with the Python version and machine type."""
     table = {
         "format": FORMAT,
         "unit": "ns",
@@ -33,10 +33,10 @@ def to_json(costs: Mapping[str, float]) -> bytes:
 
 
 def from_json(text: bytes, where: str) -> dict[str, float]:
-    """The costs of a table; names that this version does not know are left out.
+    """Parse a cost table, ignoring names that this version does not know.
 
     Raises:
-        ConfigurationError: it is no table of costs, or a cost is no number of nanoseconds.
+        ConfigurationError: the table is malformed, or a cost is not a number in the valid range.
     """
     try:
         table: Any = json.loads(text)

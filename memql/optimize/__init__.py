@@ -1,1 +1,12 @@
-"""Choosing a physical plan."""
+"""The cost-based optimizer: it turns a logical plan into a physical plan.
+
+Start with ``planner.plan``, then read ``physical``, which has one method per logical node.
+
+- ``match_order`` and ``patterns`` order the joins of a MATCH; ``physical_match`` builds its operators.
+- ``folding``, ``factorising`` and ``physical_subquery`` avoid enumerating matches. They share ``pattern_tree``, and
+  ``uniqueness``, which finds the relationships that could coincide.
+- ``outer_join`` plans OPTIONAL MATCH as a hash join; ``distinct_rows`` finds where duplicates do not matter.
+- ``eager`` places barriers between conflicting reads and writes.
+- ``catalog`` provides statistics, indexes, facts and costs; ``statistics_trace`` records lookups for EXPLAIN.
+- ``plan_cache`` stores plans, ``feedback`` triggers replanning, and ``calibration`` measures costs.
+"""

@@ -1,8 +1,8 @@
-"""Measures what the engine's primitives cost on this machine: operators over a small graph, each timed by itself.
+"""Measure the cost table on this machine by timing single operators over a small graph.
 
-A cost for each row is the time of one operator over its rows; where two costs add up (a source and a row of an expand,
-a row and the check of its label), they are told apart by two runs that differ in one of them. Each figure is the least
-of several runs: what else a machine does only ever adds. What is not measured keeps its ratio to what is.
+A per-row cost is an operator's time divided by its rows. Costs that occur together, such as the input and output rows
+of an expand, are separated by two runs that differ in only one of them. Each time is the minimum of several runs, since
+noise only adds time. Costs that are not measured are scaled by the median ratio of measured to default cost.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ NODES: Final = 20_000
 DEGREE: Final = 10
 ROUNDS: Final = 7
 LEAST_NS: Final = 0.2
-"""No primitive takes less."""
+"""The lower bound for a measured cost, in nanoseconds."""
 
 GRAPH: Final[tuple[str, ...]] = (
     "CREATE INDEX calibration_k FOR (n:N) ON (n.k)",
@@ -50,7 +50,7 @@ GRAPH: Final[tuple[str, ...]] = (
     " CREATE (n)-[:T]->(m)",
     f"MATCH (n:N) MATCH (m:N {{k: (n.k * 17 + 1) % {NODES}}}) CREATE (n)-[:U]->(m)",
 )
-"""The statements that make the graph that is measured on; its relationships are to be folded into their base."""
+"""The statements that build the calibration graph. The caller then folds its relationships into the base CSR."""
 
 
 class Bench(Struct):
@@ -59,7 +59,7 @@ class Bench(Struct):
     view: GraphView
 
     def time_ns(self, operator: Operator) -> tuple[float, int]:
-        """(least time of ``operator`` itself over several runs, its rows)."""
+        """Return the minimum time of ``operator`` over several runs, excluding its inputs, and its row count."""
         least, rows = float("inf"), 0
         for _ in range(ROUNDS):
             profile = Profile(time.perf_counter_ns)
@@ -82,7 +82,7 @@ class Bench(Struct):
         return least, rows
 
     def row_ns(self, operator: Operator, rows: int | None = None) -> float:
-        """Its time for a row that it gives, or for each of so many."""
+        """Return the operator's time divided by ``rows``, by default its output rows."""
         took, given = self.time_ns(operator)
         return took / max(1, given if rows is None else rows)
 
@@ -92,7 +92,7 @@ def _nodes() -> Operator:
 
 
 def _few(count: int) -> Operator:
-    """The first nodes, by the index."""
+    """Return an index scan of the first ``count`` nodes."""
     return NodeIndexRange(ArgumentScan(), "n", "calibration_k", None, (Literal(count), False))
 
 
@@ -105,7 +105,7 @@ def _small(key: str, limit: Value) -> Call:
 
 
 def measure(view: GraphView) -> dict[str, float]:
-    """All costs, by name, of a view of the graph that ``GRAPH`` makes."""
+    """Measure all costs, keyed by name, on a view of the graph that ``GRAPH`` builds."""
     bench = Bench(view)
     edges = NODES * DEGREE
     one = _few(1)
@@ -122,7 +122,7 @@ def measure(view: GraphView) -> dict[str, float]:
     found = {
         "OPERATOR_NS": operator,
         "SCAN_ROW_NS": bench.row_ns(_nodes()),
-        "LABEL_CHECK_NS": (labelled - many) / edges + row / 2,  # half of the rows are never made
+        "LABEL_CHECK_NS": (labelled - many) / edges + row / 2,  # the label filters out half of the rows
         "SEEK_NS": bench.time_ns(NodeIndexSeek(ArgumentScan(), "n", "calibration_k", Literal(77)))[0],
         "RANGE_ROW_NS": bench.row_ns(_few(NODES // 2)),
         "TEXT_ROW_NS": bench.row_ns(text),
@@ -140,7 +140,7 @@ def measure(view: GraphView) -> dict[str, float]:
 
 
 def _hash_join(bench: Bench) -> dict[str, float]:
-    """A row that is built, one that is probed, one that comes of it."""
+    """Measure the costs of a build row, a probe row and an output row."""
     build, probe = 10_000, NODES
 
     def joined(left: int, right: int) -> float:
@@ -154,12 +154,12 @@ def _hash_join(bench: Bench) -> dict[str, float]:
 
 
 def steps(execute: Callable[[str], object]) -> Iterator[str]:
-    """Make the graph, statement by statement; yields each as it is done."""
+    """Build the calibration graph, yielding each statement after it has run."""
     for statement in GRAPH:
         execute(statement)
         yield statement
 
 
 def changed(costs: dict[str, float]) -> Sequence[tuple[str, float, float]]:
-    """(name, default, measured) of each cost."""
+    """Return (name, default, measured value) for each cost."""
     return [(name, default, costs[name]) for name, default in DEFAULT_COSTS.by_name().items()]

@@ -1,4 +1,4 @@
-"""What planning may ask of a graph, and the facts that a plan came to rest on."""
+"""The planner's access to statistics, indexes, costs and facts about the graph."""
 
 from __future__ import annotations
 
@@ -24,14 +24,13 @@ from ..rewrite.switches import ALTERNATIVES
 
 
 class PlanningCatalog:
-    """A view as the planner sees it: indexes, statistics, and facts, each of which is noted when a choice uses it.
+    """Provides planning information about a view, and records the facts that the plan depends on.
 
-    A plan that rests on facts runs only on views of which they hold; ``use_facts`` False asks for one that rests on
-    none. A statement that writes may undo a fact while it runs, so its plan uses none either.
+    A plan may only run on views in which its facts hold. With ``use_facts=False`` no facts are used; writing statements
+    need this because they can invalidate a fact while they run.
 
-    ``disabled``: names of physical alternatives that are not to be considered (``rewrite.switches``). Whoever chooses
-    one notes it with ``use``. ``parameters``: values to estimate with, those of the first run; the plan serves all.
-    ``corrections``: what runs have shown of estimates.
+    ``disabled`` names the physical alternatives to skip (``rewrite.switches``). ``parameters`` (from the first
+    execution) and ``corrections`` (from earlier runs) affect only estimates.
     """
 
     def __init__(
@@ -46,11 +45,11 @@ class PlanningCatalog:
         self.costs = costs
         self.view = view
         self.statistics: Statistics = view.statistics
-        """The view's; or the same, noting what is asked (``asked.AskedStatistics``)."""
+        """The view's statistics, wrapped in ``AskedStatistics`` for EXPLAIN VERBOSE."""
         self.parameters = parameters or {}
         self.corrections = corrections or Applied()
         self.scope = EMPTY
-        """The columns of the input of what is being planned."""
+        """The input columns of the pattern that is being planned; see ``scoped``."""
         self.disabled = disabled
         self.used: set[str] = set()
         self._use_facts = use_facts
@@ -58,13 +57,13 @@ class PlanningCatalog:
         self._online: Sequence[IndexDefinition] | None = None
 
     def indexes(self) -> Sequence[IndexDefinition]:
-        """All indexes that can be asked, and all constraints."""
+        """Return the online indexes and all constraints."""
         if self._online is None:
             self._online = [i for i in self.view.indexes() if self.view.index_state(i.name).is_online]
         return self._online
 
     def trial(self) -> PlanningCatalog:
-        """The same, for a plan that may not be chosen: ``adopt`` its facts where it is."""
+        """Return a catalog for a candidate plan. It records facts and choices separately until ``adopt``."""
         other = PlanningCatalog(
             self.view, self._use_facts, self.disabled, self.parameters, self.corrections, self.costs
         )
@@ -79,45 +78,45 @@ class PlanningCatalog:
         return other
 
     def adopt(self, trial: PlanningCatalog) -> None:
-        """What was tried is chosen."""
+        """Take over the facts and choices of a candidate plan that was selected."""
         self.facts |= trial.facts
         self.used |= trial.used
 
     def enabled(self, alternative: str) -> bool:
-        """Whether a physical alternative may be considered."""
+        """Return whether a physical alternative may be considered."""
         assert alternative in ALTERNATIVES, alternative
         return alternative not in self.disabled
 
     def use(self, alternative: str) -> None:
-        """Note that a physical alternative was chosen."""
+        """Record that a physical alternative was chosen."""
         assert alternative in ALTERNATIVES, alternative
         self.used.add(alternative)
 
     def fact(self, fact: Fact) -> bool:
-        """Whether ``fact`` holds; noted where it does."""
+        """Return whether ``fact`` holds; if so, record that the plan depends on it."""
         if not self._use_facts or not self.view.fact(fact):
             return False
         self.facts.add(fact)
         return True
 
     def selectivity(self, graph: PatternGraph) -> Selectivity:
-        """Estimates over the variables of one pattern graph."""
+        """Return an estimator for the variables of ``graph`` and its input columns."""
         types = {r.variable: r.types for r in graph.relationships if r.length is None}
         scope = self.scope.with_(Scope(self.labels(graph), types))
         return self.selectivity_of(scope)
 
     def selectivity_of(self, scope: Scope) -> Selectivity:
-        """Estimates over columns."""
+        """Return an estimator for the columns of ``scope``."""
         known = (scope.labels, scope.types, self.parameters, self.corrections, scope.met_by)
         return Selectivity(self.statistics, *known)
 
     def labels(self, graph: PatternGraph) -> dict[str, tuple[str, ...]]:
-        """The labels of a pattern's nodes, with those that the input's have already."""
+        """Return the labels of each pattern node, including those known from the input."""
         known = self.scope.labels
         return {n.variable: tuple(dict.fromkeys((*n.labels, *known.get(n.variable, ())))) for n in graph.nodes}
 
     def labels_to_check(self, types: Sequence[str], direction: Direction, labels: tuple[str, ...]) -> tuple[str, ...]:
-        """Those of ``labels`` that a relationship's far end may lack; ``direction`` as seen from the near end."""
+        """Return the ``labels`` that are not guaranteed for a node reached by ``types`` in ``direction``."""
         if not types:
             return labels
         ends = {Direction.OUT: (True,), Direction.IN: (False,), Direction.BOTH: (True, False)}[direction]
@@ -128,7 +127,7 @@ class PlanningCatalog:
         )
 
     def _all(self, facts: Sequence[Fact]) -> bool:
-        """Whether all hold; only then are they noted."""
+        """Return whether all ``facts`` hold, and record them only in that case."""
         trial = self.trial()
         if not all(map(trial.fact, facts)):
             return False
@@ -136,5 +135,5 @@ class PlanningCatalog:
         return True
 
     def loop_free(self, types: Sequence[str]) -> bool:
-        """Whether no relationship of these types leads from a node to itself."""
+        """Return whether these relationship types are known to have no self-loops."""
         return bool(types) and self._all([LoopFree(t) for t in types])

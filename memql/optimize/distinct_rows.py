@@ -1,9 +1,7 @@
-"""Which matches are read as sets of rows: however often a row comes, whoever reads it takes it once.
+"""Find the Match nodes whose duplicate rows cannot affect the result, so that ``Reach`` may omit them.
 
-DISTINCT, grouping with aggregates that take each value once, EXISTS and semi-joins do not count the rows they read. Nor
-does what only passes rows on to such a reader: a projection, a filter, a join with another match. LIMIT, SKIP, a plain
-count or collect() do, and so does everything that writes, or that may give another value each time it is evaluated. A
-match that is read as a set may leave out repeated rows: ``exec.reach``.
+DISTINCT, EXISTS, semijoins and duplicate-insensitive aggregates treat their input as a set. Projections, filters and
+further matches pass that property down. LIMIT, SKIP, other aggregates, writes and volatile expressions need every row.
 """
 
 from __future__ import annotations
@@ -18,11 +16,11 @@ from ..plan.transform import children
 from ..syntax.ast_expr import SubqueryKind
 
 _ONCE: Final = frozenset(("min", "max"))
-"""Aggregates to which repeated values make no difference."""
+"""The aggregates that are insensitive to duplicates."""
 
 
 def matches_as_sets(root: LogicalNode) -> frozenset[int]:
-    """The identities (``id``) of the Match nodes in ``root`` whose rows nobody counts."""
+    """Return the ``id`` of each Match in ``root`` whose output is consumed as a set."""
     sets: set[int] = set()
     bags: set[int] = set()
 
@@ -42,11 +40,11 @@ def matches_as_sets(root: LogicalNode) -> frozenset[int]:
             inside(child)
 
     visit(root, False)
-    return frozenset(sets - bags)  # one that stands in two places is a set only where it is in both
+    return frozenset(sets - bags)  # a shared Match qualifies only if all its uses do
 
 
 def _counted(node: LogicalNode, as_set: bool, expressions: list[e.Expr]) -> list[bool]:
-    """For each child whether its rows are counted, where this node's own are a set or not."""
+    """Return for each child whether its duplicates matter. ``as_set``: those of ``node`` itself do not."""
     below = children(node)
     all_counted = [True] * len(below)
     if any(map(is_volatile, expressions)):

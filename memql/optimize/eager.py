@@ -1,9 +1,8 @@
-"""Where an update needs a barrier, and where it must run row by row.
+"""Protect updates from the Halloween problem with Eager barriers or row-by-row execution.
 
-A clause sees all effects of the clauses before it and none of its own. Operators pull batches through each other, so
-between two that conflict (one writes what the other reads or writes) an ``Eager`` must gather all rows first; without
-it a result would depend on the batch size. A clause that reads or doubly writes what it writes conflicts with itself,
-which no barrier helps: it runs row by row (DESIGN 4.3).
+A clause must see all effects of earlier clauses and none of later ones. Operators are pipelined, so if one writes what
+another reads or writes, an ``Eager`` between them must buffer all rows; otherwise results would depend on the batch
+size. A barrier cannot help a clause that conflicts with itself, so such a clause runs row by row.
 """
 
 from __future__ import annotations
@@ -33,15 +32,15 @@ from ..plan.transform import children, map_children
 
 
 def place_barriers(root: LogicalNode) -> LogicalNode:
-    """``root`` with an Eager wherever an operator conflicts with what streams into it."""
+    """Insert an Eager below every operator that conflicts with the pipeline that feeds it."""
     return _placed(root)[0]
 
 
 def _placed(node: LogicalNode) -> tuple[LogicalNode, Effects]:
-    """The node with barriers below it, and the effects that go on while its rows stream out."""
+    """Return ``node`` with barriers placed, and the effects that still occur while it streams rows."""
     match node:
         case nodes.Union(inputs, _, _):
-            # One input after the other: each is done when the next begins.
+            # The inputs run sequentially, so they need no barrier between them.
             parts = [_placed(i) for i in inputs]
             merged = tuple(p for p, _ in parts)
             same = all(a is b for a, b in zip(merged, inputs, strict=True))
@@ -75,7 +74,7 @@ def _over(node: LogicalNode, side: str, input: LogicalNode) -> tuple[LogicalNode
 
 
 _RETURNED = Effects(frozenset(("label:*", "key:*", "type:*", "node")))
-"""What a client is shown of elements: labels and properties, fetched when a row leaves the plan."""
+"""The reads for returning elements: labels and properties are fetched when a row leaves the plan."""
 
 
 def _joined(parts: Sequence[Effects]) -> Effects:
@@ -86,10 +85,10 @@ def _joined(parts: Sequence[Effects]) -> Effects:
 
 
 class SelfConflict(Struct, frozen=True):
-    """Why a clause may have to run row by row.
+    """The condition under which a clause must run row by row.
 
-    ``always``: whatever the rows hold. Otherwise only where a column of ``subjects`` holds elements: what is written is
-    read through them, as in ``SET p.age = r.age``, where ``r`` is mostly a map.
+    Unless ``always`` is set, it must do so only if a column in ``subjects`` holds graph elements. For example,
+    ``SET p.age = r.age`` has no conflict in the usual case that ``r`` is a map.
     """
 
     always: bool = False
@@ -103,7 +102,7 @@ class SelfConflict(Struct, frozen=True):
 
 
 def update_conflict(items: Sequence[UpdateItem]) -> SelfConflict:
-    """Whether a SET reads a key or label that it writes, or writes one twice; a whole map counts as every key."""
+    """Detect a SET that reads a key or label it writes, or writes one twice. A whole map counts as every key."""
     written: list[str] = []
     for item in items:
         match item:
@@ -121,7 +120,7 @@ def update_conflict(items: Sequence[UpdateItem]) -> SelfConflict:
 
 
 def _conflict(expr: Expr, writes: Effects) -> SelfConflict:
-    """How evaluating ``expr`` meets ``writes``."""
+    """Return the condition under which ``expr`` reads something in ``writes``."""
     match expr:
         case Property(Variable(name), key):
             read = Effects(frozenset((f"key:{key}",)))
@@ -137,7 +136,7 @@ def _conflict(expr: Expr, writes: Effects) -> SelfConflict:
             if isinstance(expr, Subquery) or writes.conflicts_with(own):
                 return SelfConflict(writes.conflicts_with(Effects(whole.reads)))
             found = _joined_conflicts([_conflict(c, writes) for c in inner])
-            # A variable that the expression itself brings has no column to look at: it may stand for elements.
+            # A variable local to the expression has no column to inspect, so assume that it holds elements.
             local = found.subjects & _brought_by(expr)
             return SelfConflict(found.always or bool(local), found.subjects - local)
 
@@ -160,10 +159,10 @@ def _joined_conflicts(parts: Sequence[SelfConflict]) -> SelfConflict:
 
 
 def merge_conflict(node: nodes.Merge) -> SelfConflict:
-    """Whether a MERGE must go row by row.
+    """Return the condition under which a MERGE must run row by row.
 
-    It may be batched for one node, or for one directed relationship between bound ends, keyed by equality, when nothing
-    that it sets or reads is what it matches: then the first row of a key creates and later ones match what it made.
+    A MERGE of one node, or of one directed relationship between bound nodes, can be batched if its writes affect
+    neither its keys nor its expressions. The first row of each key then creates the element, and later rows match it.
     """
     single_node = len(node.nodes) == 1 and not node.relationships
     single_relationship = len(node.relationships) == 1 and not node.nodes and not node.undirected
@@ -183,16 +182,16 @@ def merge_conflict(node: nodes.Merge) -> SelfConflict:
     if set_by_items.conflicts_with(Effects(frozenset(matched))):
         return SelfConflict(True)
     created = own_effects(nodes.Create(node.input, node.nodes, node.relationships)).writes
-    # A new element's own keys are new to whoever reads them through an element bound before.
+    # The properties of a new element are left out: they cannot be read through an element that was bound earlier.
     writes = Effects(writes=created | set_by_items.writes)
     conflict = _joined_conflicts([_conflict(e, writes) for _, e in keys])
     for part in (node.on_create, node.on_match):
         conflict = conflict | _joined_conflicts([_conflict(e, writes) for e in update_expressions(part)])
-    # What is read of the merged element itself is its own row's business, or in turn for rows that share it.
+    # Reading the merged element itself is safe, because rows that share it are processed in turn.
     return SelfConflict(conflict.always, conflict.subjects - {element.variable})
 
 
 def reads_what_it_writes(node: nodes.Create) -> bool:
-    """Whether a CREATE's own expressions see what it creates: ``CREATE (:A {c: COUNT {(:A)}})``."""
+    """Return whether a CREATE's expressions can see what it creates, as in ``CREATE (:A {c: COUNT {(:A)}})``."""
     own = own_effects(node)
     return own.conflicts_with(Effects(reads=own.reads))

@@ -1,11 +1,8 @@
-"""Which aggregations can be computed by message passing, and whether that is the cheaper way.
+"""Plan an aggregation over a tree-shaped MATCH as message passing, if that is valid and cheaper.
 
-    Aggregation(keys over g; aggregates of v.k, w.l, ...)
-      Match(a tree)
-
-The pattern must be a connected tree of relationships of one hop, or two at most, that begins with no bound variable;
-each predicate must be of one node and unable to fail; the keys read one node, each aggregate a property of one node.
-Relationships that must be different must be so by their types, by their place, or by what ``Guard`` says of the graph.
+The pattern must be a connected tree without bound variables, whose relationships have at most two hops. Each predicate
+must read one node and be unable to fail. All grouping keys must read the same node, and each aggregate at most one node
+or property. ``Uniqueness.guard`` must be able to enforce relationship uniqueness.
 """
 
 from __future__ import annotations
@@ -39,16 +36,16 @@ NAME: Final = "factorised_aggregation"
 FIRST: Final = "first_nodes"
 
 HOPS_MAX: Final = 2
-"""Hops of a variable-length relationship: of directed ones without self-loops two are never the same."""
+"""The maximum hops of a variable-length relationship. Two directed hops can only coincide in a self-loop."""
 
 NODES_MAX: Final = 12
-"""Nodes of a tree: each is tried as its root, where no key says which it is."""
+"""The maximum number of pattern nodes. Without grouping keys, each is costed as the root."""
 
 
 def factorised(
     node: nodes.Aggregation, aggregates: Sequence[nodes.Aggregate], otherwise: Operator, catalog: PlanningCatalog
 ) -> Operator:
-    """The aggregation over ``otherwise``'s rows, or the same by message passing where it may be and costs less."""
+    """Return a FactorisedAggregation if it is valid and no more costly than the row-based plan ``otherwise``."""
     if not catalog.enabled(NAME) or otherwise.estimate is None:
         return otherwise
     found = _over_match(node, aggregates)
@@ -81,10 +78,9 @@ def factorised(
 
 
 def _begins_at_one(operator: Operator) -> bool:
-    """Whether an index gives the rows their one beginning.
+    """Return whether the plan starts from a lookup of a single node.
 
-    Few rows are made then, and few are read: messages look at all nodes, and a transaction that has read all of them
-    conflicts with every other.
+    Such a plan reads little. Message passing reads all nodes, so its transaction would conflict with every writer.
     """
     if isinstance(operator, (NodeIndexSeek, NodeById)):
         return operator.estimate is not None and operator.estimate.rows <= 1.0
@@ -94,9 +90,9 @@ def _begins_at_one(operator: Operator) -> bool:
 def bound_by_top(
     source: Operator, keys: Sequence[nodes.SortKey], limit: Expr, skip: Expr | None, catalog: PlanningCatalog
 ) -> Operator:
-    """Tell an aggregation below a Top that only its first nodes by the first key, an aggregate of its, are wanted.
+    """Return ``source`` with a Top's limit pushed into a factorised aggregation, if it sorts by a count or sum.
 
-    What is between them, and the other keys, must be unable to fail: it is then computed for fewer rows.
+    The sort keys and the projections in between must be unable to fail, because they will see fewer rows.
     """
     key = keys[0].expression
     if not catalog.enabled(FIRST) or not isinstance(key, Variable) or not all(is_safe(k.expression) for k in keys):
@@ -122,7 +118,7 @@ _Found = tuple[PatternGraph, tuple[tuple[str, Expr], ...], tuple[nodes.Aggregate
 
 
 def _over_match(node: nodes.Aggregation, aggregates: Sequence[nodes.Aggregate]) -> _Found | None:
-    """The pattern below an aggregation, and what this reads said in the pattern's variables."""
+    """Return the pattern below an aggregation, with its keys and aggregates rewritten to the pattern's variables."""
     keys, items, below = node.keys, tuple(aggregates), node.input
     while isinstance(below, nodes.Projection):
         named = dict(below.items)
@@ -143,7 +139,7 @@ def _inlined(expr: Expr, named: dict[str, Expr]) -> Expr:
 
 
 def _roots(graph: PatternGraph, keys: Sequence[tuple[str, Expr]], items: Sequence[nodes.Aggregate]) -> tuple[str, ...]:
-    """The nodes that may be the root: where a key is read or something distinct is counted there is but one."""
+    """Return the possible roots, or none if unsupported. A grouping key or DISTINCT count determines the root."""
     names = tuple(n.variable for n in graph.nodes)
     if len(names) > NODES_MAX:
         return ()

@@ -1,11 +1,9 @@
-"""Plans whose estimates prove wrong are made again, with what was seen.
+"""Replan statements whose cardinality estimates prove wrong at run time.
 
-The first run of a plan counts the rows of its operators, batch by batch; so does one that follows on a run that took
-much longer than that. Where an operator gave more or fewer rows than expected by more than ``FACTOR``, for as many as
-it was given, what it stands for is corrected (``parts``, ``cost.corrections``), and the plan is made again when its
-statement comes next: ``REPLANS_MAX`` times at most, for some estimates stay wrong whatever is learnt. Runs that handled
-few rows teach nothing; an operator that was not asked for its last rows may have had more, not fewer. Only plans that
-read are watched: one that writes is tied to what it reads by more than costs.
+A *watched* run counts the rows of each operator. The first run of a plan is watched, and so is the run after an
+unusually slow one. If an operator's output per input row is off by more than ``FACTOR``, a correction is stored
+(``cost.corrections``) and the next execution replans. Small runs are ignored, and an operator that was stopped early
+only gives a lower bound. Writing plans are never watched, since more than cost determines their shape.
 """
 
 from __future__ import annotations
@@ -19,30 +17,30 @@ from ..exec.runtime.profile import Profile
 from .planner import PhysicalPlan
 
 FACTOR: Final = 8.0
-"""How far rows may be from what was expected."""
+"""The tolerated ratio between actual and estimated rows, in either direction."""
 
 REPLANS_MAX: Final = 3
-"""How often a statement is planned again."""
+"""The maximum number of replans per statement; some estimates stay wrong despite corrections."""
 
 ROWS_MIN: Final = 2_000
-"""Rows that the operators of a run must have handled for it to teach anything: some tenths of a millisecond."""
+"""Runs whose operators produce fewer rows in total are ignored; they take well under a millisecond."""
 
 SLOW_NS: Final = 1_000_000
-"""A run that was not watched makes the next one watched where it took so long, and ``SLOWER`` times as usual."""
+"""The next run is watched if a run exceeds this many nanoseconds and ``SLOWER`` times the usual duration."""
 
 SLOWER: Final = 8
 
 
 class Feedback:
-    """What one database's runs have shown. Used by several threads."""
+    """Collects the run-time feedback of one database; shared by all its threads."""
 
     def __init__(self) -> None:
         self.corrections = Corrections()
         self.replanned = 0
-        """Plans that were to be made again."""
+        """The number of plans that were marked stale."""
 
     def ran(self, plan: PhysicalPlan, profile: Profile) -> None:
-        """A watched run is over, or was broken off: learn from it."""
+        """Learn from a finished or aborted watched run, and mark the plan stale if its estimates were wrong."""
         plan.runs.watched = False
         if not plan.logical.read_only or plan.revision >= REPLANS_MAX:
             return
@@ -65,7 +63,7 @@ class Feedback:
             self.replanned += 1
 
     def took(self, plan: PhysicalPlan, time_ns: int) -> None:
-        """A run that was not watched took longer than ``SLOW_NS``."""
+        """Report a run slower than ``SLOW_NS``; watch the next one if that is unusual for this plan."""
         if plan.logical.read_only and plan.revision < REPLANS_MAX and time_ns > SLOWER * plan.runs.usual_ns:
             plan.runs.watched = True
 
@@ -80,7 +78,7 @@ def _operators(root: Operator) -> Iterator[Operator]:
 
 
 def _wrong_by(operator: Operator, profile: Profile) -> float:
-    """Rows over those expected, each for what came in; 1 where that cannot be said."""
+    """Return the ratio of actual to estimated output per input row, or 1 if it is unknown."""
     estimate, measured = operator.estimate, profile.measured(operator)
     if estimate is None or not estimate.parts or measured is None or not measured.arguments:
         return 1.0
@@ -91,7 +89,7 @@ def _wrong_by(operator: Operator, profile: Profile) -> float:
         if below.estimate is None or seen is None or not seen.rows:
             return 1.0
         came, given = float(seen.rows), max(below.estimate.rows, 1e-6)
-    # Half a row stands for none, on both sides: what is tiny is not known well.
+    # Clamp both counts to half a row, because ratios of tiny numbers are unreliable.
     expected = max(estimate.rows / given * came, 0.5)
     factor = max(measured.rows, 0.5) / expected
-    return factor if measured.drained else max(1.0, factor)  # there might have been more
+    return factor if measured.drained else max(1.0, factor)  # an early stop gives only a lower bound

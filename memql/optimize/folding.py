@@ -1,10 +1,8 @@
-"""Which parts of a pattern graph can be folded: trees of dead variables that hang from the rest.
+"""Find the subtrees of a pattern that can be folded: counted instead of enumerated, because nothing reads them.
 
-A leaf is peeled off where nothing reads it or its relationship, its predicates read it alone and cannot fail, and its
-relationship is a single hop. What that leaves bare is peeled next. Relationship uniqueness is kept: two of one group
-that might be the same one must hang from the same node, where inclusion and exclusion corrects their product; or the
-facts must show that they never are the same (different types; one into a node and one out of it, of types without
-self-loops). Where neither holds the later one stays in the pattern.
+A leaf can be removed if neither it nor its single-hop relationship is read, and its predicates pass ``fits_tree``. This
+may expose further leaves. Two relationships that could coincide (``uniqueness``) are folded only as siblings, where
+inclusion-exclusion corrects the count; otherwise they stay in the pattern.
 """
 
 from __future__ import annotations
@@ -31,16 +29,16 @@ _Peeled = dict[str, PatternRelationship]
 
 
 class Folding(Struct, frozen=True):
-    """A pattern graph without its folded parts, and these by the node that they hang from."""
+    """A pattern split into the remaining ``graph`` and the folded ``trees`` rooted at its nodes."""
 
     graph: PatternGraph
     trees: tuple[TreeNode, ...]
     catalog: PlanningCatalog
-    """Holds the facts that it rests on."""
+    """The trial catalog with the facts that this folding depends on."""
 
 
 def foldings(graph: PatternGraph, required: frozenset[str], catalog: PlanningCatalog) -> list[Folding]:
-    """Ways to fold ``graph``, of which the variables ``required`` are read: at most one, or one for each node."""
+    """Return the ways to fold ``graph`` but keep ``required``: at most one, or one per root if no node must stay."""
     if not graph.relationships:
         return []
     core = set(required | graph.arguments)
@@ -124,7 +122,7 @@ def _folding(graph: PatternGraph, peeled: _Peeled, partners: dict[str, str], cat
 
 
 def with_counts(steps: Sequence[Costed], folding: Folding, catalog: PlanningCatalog, rows: float) -> list[Costed]:
-    """``steps`` with each folded part counted as soon as its node is bound and filtered."""
+    """Insert a Count step for each folded tree as soon as its root is bound and filtered."""
     labels = catalog.labels(folding.graph)
     waiting = {tree.variable: tree for tree in folding.trees}
     bound: set[str] = set(folding.graph.arguments)
@@ -154,7 +152,7 @@ def with_counts(steps: Sequence[Costed], folding: Folding, catalog: PlanningCata
 
 
 def _reached_by(folding: Folding, root: str) -> list[Follows]:
-    """The relationships of the rest that lead to the node that a folded part hangs from."""
+    """Return the remaining single-hop relationships at ``root``, directed towards it."""
     incident = (r for r in folding.graph.relationships if root in (r.source, r.target) and r.length is None)
     return [Follows(r.types, r.direction_from(r.other_end(root))) for r in incident]
 
@@ -162,9 +160,9 @@ def _reached_by(folding: Folding, root: str) -> list[Follows]:
 def _estimated(
     tree: TreeNode, labels: Sequence[str], rows: float, catalog: PlanningCatalog, reached_by: Sequence[Follows] = ()
 ) -> tuple[float, float]:
-    """(matches of one row, cost in nanoseconds) of counting ``branches`` for ``rows`` rows.
+    """Estimate the matches of ``tree`` per row, and the nanoseconds to count them for ``rows`` rows.
 
-    ``reached_by``: what led to the node that they hang from. Each branch that is counted weighs it for the next.
+    The relationships ``reached_by`` and each edge already counted bias the root towards high-degree nodes.
     """
     statistics = catalog.statistics
     rows = min(rows, float(max(1, statistics.nodes())))

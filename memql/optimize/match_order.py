@@ -1,4 +1,4 @@
-"""In which order a match is made: the cheapest of the pattern as it is, and of each way to fold parts of it."""
+"""Choose the cheapest plan for a MATCH among the whole pattern and each of its foldings."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from .patterns.planner import ALTERNATIVES_KEPT, order_pattern
 from .patterns.steps import Costed, Test
 
 FOLDED_MAX: Final = 40
-"""Relationships of a pattern up to which parts of it may be folded: each way to do that is planned by itself."""
+"""Patterns with more relationships are not folded, because each folding needs its own join ordering."""
 
 
 def ordered(
@@ -29,7 +29,7 @@ def ordered(
     fold: bool,
     joins: bool,
 ) -> tuple[PatternGraph, Sequence[Costed]]:
-    """The cheapest order of steps, whole or with parts folded, and what is left of the graph then."""
+    """Return the unfolded part of ``graph`` and the steps of the cheapest plan."""
     best = (graph, order_pattern(graph, catalog, rows, available, joins))
     chosen: PlanningCatalog | None = None
     considered = [(best[1], "nothing folded: every match is made")]
@@ -47,7 +47,7 @@ def ordered(
 
 
 def _over_others(steps: Sequence[Costed], considered: Sequence[tuple[Sequence[Costed], str]]) -> Sequence[Costed]:
-    """``steps``, the last one with the other ways to the whole match that were considered."""
+    """Attach the rejected plans to the last of ``steps``, for EXPLAIN."""
     others = [Alternative(text, x[-1].rows, x[-1].cost) for x, text in considered if x is not steps and x]
     if not steps or not others:
         return steps
@@ -58,7 +58,7 @@ def _over_others(steps: Sequence[Costed], considered: Sequence[tuple[Sequence[Co
 
 
 def _failing_last(steps: Sequence[Costed]) -> Sequence[Costed]:
-    """The steps with the tests that may fail after all else: a folded part, too, decides what is a match."""
+    """Move predicates that may fail to the end, so that they never see rows that a folded tree would drop."""
     last = [s for s in steps if isinstance(s.step, Test) and not s.step.lenient and not cannot_fail(s.step.predicate)]
     return [*(s for s in steps if not any(s is x for x in last)), *last]
 

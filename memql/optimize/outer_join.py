@@ -1,18 +1,16 @@
-"""OPTIONAL MATCH as an outer hash join: what it finds is found once, for all rows together.
+"""Plan OPTIONAL MATCH as an outer hash join, which evaluates the pattern once for all outer rows.
 
     OptionalApply                        OptionalApply
       outer                                outer
       Match((a)-->(b {id: 5}))    =>       HashJoin on a; kept
         Argument a                           Argument a
-                                             Match((a)-->(b {id: 5}))      reads nothing of the row
+                                             Match((a)-->(b {id: 5}))      uncorrelated
 
-The rows come back by ``Apply`` as always, misses as nulls: that makes an outer join of it, in the order of the outer
-rows. Which nodes they share, or which of their values must be equal, is what the join is on; other predicates over both
-sides are tested on its rows, before anything counts as a miss.
+``Apply`` still pads misses with nulls and keeps the order of the outer rows. The join keys are shared nodes and value
+equalities. Other predicates over both sides filter the join's output before a row counts as a miss.
 
-Holds where no predicate can fail (it is evaluated on matches that no row asks for), and nothing that is found reads the
-row but by nodes and values. Pays where many rows ask and few matches are there, or where each row would have to look
-for a value that no index knows.
+No predicate may be able to fail, since it is also evaluated on matches that join no outer row. The join pays off for
+many outer rows and few matches, or if each row would otherwise search for an unindexed value.
 """
 
 from __future__ import annotations
@@ -36,11 +34,11 @@ from .patterns.joins import BUILD_ROWS_MAX
 from .physical_match import plan_match
 
 SAVED_NS_MIN: Final = 1e5
-"""What a join must be expected to save: less is not worth planning the match a second time."""
+"""The minimum estimated saving, in nanoseconds, that justifies planning the pattern a second time."""
 
 
 def match_of(node: LogicalNode) -> LogicalNode:
-    """The match of a plan that does no more than match, filter and project."""
+    """Return the first node below any projections and selections."""
     while isinstance(node, (Projection, Selection)):
         node = node.input
     return node
@@ -55,13 +53,13 @@ def outer_join(
     available: frozenset[str],
     physical_expression: Callable[[Expr], Expr],
 ) -> Operator:
-    """``search``, the plan of ``graph`` for one row, or the cheaper plan for ``rows`` of them.
+    """Return a hash join if it is cheaper for ``rows`` outer rows than the correlated plan ``search``.
 
-    ``available``: the columns of the row. The result has at least the columns of ``required``.
+    The outer rows have the columns ``available``. The result has at least the columns ``required``.
     """
     assert search.estimate is not None
     operators = sum(not isinstance(operator, ArgumentScan) for operator in _all(search))
-    # What a row costs beside others: an operator is begun once for many.
+    # Exclude operator start-up, which is paid per batch and not per outer row.
     alone = rows * max(search.estimate.cost - operators * catalog.costs.operator_ns, 0.0)
     if alone < SAVED_NS_MIN or not catalog.enabled("outer_join") or not _may_be_found_apart(graph):
         return search
@@ -93,7 +91,7 @@ def outer_join(
     join = HashJoin(argument, found, keys, tuple(sorted(shown)), (), False, pairs, True, estimate=estimate)
     if not across:
         return join
-    # Equal values are tested again: their hashes may be the same by chance.
+    # Recheck the value equalities, because hashes can collide.
     return Filter(join, physical_expression(conjunction(across)), live=required, estimate=estimate)
 
 
@@ -104,7 +102,7 @@ def _all(operator: Operator) -> Iterator[Operator]:
 
 
 def _may_be_found_apart(graph: PatternGraph) -> bool:
-    """Whether all matches may be found although nobody may ask for some, and none needs what the row has."""
+    """Return whether the pattern can be evaluated eagerly, independent of the outer row."""
     for relationship in graph.relationships:
         if relationship.variable in graph.arguments or relationship.shortest or relationship.hop_predicate is not None:
             return False
@@ -112,7 +110,7 @@ def _may_be_found_apart(graph: PatternGraph) -> bool:
 
 
 def _equality(predicate: Expr, own: frozenset[str], available: frozenset[str]) -> tuple[Expr, Expr] | None:
-    """(a value of the row, one of the match) that ``predicate`` says are equal."""
+    """Return (outer expression, inner expression) if ``predicate`` is an equi-join condition."""
     match predicate:
         case Call("=", (one, other)):
             for mine, its in ((one, other), (other, one)):

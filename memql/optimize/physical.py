@@ -1,7 +1,9 @@
-"""Logical plan to physical operators.
+"""Translate a logical plan into physical operators, with one method per logical node.
 
-Top-down it carries the variables that the parent needs, so that what nothing reads is never made; bottom-up it adds
-estimates. Choices that depend on cost are made for pattern graphs (``pattern_planner``); all else maps one to one.
+The required columns and a ``PlanContext`` flow down, so unused values are never computed; estimates flow up.
+
+To add an operator, subclass ``Operator`` in ``exec`` and return it from the method of its logical node, with an
+``Estimate`` computed from ``Costs``. A new logical node also needs an entry in ``PhysicalPlanner.METHODS``.
 """
 
 from __future__ import annotations
@@ -40,11 +42,11 @@ from .physical_match import plan_match
 from .physical_subquery import once, semijoin
 
 GROUPS_GUESS = 0.1
-"""Share of rows that are distinct, where nothing is known."""
+"""The assumed fraction of distinct rows if a grouping key has no statistics."""
 
 
 FEW_ROWS = 10_000.0
-"""A LIMIT of no more is better served by plans that give their first rows early."""
+"""Under a LIMIT of at most this many rows, prefer plans that produce their first rows early."""
 
 
 _Item = TypeVar("_Item", bound=Struct)

@@ -1,7 +1,7 @@
-"""One pattern graph as operators: the steps that the pattern planner chose, with only the live variables kept.
+"""Turn the ordered steps of a pattern into operators that keep only the live variables.
 
-A variable is live where something after the step reads it: what is asked of the match, a later predicate or step, or
-a uniqueness test. A dead target makes no rows: Expand multiplies weights instead.
+A variable is live if the consumer, a later step or a uniqueness check reads it. If the target of an Expand is not live,
+the operator multiplies row weights instead of producing rows.
 """
 
 from __future__ import annotations
@@ -59,13 +59,13 @@ from .uniqueness import Uniqueness
 
 
 def label_test(labels: Sequence[str]) -> LabelTest:
-    """All of ``labels``."""
+    """Build a test that requires all of ``labels``."""
     names = tuple(LabelTest(LabelOperator.NAME, label) for label in labels)
     return names[0] if len(names) == 1 else LabelTest(LabelOperator.AND, operands=names)
 
 
 def _tested_arguments(graph: PatternGraph, input: Operator, estimate: Estimate) -> Operator:
-    """``input`` with what the pattern says of nodes that it binds: their labels, and that a lone one is a node."""
+    """Check that the pattern nodes bound by ``input`` are nodes and have the required labels."""
     followed = {v for r in graph.relationships for v in (r.source, r.target)}
     bound = [n for n in graph.nodes if n.variable in graph.arguments]
     lone = tuple(n.variable for n in bound if n.labels or n.variable not in followed)
@@ -86,13 +86,12 @@ def plan_match(
     as_set: bool = False,
     joins: bool = True,
 ) -> Operator:
-    """Operators for ``graph`` over ``input``, whose rows have the columns ``available``.
+    """Plan ``graph`` over ``input``, which has the columns ``available``, producing at least ``required``.
 
-    The result has at least the columns of ``required``. ``fold`` False: whoever asks stops at the first match, so that
-    counting all of them would be in vain. ``as_set``: nobody counts the rows (``distinct_rows``). ``joins`` False:
-    whoever asks stops after some, so that finding all of a half first would be.
+    Pass ``fold=False`` if the consumer stops at the first match, and ``joins=False`` if it stops after a few: counting
+    all matches or building a hash table would be wasted. ``as_set`` allows dropping duplicates (``distinct_rows``).
     """
-    # What may differ each time it is asked is asked once for each match, and never before it is one.
+    # Volatile predicates must be evaluated exactly once per complete match.
     volatile = tuple(p for p in graph.predicates if is_volatile(p))
     if volatile:
         required |= frozenset().union(*map(free_variables, volatile))
@@ -102,12 +101,12 @@ def plan_match(
         return Filter(rows, physical_expression(conjunction(volatile)), estimate=matched.estimate)
     rows = 1.0 if input.estimate is None else input.estimate.rows
     base = 0.0 if input.estimate is None else input.estimate.cost
-    # A half of a join is found at once: not for whoever stops early, nor beside an operator that writes meanwhile.
+    # A build side is evaluated eagerly: wasteful if the consumer stops early, and wrong if the input writes.
     joins = joins and fold and not _writes(input)
     graph, costed = ordered(graph, catalog, rows, available, required, fold, joins)
     match = _Match(graph, catalog, available, physical_expression, as_set)
     if not isinstance(input, ArgumentScan) and _is_correlated(costed):
-        # Both halves of a join begin with the input's rows: an inner plan has them as its argument.
+        # Both join sides start from the input rows, so an Apply passes them in as the argument.
         outer = _tested_arguments(graph, input, Estimate(rows, base))
         arguments = tuple(sorted(match.reads(costed) & available))
         inner = match.whole(costed, ArgumentScan(arguments, estimate=Estimate(1.0)), required, 0.0)
@@ -119,7 +118,7 @@ def plan_match(
 
 
 def _writes(operator: Operator) -> bool:
-    """Whether an operator of a plan changes the graph."""
+    """Return whether any operator in this subtree changes the graph."""
     waiting = [operator]
     while waiting:
         at = waiting.pop()
@@ -134,7 +133,7 @@ def _is_correlated(costed: Sequence[Costed]) -> bool:
 
 
 class _Match:
-    """Makes operators of the steps of one pattern graph."""
+    """Builds the operators for the steps of one pattern graph."""
 
     def __init__(
         self,
@@ -156,18 +155,18 @@ class _Match:
         self._selectivity = catalog.selectivity(graph)
         self._name = name_of(graph)
         self._attempts: dict[int, Attempt] = {}
-        """By the identity of a predicate of ``graph``: the lenient filter that tests it."""
+        """Maps the ``id`` of a predicate to the lenient filter that evaluates it."""
         self.variables = frozenset(self._nodes) | frozenset(self._relationships)
 
     def whole(self, costed: Sequence[Costed], input: Operator, required: frozenset[str], base: float) -> Operator:
-        """All steps over ``input``; ``base`` is its cost. The result has at least the columns of ``required``."""
+        """Build all steps over ``input``, whose cost is ``base``, producing at least the columns ``required``."""
         solved = {r.variable for r in self._graph.relationships if r.variable in self._graph.arguments}
         return self._operator(costed, input, required, base, solved)
 
     def _operator(
         self, costed: Sequence[Costed], input: Operator, required: frozenset[str], base: float, solved: set[str]
     ) -> Operator:
-        """Some steps, after those that ``solved`` relationships; it is added to."""
+        """Build the operators for ``costed``, and add the relationships that they bind to ``solved``."""
         later = self._reads_after(costed, required, frozenset(solved))
         operator = input
         position = 0
@@ -232,7 +231,7 @@ class _Match:
         return Filter(input, test, lenient, live, untried=untried)
 
     def reads(self, costed: Sequence[Costed]) -> frozenset[str]:
-        """What the steps read of their input, and a little more."""
+        """Return a superset of the input columns that the steps read."""
         after = frozenset[str]()
         for item in costed:
             after |= self._step_reads(item.step, frozenset())
@@ -241,7 +240,7 @@ class _Match:
         return after
 
     def _step_reads(self, step: Step, solved: frozenset[str]) -> frozenset[str]:
-        """What one step reads; ``solved`` are the relationships that were followed before it."""
+        """Return the variables that ``step`` reads, given the relationships ``solved`` before it."""
         match step:
             case Test(predicate):
                 return free_variables(predicate)
@@ -271,7 +270,7 @@ class _Match:
     def _reads_after(
         self, costed: Sequence[Costed], required: frozenset[str], solved: frozenset[str]
     ) -> list[frozenset[str]]:
-        """By step: the variables that something after it reads."""
+        """Return the variables that are live after each step."""
         before: list[frozenset[str]] = []
         for item in costed:
             before.append(solved)
@@ -293,7 +292,7 @@ class _Match:
         costed: Costed,
         base: float,
     ) -> Operator:
-        """The relationships that an index finds, and the labels of their ends tested."""
+        """Build a relationship index search, followed by label and uniqueness checks."""
         path, relationship = step.path.physical(self._expression), step.relationship
         assert path.search is not None
         source, target = relationship.source, relationship.target
@@ -433,7 +432,7 @@ class _Match:
 
 
 def _differs(relationship: PatternRelationship, other: PatternRelationship) -> Expr:
-    """That two relationships, or one and a list, are not the same."""
+    """Build the predicate that ``relationship`` differs from ``other``, or from all its hops."""
     mine, its = Variable(relationship.variable), Variable(other.variable)
     return Call("<>", (mine, its)) if other.length is None else Call("NOT", (Call("IN", (mine, its)),))
 

@@ -1,7 +1,6 @@
-"""Other ways to run an inner plan than once for each row that asks.
+"""Alternatives to running a subquery once per outer row.
 
-*Once*: a plan that reads nothing of the row. *Semijoin*: an EXISTS whose pattern is a tree that hangs from one bound
-node, by predicates on single nodes that cannot fail, is a set of nodes.
+An uncorrelated subquery runs only once. An EXISTS whose whole pattern folds into one bound node becomes a semijoin.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from .physical_match import plan_match
 
 
 def once(plan: Operator, arguments: tuple[str, ...], catalog: PlanningCatalog) -> Operator:
-    """``plan``, which is neither volatile nor writes, run for one row only where it reads no column of the row."""
+    """Wrap ``plan`` in Once if it reads no outer column. The plan must be neither volatile nor writing."""
     if arguments or not catalog.enabled("run_once") or isinstance(plan, ArgumentScan):
         return plan
     catalog.use("run_once")
@@ -31,7 +30,7 @@ def once(plan: Operator, arguments: tuple[str, ...], catalog: PlanningCatalog) -
 def semijoin(
     logical: LogicalNode, search: Operator, catalog: PlanningCatalog, physical_expression: Callable[[Expr], Expr]
 ) -> Operator:
-    """``search``, the plan of an EXISTS, with the set of nodes of which it is true beside it, where there is one."""
+    """Wrap ``search``, the correlated plan of an EXISTS, in a Semijoin if its pattern qualifies."""
     match logical:
         case nodes.Match(nodes.Argument(variables), graph) if len(graph.arguments) == 1 and graph.relationships:
             (source,) = graph.arguments

@@ -1,11 +1,7 @@
-"""The two-level plan cache: by raw text, then by fingerprint.
+"""The LRU cache behind both levels of the plan cache: by exact text, and by fingerprint.
 
-Level one answers the same text again in one dictionary look-up. Level two answers the same statement with other
-literals: the fingerprint lifts them to parameters, and its key finds the plan. An entry is good for one schema
-version and one generation of the statistics; an outdated one is dropped when met. Least recently used entries go
-first; both levels are bounded by number, and plans of very long texts are not kept at all.
-
-Locking: one lock around each change; ``get`` on a plain dict is atomic.
+An entry is valid for one schema version and one statistics generation. The number of entries is bounded, and very long
+texts are not cached. Changes take a lock; lookups rely on ``dict.get`` being atomic.
 """
 
 from __future__ import annotations
@@ -22,7 +18,7 @@ T = TypeVar("T")
 
 
 class CacheCounters(Struct):
-    """How often the cache helped."""
+    """The hit and miss counts of one cache."""
 
     hits: int = 0
     misses: int = 0
@@ -35,7 +31,7 @@ class PlanCache(Generic[T]):
         self._entries: OrderedDict[str, tuple[tuple[int, int], T]] = OrderedDict()
         self._entries_max = entries_max
         self._newest: str | None = None
-        """What was asked for or put last, and so is the last to go."""
+        """The most recently used key. A repeated hit on it needs no lock."""
         self._lock = threading.Lock()
         self.counters = CacheCounters()
 
@@ -43,7 +39,7 @@ class PlanCache(Generic[T]):
         return len(self._entries)
 
     def get(self, key: str, version: tuple[int, int]) -> T | None:
-        """The entry for ``key`` made for this (schema version, statistics generation), or None."""
+        """Return the entry for ``key`` if it has this (schema version, statistics generation), or else None."""
         entry = self._entries.get(key)
         if entry is None or entry[0] != version:
             self.counters.misses += 1
@@ -57,7 +53,7 @@ class PlanCache(Generic[T]):
         return entry[1]
 
     def put(self, key: str, version: tuple[int, int], value: T) -> None:
-        """Keep ``value``; the oldest entry makes room."""
+        """Store ``value``, evicting the least recently used entry if the cache is full."""
         if len(key) > PLAN_CACHE_TEXT_BYTES:
             return
         with self._lock:
@@ -68,6 +64,6 @@ class PlanCache(Generic[T]):
                 self._entries.popitem(last=False)
 
     def clear(self) -> None:
-        """Forget everything: a procedure or function was registered."""
+        """Remove all entries."""
         with self._lock:
             self._entries.clear()

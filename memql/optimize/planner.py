@@ -1,4 +1,4 @@
-"""The whole pipeline from a bound statement to a physical plan, in one readable function."""
+"""The optimizer's entry point: rewrite a logical plan and choose its physical plan."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from .statistics_trace import Asked, AskedStatistics
 
 
 class Reasons(Struct, frozen=True):
-    """How a plan came about: the rules that fired, in order, and the statistics that were asked, with the answers."""
+    """The trace for EXPLAIN VERBOSE: the rules that fired, in order, and the statistics that were read."""
 
     firings: tuple[Firing, ...]
     asked: tuple[Asked, ...]
@@ -43,10 +43,10 @@ class RunState(Struct):
 
 
 class PhysicalPlan(Struct, frozen=True):
-    """A plan that can be run, any number of times and by several threads at once.
+    """An immutable executable plan, which several threads may run at once.
 
-    ``facts``: the plan is right only on views of which these hold; ``for_view`` gives one that is. ``corrections``:
-    what earlier runs have shown of its estimates, with factors. How it fares itself is the rest: see ``feedback``.
+    It is correct only on views in which its ``facts`` hold; use ``for_view``. ``corrections`` holds the feedback
+    factors that were applied to its estimates.
     """
 
     logical: LogicalPlan
@@ -56,21 +56,21 @@ class PhysicalPlan(Struct, frozen=True):
     facts: tuple[Fact, ...] = ()
     disabled_rules: Collection[str] = ()
     line: StraightLine | None = None
-    """The same as ``root`` without batches, where the plan has such a form."""
+    """An equivalent of ``root`` that runs without batches, if the plan is simple enough."""
     corrections: Mapping[str, float] = field(default_factory=dict)
     costs: Costs = DEFAULT_COSTS
     revision: int = 0
-    """How often its statement was planned again."""
+    """The number of times that feedback has replanned the statement."""
     runs: RunState = field(default_factory=RunState)
     reasons: Reasons | None = None
-    """What EXPLAIN VERBOSE says of how it came about; kept for such statements alone."""
+    """The planning trace; recorded only for VERBOSE statements."""
     _variants: dict[str, PhysicalPlan] = field(default_factory=dict)
     """The cached results of ``for_view`` and ``for_writer``."""
 
     def for_view(self, view: GraphView, planning: GraphView | None = None) -> PhysicalPlan:
-        """This plan, or where one of its facts is not true of ``view`` another that rests on none.
+        """Return this plan if its facts hold in ``view``, or else a variant that uses no facts.
 
-        ``planning`` is asked instead of ``view`` for what only chooses the plan: reads of ``view`` may be recorded.
+        The variant is planned on ``planning`` if given, which keeps planning out of the read set of ``view``.
         """
         if not self.facts or all(map(view.fact, self.facts)):
             return self
@@ -81,7 +81,7 @@ class PhysicalPlan(Struct, frozen=True):
         return self._variants["without_facts"]
 
     def for_writer(self, view: GraphView) -> PhysicalPlan:
-        """This plan where a procedure that does not declare its mode may write to what the plan reads."""
+        """Return a variant that treats procedures without a declared mode as writers."""
         if "as_writer" not in self._variants:
             logical = replace(self.logical, root=as_writer(self.logical.root), read_only=False, may_write=False)
             self._variants["as_writer"] = plan(logical, view, self.disabled_rules, costs=self.costs)
@@ -97,16 +97,15 @@ def plan(
     corrections: Applied | None = None,
     costs: Costs = DEFAULT_COSTS,
 ) -> PhysicalPlan:
-    """Rewrite, then choose by ``view``'s statistics, indexes and facts.
+    """Apply the rewrite rules, then choose operators using the statistics, indexes and facts of ``view``.
 
     Args:
-        logical: from ``plan.build``.
-        view: any view of the graph the plan will run on; on another version of it ``for_view`` gives the same results,
-            maybe slower.
-        disabled_rules: names of rewrite rules and physical alternatives to leave out (tests).
-        use_facts: whether checks may be left out that facts about the view show to be needless.
-        parameters: values that estimates are made for, where known; the plan is right for all.
-        corrections: what earlier runs have shown of estimates.
+        logical: the output of the binder.
+        view: any version of the graph. On other versions, ``for_view`` gives a correct but possibly slower plan.
+        disabled_rules: the rewrite rules and physical alternatives to skip, for tests.
+        use_facts: whether to omit checks that facts about the view make redundant.
+        parameters: values to use for estimates; the plan is correct for all values.
+        corrections: the factors learned from earlier runs.
         costs: the cost table of the database.
     """
     corrections = corrections or Applied()

@@ -1,4 +1,4 @@
-"""Statistics that note what is asked of them, for EXPLAIN VERBOSE."""
+"""Record which statistics the planner reads, for EXPLAIN VERBOSE."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from memoradb.storage.view import Statistics
 
 
 class Asked(Struct, frozen=True):
-    """One question to ``storage.view.Statistics``, a method and its arguments, and the answer."""
+    """One call of a ``storage.view.Statistics`` method, with its result."""
 
     method: str
     arguments: tuple[Any, ...]
@@ -19,7 +19,7 @@ class Asked(Struct, frozen=True):
 
 
 class AskedStatistics:
-    """Stands before statistics; every question is passed on, and noted once."""
+    """A proxy for ``Statistics`` that records each distinct call."""
 
     def __init__(self, statistics: Statistics) -> None:
         self._statistics = statistics
@@ -27,11 +27,11 @@ class AskedStatistics:
 
     @property
     def statistics(self) -> Statistics:
-        """This as what it stands before: every method that is looked up is that one's."""
+        """This proxy, typed as ``Statistics``."""
         return cast(Statistics, cast(object, self))
 
     def answers(self) -> tuple[Asked, ...]:
-        """What was asked, in the order in which it was first."""
+        """Return the recorded calls in order of first occurrence."""
         return tuple(Asked(method, arguments, answer) for (method, arguments), answer in self._answers.items())
 
     def __getattr__(self, name: str) -> Callable[..., object]:

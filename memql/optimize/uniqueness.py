@@ -1,10 +1,9 @@
-"""Which relationships of a pattern must be compared, because they might be the same one.
+"""Find the relationships of a pattern that could coincide, for expands, folding, semijoins and message passing.
 
-Relationships of one MATCH are all different. Most pairs cannot be the same anyway, and a comparison that is left out
-also spares the relationship itself, where nothing else reads it. Two of different types are never the same. Nor are two
-of which the same one would have to be a self-loop, or make one of another of the pattern, of types that have none: in
-(a)-->(b)-->(c) the second is the first only where a, b and c are one node; in (a)-->(b)-->(c)<--(a) the third is the
-first only where b is c, so that the second would be a self-loop.
+The relationships of one MATCH must all differ, but most pairs need no check, and then often no column either. Different
+types never coincide. Otherwise an *overlap* merges their endpoints, which is impossible if it forces a self-loop of a
+type that has none. In (a)-->(b)-->(c), an overlap merges a, b and c. In (a)-->(b)-->(c)<--(a), an overlap of the first
+and third relationship merges b and c, which makes the second a self-loop.
 """
 
 from __future__ import annotations
@@ -21,11 +20,11 @@ from .catalog import PlanningCatalog
 _Pair = tuple[str, str]
 
 LOOKED_AT_MAX: Final = 40
-"""Relationships of a pattern up to which every pair is reasoned about: the work grows with the cube."""
+"""Patterns with more relationships are analysed by type only, because the full analysis takes cubic time."""
 
 
 class Uniqueness:
-    """The pairs of one pattern graph; the facts that an answer rests on are noted when it is asked for."""
+    """The uniqueness analysis of one pattern graph. It records a fact only when an answer depends on it."""
 
     def __init__(self, graph: PatternGraph, catalog: PlanningCatalog) -> None:
         self._graph = graph
@@ -37,7 +36,7 @@ class Uniqueness:
         self._looks = len(graph.relationships) <= LOOKED_AT_MAX
 
     def of(self, variable: str) -> frozenset[str]:
-        """The relationships that ``variable`` must be compared with."""
+        """Return the relationships that ``variable`` must be compared with at run time."""
         known = self._known.get(variable)
         if known is None:
             mine = self._by_name[variable]
@@ -50,7 +49,7 @@ class Uniqueness:
         return known
 
     def _sharing(self, types: tuple[str, ...]) -> frozenset[str]:
-        """The relationships that may be of one of ``types``."""
+        """Return the relationships that can have one of ``types``."""
         found = self._by_types.get(types)
         if found is None:
             sharing = (r for r in self._graph.relationships if not (r.types and types) or set(r.types) & set(types))

@@ -1,10 +1,10 @@
-"""Bound expressions: names resolved, operators and functions by canonical name, no syntax left.
+"""Bound expressions, in which variables are resolved and operators and functions have canonical names.
 
-Every variable is a column of the batch it is evaluated on; the binder gives each a name unique in its statement (a
-user's ``n`` stays ``n`` where it can; what it makes up starts with a space, which no user can write unquoted).
+Each variable names a batch column and is unique within its statement. The binder keeps the user's names where it can;
+generated names start with a space, which users cannot write unquoted.
 
-Strict operators and functions are all ``Call``: the function registry says what they mean. What evaluates its
-operands selectively or brings a variable into scope has a class of its own.
+Strict operators and functions are all ``Call`` nodes, defined by the function registry. Expressions that evaluate
+operands conditionally or introduce a variable have their own classes.
 """
 
 from __future__ import annotations
@@ -68,32 +68,32 @@ class Call(Located, frozen=True):
 
 
 class And(Struct, frozen=True):
-    """Three-valued; later operands only where the earlier are not false."""
+    """Three-valued AND. An operand is evaluated only for rows on which no earlier one is false."""
 
     operands: tuple[Expr, ...]
 
 
 class Or(Struct, frozen=True):
-    """Three-valued; later operands only where the earlier are not true."""
+    """Three-valued OR. An operand is evaluated only for rows on which no earlier one is true."""
 
     operands: tuple[Expr, ...]
 
 
 class IsNull(Struct, frozen=True):
-    """``IS NULL``, or ``IS NOT NULL`` where ``negated``."""
+    """``IS NULL``, or ``IS NOT NULL`` if ``negated``."""
 
     operand: Expr
     negated: bool = False
 
 
 class Coalesce(Struct, frozen=True):
-    """The first that is not null; later ones only where needed."""
+    """The first non-null operand; later operands are evaluated only if needed."""
 
     operands: tuple[Expr, ...]
 
 
 class Case(Struct, frozen=True):
-    """Searched CASE (a simple one becomes equalities)."""
+    """A searched CASE. The binder rewrites a simple CASE into this form."""
 
     branches: tuple[tuple[Expr, Expr], ...]
     otherwise: Expr
@@ -118,7 +118,7 @@ class LabelTest(Struct, frozen=True):
 
 
 class HasLabels(Located, frozen=True):
-    """Whether a node's labels, or a relationship's type, satisfy a test; null for null."""
+    """Tests a node's labels or a relationship's type; a null operand gives null."""
 
     operand: Expr
     test: LabelTest
@@ -126,13 +126,13 @@ class HasLabels(Located, frozen=True):
 
 
 class ListOf(Struct, frozen=True):
-    """``[a, b]``."""
+    """A list constructor: ``[a, b]``."""
 
     items: tuple[Expr, ...]
 
 
 class MapOf(Struct, frozen=True):
-    """``{a: 1}``."""
+    """A map constructor: ``{a: 1}``."""
 
     entries: tuple[tuple[str, Expr], ...]
 
@@ -144,13 +144,13 @@ class AllProperties(Struct, frozen=True):
 
 
 class MergedMap(Struct, frozen=True):
-    """Maps one over the other, the last wins: map projections."""
+    """The union of several maps, in which later keys win; used for map projections."""
 
     parts: tuple[Expr, ...]
 
 
 class ListComprehension(Struct, frozen=True):
-    """``variable`` ranges over ``source``; body runs once over the flattened values."""
+    """``[variable IN source WHERE predicate | projection]``, evaluated once over the flattened lists of a batch."""
 
     variable: str
     source: Expr
@@ -159,7 +159,7 @@ class ListComprehension(Struct, frozen=True):
 
 
 class Quantifier(Struct, frozen=True):
-    """all, any, none, single in three values."""
+    """The list predicates ``all``, ``any``, ``none`` and ``single``, with three-valued logic."""
 
     kind: QuantifierKind
     variable: str
@@ -168,7 +168,7 @@ class Quantifier(Struct, frozen=True):
 
 
 class Reduce(Struct, frozen=True):
-    """A left fold."""
+    """A left fold: ``reduce(accumulator = initial, variable IN source | step)``."""
 
     accumulator: str
     initial: Expr
@@ -255,12 +255,12 @@ _CHILDLESS: Final = frozenset((Literal, Parameter, Variable, PathOf, Subquery))
 
 @cache
 def field_names(kind: type[Struct]) -> tuple[str, ...]:
-    """The fields of a node's class that may hold expressions or plans: rewriting asks many times."""
+    """Return the fields of a class that may hold expressions or plans; cached because rewriting calls it often."""
     return tuple(name for name in kind.__struct_fields__ if name != "span")
 
 
 def is_expression(value: object) -> bool:
-    """Whether a field's value is an expression: no class of the algebra is subclassed."""
+    """Return whether ``value`` is an expression. An exact type test suffices, as there are no subclasses."""
     return type(value) in _EXPRESSIONS
 
 
@@ -274,7 +274,7 @@ def _map_field(value: object, rule: Callable[[Expr], Expr]) -> object:
 
 
 def map_children(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:
-    """``rule`` applied to each direct child; the same object where none changes. Subquery plans are left alone."""
+    """Apply ``rule`` to each direct child, but not to subquery plans; return ``expr`` itself if none changes."""
     if type(expr) in _CHILDLESS:
         return expr
     changes = {}
@@ -287,7 +287,7 @@ def map_children(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:
 
 
 def children(expr: Expr) -> list[Expr]:
-    """The direct children, in order."""
+    """Return the direct children of ``expr`` in order."""
     found: list[Expr] = []
     if type(expr) not in _CHILDLESS:
         for name in field_names(type(expr)):
@@ -304,7 +304,7 @@ def _gather(value: object, found: list[Expr]) -> None:
 
 
 def subqueries_in(value: object) -> list[Subquery]:
-    """The subqueries in an expression, or in whatever tuples and plan items hold expressions; outermost ones."""
+    """Return the outermost subqueries in an expression, or in tuples and plan items that hold expressions."""
     if isinstance(value, Subquery):
         return [value]
     if isinstance(value, EXPRESSION_CLASSES):
@@ -317,12 +317,12 @@ def subqueries_in(value: object) -> list[Subquery]:
 
 
 def rewrite_up(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:
-    """``rule`` applied to every sub-expression, innermost first."""
+    """Apply ``rule`` to every subexpression, innermost first."""
     return rule(map_children(expr, lambda child: rewrite_up(child, rule)))
 
 
 def free_variables(expr: Expr) -> frozenset[str]:
-    """The columns that evaluating ``expr`` reads."""
+    """Return the columns that ``expr`` reads."""
     match expr:
         case Variable(name):
             return frozenset((name,))
@@ -344,7 +344,7 @@ def free_variables(expr: Expr) -> frozenset[str]:
 
 
 def conjuncts(expr: Expr | None) -> tuple[Expr, ...]:
-    """The terms of a conjunction; none for None or TRUE."""
+    """Split a conjunction into its terms; None and TRUE have no terms."""
     if expr is None or (isinstance(expr, Literal) and expr.value is True):
         return ()
     if isinstance(expr, And):
@@ -353,5 +353,5 @@ def conjuncts(expr: Expr | None) -> tuple[Expr, ...]:
 
 
 def conjunction(terms: tuple[Expr, ...]) -> Expr:
-    """The inverse of ``conjuncts``."""
+    """Combine ``terms`` with AND; the inverse of ``conjuncts``."""
     return TRUE if not terms else terms[0] if len(terms) == 1 else And(terms)

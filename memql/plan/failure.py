@@ -1,7 +1,7 @@
-"""Which expressions can never raise an error, whatever a row holds.
+"""Decide which expressions can never raise an error, so that the optimizer may evaluate them anywhere.
 
-The law for errors is a lazy pull in row order: a predicate of a MATCH is evaluated on whole matches, so it may not fail
-on what never becomes one. What cannot fail may be evaluated anywhere.
+Errors must occur as if rows were pulled lazily and in order. For example, a MATCH predicate must not raise an error for
+a partial match that is never completed.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ from .transform import children, is_logical
 _COMPARISONS: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "STARTS WITH", "ENDS WITH", "CONTAINS"))
 _OF_ELEMENTS: Final = frozenset(("id", "elementid", "type"))
 SAFE_AGGREGATES: Final = frozenset(("count", "collect", "min", "max"))
-"""Aggregates that take any value."""
+"""The aggregates that accept values of any type."""
 
 
 def cannot_fail(predicate: e.Expr) -> bool:
-    """Whether a predicate is true, false or null on every row."""
+    """Return whether ``predicate`` evaluates to true, false or null on every row, without an error."""
     match predicate:
         case e.Literal(value):
             return value is None or isinstance(value, bool)
@@ -42,7 +42,7 @@ def cannot_fail(predicate: e.Expr) -> bool:
 
 
 def is_safe(value: e.Expr) -> bool:
-    """Whether a value can be computed on every row. Variables with properties are taken for elements or maps."""
+    """Return whether ``value`` evaluates without an error. In ``x.key``, x is assumed to be an element or a map."""
     match value:
         case e.Literal() | e.Parameter() | e.Variable() | e.PathOf():
             return True
@@ -61,7 +61,7 @@ def is_safe(value: e.Expr) -> bool:
 
 
 def plan_is_safe(plan: nodes.LogicalNode) -> bool:
-    """Whether a plan only looks around, by expressions that cannot fail."""
+    """Return whether ``plan`` only reads and none of its expressions can fail."""
     match plan:
         case nodes.Match():
             holds = all(map(cannot_fail, expressions_of(plan)))

@@ -1,4 +1,4 @@
-"""A whole statement, bound and built."""
+"""The logical plan of a whole statement."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from .nodes import LogicalNode
 
 
 class LogicalPlan(Struct, frozen=True):
-    """``columns`` are shown names in order; ``statement_type`` is r, w, rw or s as drivers know it."""
+    """A bound statement. ``columns`` are the result names; ``statement_type`` is the drivers' r, w, rw or s."""
 
     root: LogicalNode
     columns: tuple[str, ...]
@@ -20,10 +20,10 @@ class LogicalPlan(Struct, frozen=True):
     statement_type: str
     remarks: tuple[Remark, ...] = ()
     verbose: bool = False
-    """EXPLAIN and PROFILE say what else was considered, and why."""
+    """Whether EXPLAIN or PROFILE also reports rejected alternatives and the reasons."""
     may_write: bool = False
-    """It reads, but calls a procedure that does not declare its mode."""
+    """Whether an otherwise read-only statement calls a procedure without a declared mode."""
 
     def writes(self, read_only: bool) -> bool:
-        """Whether it writes or may write; ``read_only``: procedures that do not declare their mode may not."""
+        """Return whether the statement may write. With ``read_only``, procedures without a declared mode cannot."""
         return not self.read_only or (self.may_write and not read_only)

@@ -1,7 +1,7 @@
-"""The logical algebra. Frozen trees; names follow the literature.
+"""The logical operators, as immutable trees.
 
-A plan's leaf is an ``Argument``: the row(s) that its frame is run for. The top level's argument is one row without
-columns; a subquery's has the outer columns it needs. Columns are named by variable.
+The leaf of a plan is an ``Argument``, which supplies its initial rows: one row without columns at the top level, or the
+required outer columns in a subquery. Columns are named by variable.
 """
 
 from __future__ import annotations
@@ -19,27 +19,27 @@ from .pattern import PatternGraph
 
 
 class Argument(Struct, frozen=True):
-    """The frame's own rows, with these columns."""
+    """The leaf that supplies the outer rows, with the columns ``variables``."""
 
     variables: tuple[str, ...] = ()
 
 
 class Match(Struct, frozen=True):
-    """All matches of a pattern graph for each input row."""
+    """Extends each input row with every match of a pattern graph."""
 
     input: LogicalNode
     graph: PatternGraph
 
 
 class Selection(Struct, frozen=True):
-    """The rows on which the predicate is true."""
+    """Keeps the rows for which the predicate is true."""
 
     input: LogicalNode
     predicate: Expr
 
 
 class Projection(Struct, frozen=True):
-    """New columns. ``keep``: the input's columns stay too, else only ``items``."""
+    """Computes the columns ``items``. With ``keep``, the input columns remain too."""
 
     input: LogicalNode
     items: tuple[tuple[str, Expr], ...]
@@ -57,7 +57,7 @@ class Aggregate(Located, frozen=True):
 
 
 class Aggregation(Struct, frozen=True):
-    """Groups by ``keys``; without keys one row whatever comes in."""
+    """Groups rows by ``keys`` and aggregates them. Without keys it yields one row, even for empty input."""
 
     input: LogicalNode
     keys: tuple[tuple[str, Expr], ...]
@@ -65,7 +65,7 @@ class Aggregation(Struct, frozen=True):
 
 
 class Distinct(Struct, frozen=True):
-    """One row for each distinct combination of ``columns`` (all that remain)."""
+    """Yields one row per distinct combination of ``columns``, and drops all other columns."""
 
     input: LogicalNode
     columns: tuple[str, ...]
@@ -79,14 +79,14 @@ class SortKey(Struct, frozen=True):
 
 
 class Sort(Struct, frozen=True):
-    """Stable sort."""
+    """Sorts rows stably by ``keys``."""
 
     input: LogicalNode
     keys: tuple[SortKey, ...]
 
 
 class Top(Struct, frozen=True):
-    """Sort, skip, limit in one; made by a rewrite rule."""
+    """A top-k sort, into which a rewrite rule combines Sort, Skip and Limit."""
 
     input: LogicalNode
     keys: tuple[SortKey, ...]
@@ -95,21 +95,21 @@ class Top(Struct, frozen=True):
 
 
 class Skip(Struct, frozen=True):
-    """All but the first ``count`` rows."""
+    """Drops the first ``count`` rows."""
 
     input: LogicalNode
     count: Expr
 
 
 class Limit(Struct, frozen=True):
-    """The first ``count`` rows."""
+    """Keeps the first ``count`` rows."""
 
     input: LogicalNode
     count: Expr
 
 
 class Unwind(Struct, frozen=True):
-    """A row for each element of a list; null gives none, a scalar one."""
+    """Yields one row per list element. Null yields no row, and any other non-list value yields one."""
 
     input: LogicalNode
     source: Expr
@@ -120,14 +120,14 @@ class ApplyKind(Enum):
     """What an Apply does with the inner rows."""
 
     CROSS = "Apply"  # each outer row with each of its inner rows
-    OPTIONAL = "OptionalApply"  # the same, or with nulls where there is none
+    OPTIONAL = "OptionalApply"  # like CROSS, but pads with nulls if there is no inner row
     SEMI = "SemiApply"  # outer rows that have an inner row
-    ANTI = "AntiSemiApply"  # outer rows that have none
+    ANTI = "AntiSemiApply"  # outer rows that have no inner row
     UNIT = "UnitApply"  # inner rows are drained for their effects; outer rows pass
 
 
 class Apply(Struct, frozen=True):
-    """The inner plan for each outer row. ``variables``: inner columns that the result adds."""
+    """Runs ``inner`` for each outer row, and adds the inner columns ``variables`` to the output."""
 
     outer: LogicalNode
     inner: LogicalNode
@@ -136,7 +136,7 @@ class Apply(Struct, frozen=True):
 
 
 class Foreach(Struct, frozen=True):
-    """The inner updates for each element of a list; rows pass unchanged. ``inner`` starts from an Argument."""
+    """Runs the updates in ``inner`` for each list element, and passes the input rows on unchanged."""
 
     input: LogicalNode
     variable: str
@@ -145,7 +145,7 @@ class Foreach(Struct, frozen=True):
 
 
 class Union(Struct, frozen=True):
-    """Rows of all inputs, which all have ``columns``; distinct unless ``all``."""
+    """Concatenates inputs that have the same ``columns``; removes duplicates unless ``all`` is set."""
 
     inputs: tuple[LogicalNode, ...]
     columns: tuple[str, ...]
@@ -153,9 +153,9 @@ class Union(Struct, frozen=True):
 
 
 class ProcedureCall(Located, frozen=True):
-    """A registered procedure for each input row. ``yields``: (output field, variable). Void ones keep their rows.
+    """Calls a procedure for each input row; a void procedure passes the row on.
 
-    ``writes``: None where the procedure does not declare its mode; see ``properties.as_writer``.
+    ``yields`` holds (output field, variable). ``writes`` is None for an undeclared mode; see ``properties.as_writer``.
     """
 
     input: LogicalNode
@@ -167,7 +167,7 @@ class ProcedureCall(Located, frozen=True):
 
 
 class VectorSearch(Struct, frozen=True):
-    """The ``limit`` elements most similar to ``query``, for each input row."""
+    """Finds the ``limit`` elements most similar to ``query``, for each input row."""
 
     input: LogicalNode
     variable: str
@@ -178,7 +178,7 @@ class VectorSearch(Struct, frozen=True):
 
 
 class TextSearch(Struct, frozen=True):
-    """Full-text hits, best first, for each input row; ``limit`` None: all."""
+    """Searches a full-text index for each input row, best hits first; without ``limit`` it yields all hits."""
 
     input: LogicalNode
     variable: str
@@ -210,7 +210,7 @@ class NewRelationship(Struct, frozen=True):
 
 
 class Create(Struct, frozen=True):
-    """Elements for each row, in order; adds their variables."""
+    """Creates the given elements in order for each row, and binds their variables."""
 
     input: LogicalNode
     nodes: tuple[NewNode, ...]
@@ -234,7 +234,7 @@ class SetPropertiesItem(Struct, frozen=True):
 
 
 class SetLabelsItem(Struct, frozen=True):
-    """Labels added, or removed where ``remove``."""
+    """Adds labels to a node, or removes them if ``remove`` is set."""
 
     target: Expr
     labels: tuple[str, ...]
@@ -245,14 +245,14 @@ UpdateItem: TypeAlias = SetPropertyItem | SetPropertiesItem | SetLabelsItem
 
 
 class Update(Struct, frozen=True):
-    """SET and REMOVE: items in order for each row. REMOVE n.k is a SetPropertyItem of null."""
+    """Applies SET and REMOVE items in order to each row. ``REMOVE n.k`` is represented as setting null."""
 
     input: LogicalNode
     items: tuple[UpdateItem, ...]
 
 
 class Delete(Struct, frozen=True):
-    """Nodes, relationships or paths to delete (lists of them too)."""
+    """Deletes nodes, relationships, paths or lists of them."""
 
     input: LogicalNode
     targets: tuple[Expr, ...]
@@ -260,10 +260,10 @@ class Delete(Struct, frozen=True):
 
 
 class Merge(Struct, frozen=True):
-    """Match, or else create, for each row; each row sees what earlier rows made.
+    """Matches the pattern for each row, or else creates it. Each row sees what earlier rows created.
 
-    ``match`` starts from an Argument of ``arguments``. The pattern's property expressions are evaluated once a row
-    and null ones are an error (``non_null``: expression and the element's variable).
+    ``match`` starts from an Argument of ``arguments``. Property expressions are evaluated once per row and must not be
+    null; ``non_null`` lists them with the variable of their element.
     """
 
     input: LogicalNode
@@ -279,7 +279,7 @@ class Merge(Struct, frozen=True):
 
 
 class Eager(Struct, frozen=True):
-    """All input before any output: a barrier between conflicting reads and writes."""
+    """Buffers all input before it yields a row: a barrier between conflicting reads and writes."""
 
     input: LogicalNode
 
@@ -295,7 +295,7 @@ class ProduceResults(Struct, frozen=True):
 
 
 class CreateIndex(Struct, frozen=True):
-    """CREATE INDEX; UNIQUE ones are constraints. Name "" asks for a generated one."""
+    """Creates an index or constraint. An empty name is replaced with a generated one."""
 
     definition: IndexDefinition
     if_not_exists: bool

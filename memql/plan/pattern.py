@@ -1,8 +1,7 @@
-"""The pattern graph: what a MATCH is before the planner cuts it into operators.
+"""The pattern graph: the logical form of a MATCH, before join ordering.
 
-Nodes and relationships of all patterns of one MATCH, as a graph over variables, with predicates. Several patterns
-that share a variable share the node. Inline property maps and inline WHERE are predicates like any other; label
-names that must all hold are kept on the node, other label expressions are predicates.
+All patterns of a MATCH form one graph, in which equal variables are the same node. Inline property maps and WHERE
+clauses become ordinary predicates. Required labels stay on the node; other label expressions become predicates.
 """
 
 from __future__ import annotations
@@ -15,14 +14,14 @@ from .expr import Expr
 
 
 class PatternNode(Struct, frozen=True):
-    """A node: all of ``labels`` must hold."""
+    """A pattern node, which matches nodes that have all of ``labels``."""
 
     variable: str
     labels: tuple[str, ...] = ()
 
 
 class Length(Struct, frozen=True):
-    """Hops of a variable-length relationship: ``high`` None is unbounded."""
+    """The hop range of a variable-length relationship; ``high`` is None if it is unbounded."""
 
     low: int
     high: int | None

@@ -39,12 +39,12 @@ _INFIX = frozenset(
 
 
 def show_variable(name: str) -> str:
-    """A plan variable for people: made-up names start with a space, which is shown as an underscore."""
+    """Format a variable for display; the leading space of a generated name becomes an underscore."""
     return f"_{name[1:]}" if name.startswith(" ") else name
 
 
 def show(expr: e.Expr) -> str:
-    """An expression as short, readable text."""
+    """Format an expression as short, readable text."""
     match expr:
         case e.Literal(value):
             return _literal(value)
@@ -132,7 +132,7 @@ def _test(test: e.LabelTest) -> str:
 
 
 def show_relationship(relationship: PatternRelationship) -> str:
-    """``(a)-[r:T*1..3]->(b)``."""
+    """Format a pattern relationship, as in ``(a)-[r:T*1..3]->(b)``."""
     left, right = ("-", "-") if relationship.direction is Direction.BOTH else ("-", "->")
     inner = show_variable(relationship.variable)
     if relationship.types:
@@ -146,7 +146,7 @@ def show_relationship(relationship: PatternRelationship) -> str:
 
 
 def show_pattern(graph: PatternGraph) -> str:
-    """Nodes with their labels, relationships, predicates."""
+    """Format the nodes, relationships and predicates of a pattern graph."""
     parts = [
         f"({show_variable(n.variable)}{''.join(f':{x}' for x in n.labels)})"
         for n in graph.nodes
@@ -163,7 +163,7 @@ def show_pattern(graph: PatternGraph) -> str:
 
 
 def show_node(node: nodes.LogicalNode) -> str:
-    """The details of a logical node, without its name and inputs."""
+    """Format the details of a logical node, without its name and inputs."""
     match node:
         case nodes.Match(_, graph):
             return show_pattern(graph)
@@ -196,7 +196,7 @@ def _aggregate(item: nodes.Aggregate) -> str:
 
 
 def _plain(value: object) -> str:
-    """A field's value in a plan line; inputs are shown as lines of their own."""
+    """Format one field of a logical node. Inputs give an empty string, because they get their own lines."""
     if isinstance(value, e.EXPRESSION_CLASSES):
         return show(value)  # pyright: ignore[reportArgumentType]
     if isinstance(value, nodes.SortKey):

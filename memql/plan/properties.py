@@ -1,4 +1,4 @@
-"""What can be said of a logical node: its output columns, and what it reads and writes of the graph."""
+"""Derived properties of logical plans: output columns, read and write sets, and volatility."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from .transform import children, rewrite_up
 
 
 def graph_variables(graph: PatternGraph) -> frozenset[str]:
-    """All variables of a pattern graph."""
+    """Return the node and relationship variables of a pattern graph."""
     return frozenset(n.variable for n in graph.nodes) | frozenset(r.variable for r in graph.relationships)
 
 
 def output_columns(node: LogicalNode) -> frozenset[str]:
-    """The columns of a node's rows."""
+    """Return the columns that ``node`` produces."""
     match node:
         case nodes.Argument(variables):
             return frozenset(variables)
@@ -63,7 +63,7 @@ def output_columns(node: LogicalNode) -> frozenset[str]:
 
 
 def bound_elements(node: LogicalNode) -> dict[str, tuple[str, ...]]:
-    """The columns that hold an element in every row, never null, each with labels that it has for sure."""
+    """Return the columns that always hold a non-null element, each with its guaranteed labels."""
     match node:
         case nodes.Match(input, graph):
             found = bound_elements(input)
@@ -97,9 +97,10 @@ ANY = "*"
 
 
 class Effects(Struct, frozen=True):
-    """What is read and written: ``node`` (any node at all), ``label:L``, ``type:T``, ``key:k``, with ``*`` for all.
+    """The read set and write set of a plan or expression.
 
-    Deletion writes ``*``.
+    Entries are ``node`` (the set of all nodes), ``label:L``, ``type:T`` and ``key:k``; ``*`` is a wildcard. A deletion
+    writes ``*``.
     """
 
     reads: frozenset[str] = frozenset()
@@ -109,7 +110,7 @@ class Effects(Struct, frozen=True):
         return Effects(self.reads | other.reads, self.writes | other.writes)
 
     def conflicts_with(self, other: Effects) -> bool:
-        """Whether one writes what the other reads or writes."""
+        """Return whether either side writes something that the other reads or writes."""
         return _meet(self.writes, other.reads | other.writes) or _meet(self.reads, other.writes)
 
 
@@ -126,7 +127,7 @@ def _meet(a: frozenset[str], b: frozenset[str]) -> bool:
 
 
 def expression_effects(expr: e.Expr) -> Effects:
-    """What evaluating an expression reads (and, in a subquery, writes)."""
+    """Return the effects of evaluating ``expr``, including its subqueries."""
     match expr:
         case e.Property(_, key):
             own = Effects(frozenset((f"key:{key}",)))
@@ -157,7 +158,7 @@ def _pattern_reads(graph: PatternGraph) -> Effects:
 
 
 def own_effects(node: LogicalNode) -> Effects:
-    """What the node itself reads and writes: its expressions' reads, not its input's."""
+    """Return the effects of ``node``, including its expressions and inner plan but not its input."""
     own = Effects()
     match node:
         case nodes.Match(_, graph):
@@ -191,7 +192,7 @@ def own_effects(node: LogicalNode) -> Effects:
 
 
 def update_writes(items: Sequence[nodes.UpdateItem]) -> frozenset[str]:
-    """What the items of a SET or REMOVE write."""
+    """Return the write set of SET or REMOVE items."""
     writes: set[str] = set()
     for item in items:
         match item:
@@ -205,7 +206,7 @@ def update_writes(items: Sequence[nodes.UpdateItem]) -> frozenset[str]:
 
 
 def update_expressions(items: Sequence[nodes.UpdateItem]) -> list[e.Expr]:
-    """The expressions that a SET evaluates, one that copies all properties of an element as such."""
+    """Return the expressions that SET items evaluate; copying from a possible element appears as AllProperties."""
     found: list[e.Expr] = []
     for item in items:
         match item:
@@ -219,7 +220,7 @@ def update_expressions(items: Sequence[nodes.UpdateItem]) -> list[e.Expr]:
 
 
 def _may_be_element(value: e.Expr) -> bool:
-    """Whether a map is taken from an element's properties, as in ``SET n = m``."""
+    """Return whether a property map might come from a graph element, as in ``SET n = m``."""
     return not isinstance(value, (e.MapOf, e.Literal, e.Parameter))
 
 
@@ -251,11 +252,11 @@ _CARRIERS = frozenset(
         nodes.SetLabelsItem,
     )
 )
-"""What stands between a node and its expressions."""
+"""The classes within a logical node that can contain expressions."""
 
 
 def expressions_of(holder: object) -> list[e.Expr]:
-    """The expressions that a node holds itself."""
+    """Return the top-level expressions of a node, excluding those of its inputs."""
     found: list[e.Expr] = []
 
     def visit(value: object) -> None:
@@ -276,9 +277,9 @@ def expressions_of(holder: object) -> list[e.Expr]:
 
 
 def is_volatile(expr: e.Expr) -> bool:
-    """Whether evaluating ``expr`` twice on one row may give two values: ``rand()``, or a function not built in.
+    """Return whether ``expr`` can vary for the same row, like ``rand()`` or any function that is not built in.
 
-    Such an expression must be evaluated once for each row, so its input may not stand for several by a weight.
+    A volatile expression must be evaluated once per row, so row weights must be expanded first.
     """
     match expr:
         case e.Call(name, _):
@@ -293,14 +294,14 @@ def is_volatile(expr: e.Expr) -> bool:
 
 
 def plan_is_volatile(node: LogicalNode) -> bool:
-    """Whether any expression of a plan is, or it calls a procedure."""
+    """Return whether a plan contains a volatile expression or a procedure call."""
     if isinstance(node, nodes.ProcedureCall) or any(map(is_volatile, expressions_of(node))):
         return True
     return any(map(plan_is_volatile, children(node)))
 
 
 def effects(node: LogicalNode) -> Effects:
-    """What a whole plan reads and writes."""
+    """Return the read and write sets of a whole plan."""
     total = own_effects(node)
     for child in children(node):
         total = total | effects(child)
@@ -308,7 +309,7 @@ def effects(node: LogicalNode) -> Effects:
 
 
 def writes(node: LogicalNode) -> bool:
-    """Whether a whole plan writes, without saying what. Subqueries in expressions never do."""
+    """Return whether a plan writes. Subqueries in expressions never do."""
     match node:
         case nodes.Create() | nodes.Merge() | nodes.Update() | nodes.Delete() | nodes.CreateIndex() | nodes.DropIndex():
             return True
@@ -319,7 +320,7 @@ def writes(node: LogicalNode) -> bool:
 
 
 def as_writer(root: LogicalNode) -> LogicalNode:
-    """A plan whose calls of procedures without a declared mode count as writes."""
+    """Mark all calls of procedures without a declared mode as writes."""
 
     def marked(node: LogicalNode) -> LogicalNode:
         if isinstance(node, nodes.ProcedureCall) and node.writes is None:
@@ -330,7 +331,7 @@ def as_writer(root: LogicalNode) -> LogicalNode:
 
 
 def argument_variables(inner: LogicalNode) -> tuple[str, ...]:
-    """The outer columns that an inner plan starts from: those of its Argument leaves."""
+    """Return the outer columns that an inner plan receives through its Argument leaves."""
     found: dict[str, None] = {}
 
     def visit(node: LogicalNode) -> None:
@@ -338,7 +339,7 @@ def argument_variables(inner: LogicalNode) -> tuple[str, ...]:
             found.update(dict.fromkeys(node.variables))
             return
         below = children(node)
-        # Apply's inner side has arguments of its own, which its outer side gives; the outer side leads to ours.
+        # Skip nested inner plans: their arguments come from their own outer side.
         inner_sides = 1 if isinstance(node, (nodes.Apply, nodes.Foreach, nodes.Merge)) else 0
         for child in below[: len(below) - inner_sides]:
             visit(child)

@@ -17,7 +17,7 @@ CONSTRAINT_TYPES: Final = {
     (IndexKind.TYPE, Element.NODE): "NODE_PROPERTY_TYPE",
     (IndexKind.TYPE, Element.RELATIONSHIP): "RELATIONSHIP_PROPERTY_TYPE",
 }
-"""What SHOW CONSTRAINTS calls each constraint."""
+"""The type name that SHOW CONSTRAINTS reports for each kind of constraint."""
 
 _KIND_WORDS: Final = {
     "UNIQUE": IndexKind.UNIQUE,
@@ -30,14 +30,14 @@ _KIND_WORDS: Final = {
 
 
 def constraint_types(word: str) -> tuple[str, ...]:
-    """The types that ``SHOW word CONSTRAINTS`` is about; the word itself where it means nothing."""
+    """Return the type names that ``SHOW word CONSTRAINTS`` selects, or the word itself if it is unknown."""
     wanted = _KIND_WORDS.get(word.upper())
     found = tuple(name for (kind, _), name in CONSTRAINT_TYPES.items() if kind is wanted)
     return found or (word,)
 
 
 def index_row(number: int, index: IndexDefinition, state: IndexState) -> dict[str, Value]:
-    """An index as SHOW INDEXES describes it; how often it was read is not counted."""
+    """Return the SHOW INDEXES row of an index. Reads are not tracked, so those columns are null."""
     shown = "RANGE" if index.kind.is_ordered else index.kind.value
     return {
         "id": number,
@@ -59,7 +59,7 @@ def index_row(number: int, index: IndexDefinition, state: IndexState) -> dict[st
 
 
 def constraint_row(number: int, index: IndexDefinition) -> dict[str, Value]:
-    """A constraint as SHOW CONSTRAINTS describes it."""
+    """Return the SHOW CONSTRAINTS row of a constraint."""
     return {
         "id": number,
         "name": index.name,
@@ -88,8 +88,8 @@ def _settings(index: IndexDefinition) -> dict[str, Value]:
 
 
 def create_statement(index: IndexDefinition) -> str:
-    """The statement that makes such an index or constraint."""
-    from ..syntax.print_expressions import print_name  # only here: statements that are cached need no syntax
+    """Return the CREATE statement for an index or constraint."""
+    from ..syntax.print_expressions import print_name  # imported lazily: cached statements do not need it
 
     node = index.element is Element.NODE
     variable = "n" if node else "r"
@@ -123,4 +123,4 @@ CONSTRAINT_COLUMNS: Final = tuple(
     "id name type entityType labelsOrTypes properties ownedIndex propertyType options createStatement".split()
 )
 HIDDEN_COLUMNS: Final = frozenset(("options", "failureMessage", "createStatement"))
-"""Columns that only YIELD shows."""
+"""The columns that are returned only if YIELD selects them."""

@@ -1,4 +1,4 @@
-"""Walking logical plans: children, and rewriting bottom-up. Nodes are frozen; an unchanged tree is the same object."""
+"""Traverse and rewrite logical plans. A rewrite that changes nothing returns the same object."""
 
 from __future__ import annotations
 
@@ -45,12 +45,12 @@ _CLASSES: Final = frozenset(_LOGICAL)
 
 
 def is_logical(value: object) -> bool:
-    """Whether a value is a node of the logical algebra: no class of it is subclassed."""
+    """Return whether ``value`` is a logical node. An exact type test suffices, as there are no subclasses."""
     return type(value) in _CLASSES
 
 
 def children(node: LogicalNode) -> list[LogicalNode]:
-    """The plans that feed ``node``; an inner side (of Apply, Foreach, Merge) comes last."""
+    """Return the inputs of ``node``; the inner plan of an Apply, Foreach or Merge comes last."""
     found: list[LogicalNode] = []
     for name in field_names(type(node)):
         value = getattr(node, name)
@@ -62,7 +62,7 @@ def children(node: LogicalNode) -> list[LogicalNode]:
 
 
 def map_children(node: LogicalNode, rule: Callable[[LogicalNode], LogicalNode]) -> LogicalNode:
-    """``rule`` applied to each child; the same object where none changes."""
+    """Apply ``rule`` to each child; return ``node`` itself if none changes."""
     changes: dict[str, Any] = {}
     for name in field_names(type(node)):
         value = getattr(node, name)
@@ -78,5 +78,5 @@ def map_children(node: LogicalNode, rule: Callable[[LogicalNode], LogicalNode]) 
 
 
 def rewrite_up(node: LogicalNode, rule: Callable[[LogicalNode], LogicalNode]) -> LogicalNode:
-    """``rule`` applied to every node, leaves first."""
+    """Apply ``rule`` to every node, leaves first."""
     return rule(map_children(node, lambda child: rewrite_up(child, rule)))

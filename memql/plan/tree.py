@@ -1,4 +1,7 @@
-"""A pattern as a tree of factors, for aggregates that are computed by message passing (``exec.factorised``)."""
+"""The pattern tree: an acyclic pattern rooted at one node, for folding, semijoins and message passing.
+
+``optimize.pattern_tree`` builds it, and the operators in ``exec.trees`` evaluate it.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from .expr import Expr
 
 
 class Measure(Struct, frozen=True):
-    """What is carried of a variable's property to the root: its ``sum``, ``count``, ``min`` or ``max``."""
+    """A ``sum``, ``count``, ``min`` or ``max`` of one node's property that is propagated to the root."""
 
     variable: str
     key: str
@@ -20,9 +23,10 @@ class Measure(Struct, frozen=True):
 
 
 class TreeNode(Struct, frozen=True):
-    """A node with the branches that hang from it. ``rows``: how many nodes are expected to satisfy its own terms.
+    """A pattern node with the edges to its children.
 
-    ``pairs``: positions in ``edges`` of two whose relationships must differ, though they lead the same way.
+    ``pairs`` holds positions of sibling ``edges`` that must match different relationships. Only message passing uses
+    ``measures`` and ``rows``, the estimated number of nodes that satisfy the labels and the predicate.
     """
 
     variable: str
@@ -35,21 +39,21 @@ class TreeNode(Struct, frozen=True):
 
     @property
     def carries(self) -> bool:
-        """Whether a measure is of this node or of one below it."""
+        """Whether this node or a descendant has a measure."""
         return bool(self.measures) or any(edge.node.carries for edge in self.edges)
 
     def nodes(self) -> Iterator[TreeNode]:
-        """This node and all below it."""
+        """Yield this node and its descendants in preorder."""
         yield self
         for edge in self.edges:
             yield from edge.node.nodes()
 
 
 class TreeEdge(Struct, frozen=True):
-    """A relationship; ``direction`` as seen from the node that it hangs from, ``high`` hops at most.
+    """A relationship of ``low`` to ``high`` hops to the child ``node``, in ``direction`` as seen from the parent.
 
-    ``labels``: those of ``node`` that the relationship does not imply. ``back``: the position among the branches of
-    ``node`` of one that must not be this very relationship, followed back. No relationship is in two such pairs.
+    ``labels`` are the child's labels that the relationship does not imply. ``back`` is the position of an edge of the
+    child that must not return over the same relationship. An edge is in at most one ``back`` or sibling pair.
     """
 
     types: tuple[str, ...]
@@ -62,16 +66,16 @@ class TreeEdge(Struct, frozen=True):
 
     @property
     def is_plain(self) -> bool:
-        """Whether every relationship counts once: then a node's number is its degree."""
+        """Whether the edge is one hop to an unconstrained leaf, so that its match count is the parent's degree."""
         node = self.node
         return self.high == 1 and not self.labels and node.predicate is None and not node.edges and not node.measures
 
 
 class Guard(Struct, frozen=True):
-    """What must be true of a view for the factors to be independent; looked at when the plan runs.
+    """The run-time conditions under which the unpaired edges of a tree cannot match the same relationship.
 
-    ``loop_free``: relationship types, each group without self-loops (an empty one: all types). ``apart``: pairs of
-    label sets that no node has both of.
+    Each group of types in ``loop_free`` (empty: all types) must have no self-loops. For each pair of label sets in
+    ``apart``, no node may have both.
     """
 
     loop_free: frozenset[tuple[str, ...]] = frozenset()
@@ -79,7 +83,7 @@ class Guard(Struct, frozen=True):
 
 
 class First(Struct, frozen=True):
-    """No more is asked of the groups than the first ``limit`` after ``skip``, by the aggregate ``variable`` first."""
+    """A top-k hint: only the first ``skip + limit`` groups, ordered by the aggregate ``variable``, are needed."""
 
     variable: str
     descending: bool
@@ -88,5 +92,5 @@ class First(Struct, frozen=True):
 
 
 def common_types(a: tuple[str, ...], b: tuple[str, ...]) -> tuple[str, ...]:
-    """The types that a relationship of both may have; none is any."""
+    """Intersect two overlapping sets of relationship types; an empty set means any type."""
     return tuple(sorted(set(a) & set(b))) if a and b else a or b

@@ -1,4 +1,4 @@
-"""The front door: a database that this process has open. ``memoradb.open`` is in ``memoradb.sharing.open``."""
+"""The embedded API: a database that is open in this process. ``memoradb.open`` is in ``memoradb.sharing.open``."""
 
 from __future__ import annotations
 
@@ -47,10 +47,10 @@ T = TypeVar("T")
 
 
 class Transaction(HasMemory):
-    """Several statements that take effect together, or not at all.
+    """An explicit transaction, whose statements commit atomically.
 
-    Statements see the graph as it was when the transaction began, and the transaction's own changes. Leaving the
-    ``with`` block commits; an exception rolls back. Used by one thread at a time.
+    Statements see the graph as of the start of the transaction, plus its own changes. Leaving the ``with`` block
+    commits; an exception rolls back. Use it from one thread at a time.
 
     >>> import memoradb
     >>> with memoradb.open(None) as db:
@@ -67,12 +67,12 @@ class Transaction(HasMemory):
     def execute(
         self, query: str, parameters: Mapping[str, Any] | None = None, *, timeout_ms: int | None = None
     ) -> Result:
-        """Run one statement inside the transaction. One that fails changes nothing; the transaction goes on.
+        """Run one statement. If it fails, it has no effect and the transaction stays open.
 
         Raises:
             TransactionClosed: the transaction was committed or rolled back.
-            DeadlineExceeded: it was open longer than its ``timeout_ms``.
-            MemoraDBError: as ``Database.execute``.
+            DeadlineExceeded: the transaction exceeded its ``timeout_ms``.
+            MemoraDBError: see ``Database.execute``.
         """
         self._database._check_open()
         engine = self._database.query_engine
@@ -81,12 +81,12 @@ class Transaction(HasMemory):
 
     @property
     def is_open(self) -> bool:
-        """Whether it still takes statements."""
+        """Whether the transaction still accepts statements."""
         return self._storage.is_open
 
     @property
     def origin(self) -> Origin | None:
-        """Who asked for it, and why; may be set until the commit."""
+        """The author and reason to record with the commit; can be set until then."""
         return self._storage.origin
 
     @origin.setter
@@ -97,15 +97,15 @@ class Transaction(HasMemory):
         """Make the changes durable and visible.
 
         Raises:
-            WriteConflict: another transaction committed first what this one wrote or read: run it again.
-            DeadlineExceeded: it was open longer than its ``timeout_ms``.
-            TransactionClosed: it was committed or rolled back before.
+            WriteConflict: a concurrent commit changed data that this transaction read or wrote; retry it.
+            DeadlineExceeded: the transaction exceeded its ``timeout_ms``.
+            TransactionClosed: the transaction was already committed or rolled back.
         """
         self._database._check_open()
         self._storage.commit()
 
     def rollback(self) -> None:
-        """Forget the changes; no error where the transaction is over."""
+        """Discard the changes. Does nothing if the transaction has already ended."""
         self._storage.rollback()
 
     def __enter__(self) -> Transaction:
@@ -121,7 +121,7 @@ class Transaction(HasMemory):
 
 
 class Database(Imports, Exports, HasMemory):
-    """One open database. Safe to use from several threads: readers never wait, writers take turns.
+    """An open database. It is thread-safe: readers never block, and writers are serialised.
 
     >>> import memoradb
     >>> db = memoradb.open(None)
@@ -147,7 +147,7 @@ class Database(Imports, Exports, HasMemory):
         self.query_engine.procedures.checkpoint = engine.checkpoint
         self.query_engine.procedures.await_indexes = engine.await_indexes
         self.closing: AbstractContextManager[object] = nullcontext()
-        """What surrounds the closing: others that use the engine stop, and are told when it is over."""
+        """A context entered around ``close``, to stop other users of the engine and notify them afterwards."""
         self._closed = False
         self._close_lock = threading.Lock()
         register_functions(self.query_engine.functions)
@@ -164,17 +164,17 @@ class Database(Imports, Exports, HasMemory):
         read_only: bool = False,
         options: Options | None = None,
     ) -> Result:
-        """Run one MemQL statement to its end.
+        """Run one MemQL statement to completion and commit its changes.
 
         Args:
             query: the statement.
             parameters: values for its ``$names``.
-            timeout_ms: give up after so many milliseconds.
-            read_only: refuse a statement that writes.
-            options: all of these and rarer ones; overrides the two before.
+            timeout_ms: the time limit in milliseconds.
+            read_only: reject a statement that writes.
+            options: the full set of execution options; overrides ``timeout_ms`` and ``read_only``.
 
         Raises:
-            MemoraDBError: with code, position and hint; the statement then had no effect.
+            MemoraDBError: the statement failed and had no effect. The error has a code, position and hint.
 
         >>> import memoradb
         >>> db = memoradb.open(None)
@@ -193,16 +193,16 @@ class Database(Imports, Exports, HasMemory):
     def begin(
         self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None, origin: Origin | None = None
     ) -> Transaction:
-        """An explicit transaction: end it with ``commit`` or ``rollback``, or use it as a context manager.
+        """Begin a transaction. End it with ``commit`` or ``rollback``, or use it as a context manager.
 
         Args:
-            isolation: ``serializable``: as if transactions ran one after another. ``snapshot``: what was read and not
-                written is not checked at the commit.
-            timeout_ms: roll it back after so many milliseconds.
-            origin: who asks for it, and why; ``changes`` tells it.
+            isolation: ``serializable`` behaves as if transactions ran one after another. ``snapshot`` checks only
+                writes for conflicts, not reads.
+            timeout_ms: the time in milliseconds after which the transaction is rolled back.
+            origin: the author and reason, which ``changes`` reports.
 
         Raises:
-            ConfigurationError: there is no such isolation or time.
+            ConfigurationError: the isolation level or timeout is invalid.
         """
         self._check_open()
         return Transaction(self, self.query_engine.begin(isolation, timeout_ms, origin))
@@ -232,23 +232,23 @@ class Database(Imports, Exports, HasMemory):
         attempts: int = ATTEMPTS,
         origin: Origin | None = None,
     ) -> Transaction | T:
-        """Several statements that take effect together: a block of them, or a function that is run again where it lost.
+        """Run a ``with`` block in a transaction, or run a function in one and retry it on conflicts.
 
-        ``with db.transaction() as tx`` commits at the end of the block and rolls back on an exception. Where another
-        transaction was first, the commit fails with an error that is ``retryable``.
+        ``with db.transaction() as tx`` commits at the end of the block and rolls back on an exception. On a conflict,
+        the commit raises an error that is ``retryable``.
 
-        ``db.transaction(work)`` runs ``work(tx)``, commits, and returns what it returned. Where it lost, it begins anew
-        after a random pause, so ``work`` should do nothing but use its transaction.
+        ``db.transaction(work)`` calls ``work(tx)``, commits, and returns its result. On a conflict it retries after a
+        random pause, so ``work`` should have no side effects outside the transaction.
 
         Args:
-            work: what to run.
-            isolation: as in ``begin``.
-            timeout_ms: as in ``begin``, for each attempt.
-            attempts: how often ``work`` is tried.
-            origin: as in ``begin``.
+            work: the function to run.
+            isolation: see ``begin``.
+            timeout_ms: see ``begin``; applies to each attempt.
+            attempts: the maximum number of calls of ``work``.
+            origin: see ``begin``.
 
         Raises:
-            WriteConflict: it lost every time.
+            WriteConflict: every attempt had a conflict.
 
         >>> import memoradb
         >>> db = memoradb.open(None)
@@ -263,21 +263,20 @@ class Database(Imports, Exports, HasMemory):
             return begin()
         return run_retried(begin, work, attempts, self._clock, self._random)
 
-    # --- following
+    # --- change feed
 
     def changes(self, after: int = 0, *, follow: bool = False) -> Iterator[CommittedChanges]:
-        """What each transaction after a position of the log did, in the order in which they were committed.
+        """Iterate over the changes of each transaction after a log position, in commit order.
 
-        Go on later, in another process too, after the ``position`` of the last one that was handled: nothing is missing
-        and nothing comes twice.
+        To resume without gaps or duplicates, even in another process, pass the ``position`` of the last item handled.
 
         Args:
-            after: a position: 0 is before the first transaction; ``summary.position`` of a result that of its commit.
-            follow: then wait for what is still to come; the iterator ends when the database is closed.
+            after: a log position, such as ``summary.position`` of a write; 0 starts at the first transaction.
+            follow: keep waiting for new commits until the database is closed.
 
         Raises:
-            ArgumentError: the log has not come as far as ``after``.
-            HistoryUnavailable: what comes after ``after`` is no longer kept.
+            ArgumentError: ``after`` is beyond the end of the log.
+            HistoryUnavailable: the requested changes are no longer retained.
 
         >>> import memoradb
         >>> db = memoradb.open(None)
@@ -287,7 +286,7 @@ class Database(Imports, Exports, HasMemory):
         ...     print(committed.transaction, [(c.kind, c.change, c.properties) for c in committed.changes])
         2 [('node', 'changed', {'text': 'second'})]
         """
-        # Imported when first used: few who open a database follow it.
+        # Imported lazily: most programs do not read the change feed.
         from memoradb.memql.changes import check_after, committed_changes, followed_changes
 
         self._check_open()
@@ -306,23 +305,21 @@ class Database(Imports, Exports, HasMemory):
         description: str = "",
         mode: ProcedureMode = "DEFAULT",
     ) -> None:
-        """Make ``CALL name(...)`` run a Python function.
+        """Register a Python function as the procedure ``CALL name(...)``.
 
-        What the function does with ``execute`` is a part of the statement that calls it: it is committed with that
-        statement, and fails with it.
+        Statements that the function runs with ``execute`` commit or roll back together with the calling statement.
 
         Args:
-            name: dotted, as in ``shop.discount``.
-            inputs: (name, type) pairs; types such as ``"INTEGER"``, ``"STRING?"`` (nullable), ``"ANY?"``.
-            outputs: likewise; none makes a void procedure.
-            function: takes the inputs as plain Python values and returns rows as dictionaries by output name.
-            description: shown by ``dbms.procedures``.
-            mode: ``READ``: the function never writes, and sees what the statement sees. ``WRITE``: it may write, so a
-                statement that calls it is one that writes. ``DEFAULT``: not declared; it may write where the statement
-                is not restricted to reading.
+            name: a dotted name, such as ``shop.discount``.
+            inputs: (name, type) pairs, with types such as ``"INTEGER"``, ``"STRING?"`` (nullable) or ``"ANY?"``.
+            outputs: (name, type) pairs; empty for a void procedure.
+            function: takes the inputs as plain Python values and returns rows as dictionaries keyed by output name.
+            description: the text that ``dbms.procedures`` shows.
+            mode: ``READ`` never writes and sees the caller's view. ``WRITE`` makes every calling statement a write.
+                ``DEFAULT`` may write unless the caller is restricted to reading.
 
         Raises:
-            ConfigurationError: a type that there is none of, or another mode.
+            ConfigurationError: a type or the mode is unknown.
 
         >>> import memoradb
         >>> db = memoradb.open(None)
@@ -339,7 +336,7 @@ class Database(Imports, Exports, HasMemory):
     # --- state
 
     def snapshot(self) -> GraphView:
-        """The newest committed state, for reading through the storage interface."""
+        """Return a read-only storage view of the latest committed state."""
         return self.storage.snapshot()
 
     def checkpoint(self) -> None:
@@ -348,7 +345,7 @@ class Database(Imports, Exports, HasMemory):
 
     @property
     def path(self) -> str | None:
-        """The data directory as it was given, None in memory."""
+        """The data directory as passed to ``open``, or None for an in-memory database."""
         return self._path
 
     def _check_import(self) -> None:
@@ -361,7 +358,7 @@ class Database(Imports, Exports, HasMemory):
             raise DatabaseClosed("The database is closed.", hint="Open it again with memoradb.open().")
 
     def close(self) -> None:
-        """Write what is due and release the directory. Closing twice is no error."""
+        """Flush pending writes and release the data directory. Closing again does nothing."""
         with self._close_lock:
             if not self._closed:
                 with self.closing:
@@ -379,7 +376,7 @@ class Database(Imports, Exports, HasMemory):
 
 
 def _memory_procedures(embedder: Embedder | None) -> Iterable[Procedure]:
-    # Imported when first asked for: opening a database loads no memory layer.
+    # Imported lazily, so that opening a database does not load the memory layer.
     from memoradb.memory.layer import MemoryLayer
 
     return MemoryLayer(embedder).procedures()
@@ -388,7 +385,7 @@ def _memory_procedures(embedder: Embedder | None) -> Iterable[Procedure]:
 def options_of(
     query: str, parameters: Mapping[str, Any] | None, timeout_ms: int | None, read_only: bool = False
 ) -> Options:
-    """How to run a statement; a clear error for what is no statement, no parameters or no time."""
+    """Validate the arguments of ``execute`` and build its options."""
     if not isinstance(query, (str, bytes)):
         raise TypeMismatch(f"A query is a string, not a Python {type(query).__name__}.", detail="InvalidParameterType")
     if parameters is not None and type(parameters) is not dict and not isinstance(parameters, Mapping):
@@ -404,9 +401,9 @@ def options_of(
 
 
 def _machine_memory() -> int | None:
-    """Bytes of memory that this process may use: the container's, where there is one, else the machine's."""
+    """Return the smaller of the container's memory limit and physical memory, in bytes; None if both are unknown."""
     found: list[int] = []
-    with suppress(OSError, ValueError):  # not on Windows, nor where there are no control groups
+    with suppress(OSError, ValueError):  # the file exists only on systems with control groups
         found.append(int(Path("/sys/fs/cgroup/memory.max").read_text("utf-8")))
     with suppress(OSError, ValueError, AttributeError):
         found.append(os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"))
@@ -436,13 +433,13 @@ def open_here(
     note: str = "",
     lock: Lock | None = None,
 ) -> Database:
-    """Open a directory in this very process; the arguments are those of ``memoradb.open``.
+    """Open a database in this process, with the arguments of ``memoradb.open``.
 
-    ``note`` is what others read who find the directory locked; ``lock`` is its lock, if it was taken before.
+    ``note`` is shown to processes that find the directory locked. ``lock`` is the directory lock, if already held.
 
     Raises:
-        DatabaseLocked: another process has it open.
-        MemoraDBError: as ``memoradb.open``.
+        DatabaseLocked: another process has the database open.
+        MemoraDBError: see ``memoradb.open``.
     """
     clock = clock or SystemClock()
     limit = parse_limit(memory_limit, _machine_memory())
@@ -454,7 +451,7 @@ def open_here(
         given = as_embedder(embedder)
     keep_freed_memory(os.environ)
     engine = Engine.open(
-        None if path is None else str(Path(path).absolute()),  # the process may go to another directory
+        None if path is None else str(Path(path).absolute()),  # the working directory may change later
         clock=clock,
         durability=durability,
         history=history,

@@ -1,4 +1,4 @@
-"""What golden files of plans ask: ``graph`` makes one, ``explain`` and ``logical`` show a plan."""
+"""Run the cases of golden plan files: ``graph`` builds a graph; ``explain`` and ``logical`` print a plan."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class PlanCases:
         self._parameters: dict[str, object] = {"id": 7, "name": "n7", "k": 3, "list": [1, 2], "vector": [1.0, 0.0]}
 
     def answer(self, case: Case) -> str:
-        """The plan asked for."""
+        """Run one case and return its plan as text."""
         if case.kind == "graph":
             self._setup = case.text
             self._database = self._fresh()

@@ -1,13 +1,17 @@
-"""The operator protocol: frames in, batches out.
+"""The operator protocol: an operator takes a frame and yields batches.
 
-A physical plan is a tree of operators, immutable and shared by all runs of a cached plan; whatever a run needs to
-remember lives in the generator that ``run`` returns. One activation of a plan is a *frame*: the top level (an
-argument of one row) or one slice of an Apply's outer side. Every operator carries ``row``, the position in the
-frame's argument, so that LIMIT, DISTINCT, aggregation and sort are written once, per row.
+A physical plan is an immutable tree of operators, shared by all runs of a cached plan. Per-run state lives in the
+generator that ``run`` returns, or in the context. A *frame* is one activation of a plan: the top level, with a single
+argument row, or one slice of an Apply's outer rows. ``Batch.row`` maps each row to its argument row, so the same LIMIT,
+DISTINCT, aggregation and sort serve both the top level and correlated subqueries.
 
-The rules (DESIGN 4.3): order is promised within a row; an aggregation without keys yields a row for each of the frame's
-``n`` argument rows; argument rows enter with weight 1; on an error an operator yields its error-free prefix, then
-raises; batches hold at most ``context.batch_rows`` rows and are never empty.
+Every operator keeps these rules:
+
+- Order is guaranteed only among the rows of the same argument row.
+- An aggregation without keys yields one row for each of the frame's ``n`` argument rows.
+- Argument rows enter with weight 1.
+- On an error, an operator yields the rows before the failing one and then raises.
+- Batches are never empty and hold at most ``context.batch_rows`` rows.
 """
 
 from __future__ import annotations
@@ -29,9 +33,9 @@ if TYPE_CHECKING:
 
 
 class Alternative(Struct, frozen=True):
-    """A way to the same rows that the planner did not take; ``cost`` in nanoseconds, with all that is below.
+    """A plan that the optimizer rejected, kept for EXPLAIN.
 
-    ``joins``: it would join two halves.
+    ``cost`` is cumulative, in nanoseconds. ``joins`` is true if the rejected step was a hash join.
     """
 
     description: str
@@ -41,10 +45,10 @@ class Alternative(Struct, frozen=True):
 
 
 class Estimate(Struct, frozen=True):
-    """What the planner expects of an operator: rows out and cumulative cost in nanoseconds.
+    """An operator's estimated output rows and cumulative cost in nanoseconds.
 
-    ``alternatives``: what it was chosen over, cheapest first. ``parts``: names of what was estimated, by which a run
-    that shows it to be wrong corrects it (``cost.corrections``).
+    ``alternatives`` lists the rejected plans, cheapest first. ``parts`` names the estimates to correct if the row count
+    proves wrong (``cost.corrections``).
     """
 
     rows: float
@@ -54,14 +58,14 @@ class Estimate(Struct, frozen=True):
 
 
 DEMAND_GROWTH = 8
-"""How many times more rows a source gives each time it is asked again."""
+"""The factor by which a source enlarges each successive batch under a ``Demand``."""
 
 
 class Demand(Struct):
-    """What is wanted of a frame by one who may stop early: LIMIT, EXISTS.
+    """A hint from a consumer that may stop early, such as LIMIT or EXISTS.
 
-    Sources begin with ``rows`` rows and give ``DEMAND_GROWTH`` times as many each time they are asked again; what they
-    would give for an argument row that is ``satisfied`` they leave out.
+    Sources start with ``rows`` rows and grow each further batch by ``DEMAND_GROWTH``. They skip the argument rows that
+    are marked ``satisfied``.
     """
 
     satisfied: BoolArray
@@ -69,11 +73,11 @@ class Demand(Struct):
 
     @staticmethod
     def of(argument_rows: int, rows: int) -> Demand:
-        """Nobody is satisfied yet; about ``rows`` rows will do."""
+        """Create a demand for about ``rows`` rows, with no argument row satisfied yet."""
         return Demand(np.zeros(argument_rows, np.bool_), max(1, rows))
 
     def open(self, batch: Batch) -> Batch:
-        """The rows of ``batch`` whose argument row still wants some."""
+        """Return the rows of ``batch`` whose argument row is not satisfied yet."""
         if len(self.satisfied) == 1:
             return batch.slice(0, 0) if self.satisfied[0] else batch
         wanting = np.flatnonzero(~self.satisfied.take(batch.rows()))
@@ -81,10 +85,10 @@ class Demand(Struct):
 
 
 class Frame(Struct):
-    """One activation: ``argument.row`` is arange(n) (None where n is 1), its weight None.
+    """One activation of a plan for ``n`` unweighted argument rows.
 
-    ``demand`` None: every row is wanted. It goes down to the sources through what passes rows on one by one; what must
-    see all rows first asks with ``whole()``.
+    ``argument.row`` is ``arange(n)``, or None if ``n`` is 1. Without a ``demand``, all rows are needed. Streaming
+    operators pass the demand on to their input; blocking operators remove it with ``whole()``.
     """
 
     argument: Batch
@@ -92,21 +96,21 @@ class Frame(Struct):
     demand: Demand | None = None
 
     def whole(self) -> Frame:
-        """The same frame, asked for all of its rows."""
+        """Return this frame without a demand."""
         return self if self.demand is None else Frame(self.argument, self.n)
 
     def asked(self, rows: int) -> Frame:
-        """The same frame, of which some ``rows`` rows for each argument row are wanted first."""
+        """Return this frame with an initial demand of about ``rows`` rows per argument row."""
         return Frame(self.argument, self.n, Demand.of(self.n, rows))
 
     @staticmethod
     def top() -> Frame:
-        """The frame of a whole statement: one row without columns."""
+        """Return the top-level frame of a statement: one row without columns."""
         return Frame(Batch({}, 1), 1)
 
 
 class Operator(Struct, eq=False, kw_only=True):
-    """A physical operator. Fields that are operators are its children."""
+    """An immutable physical operator. The fields that hold operators are its children."""
 
     estimate: Estimate | None = None
     _assigned: frozenset[str] = frozenset()
@@ -131,12 +135,12 @@ class Operator(Struct, eq=False, kw_only=True):
 
     @property
     def makes_rows(self) -> bool:
-        """Whether it may give more rows than come in: a weight counts as one."""
+        """Whether the operator can output more rows than it receives, ignoring weights."""
         return True
 
     @property
     def grows(self) -> bool:
-        """Whether the plan may give more rows than its argument has."""
+        """Whether this subtree can output more rows than its argument has."""
         return self.makes_rows or any(child.grows for child in self.children)
 
     @property
@@ -165,14 +169,14 @@ class Operator(Struct, eq=False, kw_only=True):
 
     @property
     def adjacency(self) -> str:
-        """The form in which the operator reads relationships, in a few words; empty where it reads none."""
+        """A short description of how the operator reads relationships; empty if it reads none."""
         return ""
 
     @property
     def switches(self) -> tuple[str, ...]:
-        """The physical alternatives (``rewrite.switches``) by whose choice the operator stands in its plan."""
+        """The names of the optimizer switches (``rewrite.switches``) that enabled this operator."""
         return ()
 
     def describe(self) -> str:
-        """What EXPLAIN shows beside the name."""
+        """Return the details that EXPLAIN prints after the name."""
         return ""

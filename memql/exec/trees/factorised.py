@@ -1,4 +1,4 @@
-"""An aggregation over a pattern that is a tree, computed without making a row of it (``messages``)."""
+"""Aggregate over a tree-shaped pattern by message passing, without enumerating its matches."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ from .primitives import compile_predicates, show_tree
 from .semiring import Message, Unsuited, extreme, largest
 
 RANGES: Final = 128
-"""Ranges of nodes whose best ones are compared, at least."""
+"""The minimum number of ranges into which top-k pruning splits the root nodes."""
 
 RANGES_PER_ROW: Final = 8
 
 RANGES_APART_MAX: Final = 16
-"""Ranges with any of the best up to which each is looked through by itself, and the others not at all."""
+"""If at most this many ranges hold top-k candidates, only those ranges are scanned."""
 
 
 class Nodes(Operator):
-    """The argument, which may be longer than a batch, in batches."""
+    """Splits the frame's argument, which may exceed the batch size, into batches."""
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for start in range(0, frame.argument.length, context.rows_max):
@@ -44,10 +44,10 @@ class Nodes(Operator):
 
 
 class FactorisedAggregation(Operator):
-    """``aggregates`` of properties of any variables of a tree, grouped by ``keys`` over its root.
+    """Computes ``aggregates`` over any nodes of a pattern tree, grouped by ``keys`` that read only its root.
 
-    ``otherwise`` gives the same row by row: it runs where ``guard`` does not hold of the view, where a property holds
-    what the kernels do not add up (the law then decides, and raises its errors), and for frames of several rows.
+    ``otherwise`` is the equivalent row-based plan. It runs if ``guard`` does not hold, if the frame has several rows,
+    or if the kernels cannot aggregate the values exactly; in that case it also raises any error.
     """
 
     otherwise: Operator
@@ -59,7 +59,7 @@ class FactorisedAggregation(Operator):
     _predicates: dict[str, Predicate] | None = None
     _keys: tuple[tuple[str, Evaluator], ...] = ()
     _grouped: list[Aggregation] | None = None
-    """By several nodes at once where the keys are properties: sums of sums. In a list so as to be no child."""
+    """Merges per-node results when a group spans several nodes. Wrapped in a list so that it is not a child."""
 
     def __post_init__(self) -> None:
         self._predicates = compile_predicates(self.root)
@@ -69,7 +69,7 @@ class FactorisedAggregation(Operator):
             self._grouped = [Aggregation(Nodes(), self.keys, tuple(dict.fromkeys(parts)))]
 
     def _first(self, message: Message, first: First, frame: Frame, context: Context) -> Message:
-        """The nodes that may be among the first: no worse than the worst of the best ones of so many ranges."""
+        """Drop nodes that cannot be in the top k, using the k-th best of the per-range optima as a bound."""
         item = next(a for a in self.aggregates if a.variable == first.variable)
         if item.distinct or not first.descending:
             message = message.matched()
@@ -83,7 +83,7 @@ class FactorisedAggregation(Operator):
         size = len(data) // ranges
         best = np.maximum.reduceat(data, np.arange(0, len(data), size))
         bound = np.partition(best, len(best) - wanted)[len(best) - wanted]
-        if message.gaps and bound <= 0:  # nodes without a way are no groups: they do not count as the best of a range
+        if message.gaps and bound <= 0:  # unmatched nodes form no group, so their zeros are not a valid bound
             return message.matched()
         good = true_positions(best >= bound)
         if len(good) > RANGES_APART_MAX:
@@ -93,7 +93,7 @@ class FactorisedAggregation(Operator):
 
     @property
     def is_by_node(self) -> bool:
-        """Whether each node of the root is a group of its own."""
+        """Whether each root node forms its own group."""
         return any(e == Variable(self.root.variable) for _, e in self.keys)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
@@ -122,7 +122,7 @@ class FactorisedAggregation(Operator):
                     yield self._finished(Batch({**batch.columns, **keys}, batch.length), strings)
 
     def _columns(self, message: Message) -> Batch:
-        """A row for each node of the root, or one of all where there are no keys; with the parts of each aggregate."""
+        """Return the partial aggregates: one row per root node, or a single row if there are no keys."""
         if self.keys or any(item.distinct for item in self.aggregates):
             message = message.matched()
         counts = message.ways()
@@ -133,7 +133,7 @@ class FactorisedAggregation(Operator):
             for name, kind in _parts(item):
                 columns[name] = _part(item, name, kind, message, counts)
         if self._grouped is not None:
-            for column in columns.values():  # what the groups add up must stay within 64 bits
+            for column in columns.values():  # the group sums must fit into 64 bits
                 if isinstance(column, TypedColumn) and column.kind == Kind.INTEGER:
                     _bounded(column.data)
         return Batch(columns, len(message.slots))
@@ -165,7 +165,7 @@ class FactorisedAggregation(Operator):
         return ", ".join(parts) + bound + " BY MESSAGES " + show_tree(self.root)
 
 
-# --- an aggregate in parts -------------------------------------------------------------------------------------
+# --- partial aggregates
 
 
 def _measure(item: Aggregate, kind: str) -> Measure:
@@ -175,7 +175,7 @@ def _measure(item: Aggregate, kind: str) -> Measure:
 
 
 def measures(item: Aggregate) -> tuple[Measure, ...]:
-    """What must be carried to the root for an aggregate."""
+    """Return the measures that must be propagated to the root to compute ``item``."""
     if not item.arguments or not isinstance(item.arguments[0], Property):
         return ()
     kinds = {"count": ("count",), "sum": ("sum",), "avg": ("sum", "count")}.get(item.function, (item.function, "count"))
@@ -183,7 +183,7 @@ def measures(item: Aggregate) -> tuple[Measure, ...]:
 
 
 def _parts(item: Aggregate) -> tuple[tuple[str, str], ...]:
-    """(column, the aggregate that joins several nodes' numbers in it) of each part of an aggregate."""
+    """Return (column name, merging function) for each partial aggregate of ``item``."""
     name = " " + item.variable
     match item.function:
         case "avg":
@@ -195,9 +195,9 @@ def _parts(item: Aggregate) -> tuple[tuple[str, str], ...]:
 
 
 def _part(item: Aggregate, name: str, kind: str, message: Message, counts: IntArray) -> TypedColumn:
-    """A part of an aggregate for each node; of strings their ranks."""
+    """Return one partial aggregate per node. Strings are represented by their ranks."""
     if not item.arguments or isinstance(item.arguments[0], Variable):
-        # DISTINCT is of the root itself, and then counts each of its nodes once.
+        # DISTINCT only occurs on the root variable, where each node counts once.
         return TypedColumn(Kind.INTEGER, np.ones(len(counts), np.int64) if item.distinct else counts)
     number = message.sums.get(_measure(item, "count"), counts)
     if item.function == "count" or (name.endswith(" count") and item.function == "avg"):
@@ -213,7 +213,7 @@ def _part(item: Aggregate, name: str, kind: str, message: Message, counts: IntAr
 
 
 def _finished(item: Aggregate, columns: dict[str, Column], strings: dict[Measure, StringColumn]) -> Column:
-    """An aggregate out of its parts."""
+    """Compute the final value of an aggregate from its partial aggregates."""
     parts = _parts(item)
     if item.function != "avg":
         found = columns[parts[0][0]]
@@ -239,7 +239,7 @@ def _finished(item: Aggregate, columns: dict[str, Column], strings: dict[Measure
 
 
 def _total(aggregates: tuple[Aggregate, ...], message: Message, counts: IntArray) -> Batch:
-    """The parts of all nodes together, in one row."""
+    """Merge the partial aggregates of all nodes into one row."""
     columns: dict[str, Column] = {}
     for item in aggregates:
         for name, kind in _parts(item):
@@ -259,7 +259,7 @@ def _total(aggregates: tuple[Aggregate, ...], message: Message, counts: IntArray
 
 
 def _bounded(data: IntArray) -> None:
-    """Unsuited where the sum of integers might leave 64 bits."""
+    """Raise Unsuited if a sum of these integers could overflow 64 bits."""
     if largest(data) * len(data) > INTEGER_MAX:
         total = sum(data.tolist())
         if not INTEGER_MIN <= total <= INTEGER_MAX or int(data.min()) < 0:

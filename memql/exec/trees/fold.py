@@ -1,10 +1,8 @@
-"""Counting matches without making them: message passing from the leaves of a dead tree (DESIGN 4.2).
+"""Count the matches of an unread subtree of a pattern instead of enumerating them.
 
-A tree of relationships that hangs from a bound node, and of which nothing is read, multiplies the row's weight by its
-number of matches: the product over its branches, where a branch counts the sum over its neighbours of what hangs from
-each of them (factorised databases; FAQ, Abo Khamis, Ngo, Rudra 2016). Each node is counted once a run, however often it
-is met. Two branches whose relationships must differ are corrected by inclusion and exclusion: the product less the ways
-in which both take the same relationship.
+The count at a node is the product, over its tree edges, of the summed counts of its neighbours (FAQ: Abo Khamis, Ngo
+and Rudra 2016). It multiplies the weight of the row. Two sibling edges that must match different relationships are
+corrected by inclusion-exclusion: the matches in which both use the same one are subtracted.
 """
 
 from __future__ import annotations
@@ -29,11 +27,11 @@ from ..runtime.traversal import Predicate, degree_slices, multiplied, summed, wi
 from .primitives import compile_predicates, satisfying, show_tree
 
 SPARSE_SHARE = 16
-"""Counts are remembered by node once more than one in so many nodes was asked for."""
+"""Counts are cached per node once the requests reach 1/16 of the node slots."""
 
 
 class Fold(Operator):
-    """Each row weighs as many times more as ``branches`` have matches from its ``source``; rows without any go."""
+    """Multiplies each row's weight by the matches of the tree at its ``root`` node; drops rows without a match."""
 
     input: Operator
     root: TreeNode
@@ -50,7 +48,7 @@ class Fold(Operator):
         return NodeCounts(self.root, (), self._predicates or {})
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        # An operator below may write between two batches: counts are kept over batches on snapshots only.
+        # The input may write between batches, so cached counts are reused only if the graph cannot change.
         changing = context.view.is_writable
         counts = context.kept(self, self._counts)
         for batch in context.batches(self.input, frame):
@@ -78,10 +76,7 @@ class Fold(Operator):
 
 
 class NodeCounts:
-    """By node: in how many ways a folded node and what hangs from it match there.
-
-    Each node is counted once, but where so few are asked for that remembering them would cost more.
-    """
+    """Counts the matches of one subtree per graph node, with a cache once enough nodes are requested."""
 
     def __init__(self, node: TreeNode, labels: tuple[str, ...], predicates: Mapping[str, Predicate]) -> None:
         self._node = node
@@ -90,13 +85,13 @@ class NodeCounts:
         self._is_plain = not labels and node.predicate is None and not node.edges
         self._ends = [NodeCounts(edge.node, edge.labels, predicates) for edge in node.edges]
         self._known = np.zeros(0, np.int64)
-        """By node, -1 where it was not counted yet; made once many nodes were asked for."""
+        """The cached count per node slot, or -1 if it is not computed yet."""
         self._asked = 0
         self.all_sums: IntArray | None = None
-        """By node: the sum of these counts over its neighbours, once it was worth to make it for all."""
+        """Per node slot, the sum of these counts over its neighbours; None until computing all of them pays off."""
 
     def of(self, nodes: IntArray, context: Context) -> IntArray:
-        """The number for each of ``nodes``."""
+        """Return the match count for each of ``nodes``."""
         if self._is_plain:
             return np.ones(len(nodes), np.int64)
         top = int(nodes.max()) + 1 if len(nodes) else 0
@@ -104,7 +99,7 @@ class NodeCounts:
         if self._asked * SPARSE_SHARE < top:
             if is_ascending(nodes):
                 return self._in_parts(nodes, context)
-            low = int(nodes.min())  # nodes of one label mostly lie together
+            low = int(nodes.min())  # nodes of one label usually occupy adjacent slots
             numbers, chosen = numbered(firsts(nodes - low, top - low))
             return self._in_parts(nodes.take(chosen), context).take(numbers)
         if top > len(self._known):
@@ -138,7 +133,7 @@ class NodeCounts:
         return out
 
     def _products(self, nodes: IntArray, context: Context) -> IntArray:
-        """The product over the branches, pairs that must differ corrected."""
+        """Multiply the counts of all child edges, correcting the pairs that must differ."""
         sums = [self._sum(nodes, edge, end, context) for edge, end in zip(self._node.edges, self._ends, strict=True)]
         paired = {i for pair in self._node.pairs for i in pair}
         factors = [ways for i, ways in enumerate(sums) if i not in paired]
@@ -146,7 +141,7 @@ class NodeCounts:
         return reduce(product, factors)
 
     def _sum(self, nodes: IntArray, edge: TreeEdge, end: NodeCounts, context: Context) -> IntArray:
-        """For each node the sum of ``end``'s numbers over its neighbours by ``edge``."""
+        """Sum the counts of ``end`` over each node's neighbours along ``edge``."""
         types = edge.types or None
         degrees = context.view.degrees(nodes, types, edge.direction)
         if end._is_plain:
@@ -173,7 +168,7 @@ class NodeCounts:
         return out
 
     def _same(self, nodes: IntArray, i: int, j: int, context: Context) -> IntArray:
-        """For each node in how many ways branches i and j take the same relationship."""
+        """Count per node the matches in which edges ``i`` and ``j`` use the same relationship."""
         first, second = self._node.edges[i], self._node.edges[j]
         view, types = context.view, common_types(first.types, second.types)
         out = np.zeros(len(nodes), np.int64)
@@ -198,11 +193,11 @@ class NodeCounts:
 
 
 def product(a: IntArray, b: IntArray) -> IntArray:
-    """``a * b``, checked for overflow."""
+    """Multiply element-wise; raise ArithmeticOverflow if a product exceeds 64 bits."""
     if len(a):
         highest = int(a.max()) * int(b.max())
         if highest > INTEGER_MAX:
-            # The extremes need not be on one row: look at each.
+            # The two maxima may be in different rows, so check each product.
             for x, y in zip(a.tolist(), b.tolist(), strict=True):
                 checked(x * y)
     return a * b

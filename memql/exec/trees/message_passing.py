@@ -1,11 +1,9 @@
-"""Message passing over a tree of factors: by node, how often what hangs from it matches, and what that adds up to.
+"""Propagate counts, sums and extremes from the leaves of a pattern tree to its root.
 
-A message says for each node that satisfies a part of the pattern in how many ways it does (``counts``), and for each
-measure carried from below the sum over all these ways, or the extreme. Messages go from the leaves to the root: the
-number of a node is the product over its branches of the sums over its neighbours (FAQ/InsideOut: Abo Khamis, Ngo,
-Rudra 2016; sum-product and max-product over an acyclic join). No row is ever made. Each edge of the tree costs one look
-at the relationships on its smaller side: listed from the nodes below where these are few (a semijoin, as in Yannakakis
-1981), from the nodes above where those are, or added up in place over all of them.
+A node's value is the product, over its tree edges, of the sums over its neighbours: sum-product and max-product over an
+acyclic join (FAQ/InsideOut: Abo Khamis, Ngo and Rudra 2016). Each tree edge reads its relationships in the cheapest of
+three ways: listed from the child nodes (a semijoin, as in Yannakakis 1981), listed from the parent nodes, or summed
+directly in the CSR.
 """
 
 from __future__ import annotations
@@ -28,20 +26,20 @@ from .semiring import Message, Numbers, Unsuited, added, combined, extreme, join
 _Types = tuple[str, ...] | None
 
 EARLY_SHARE: Final = 8
-"""A branch goes before the node's own predicate where it is expected to hold at one in so many nodes at most."""
+"""An edge runs before its parent's predicate if the child is expected to have under 1/8 as many candidates."""
 
 LISTED_SHARE: Final = 4
-"""To list a relationship costs as much as to add up so many in place."""
+"""The cost of listing a relationship, relative to summing over it directly in the CSR."""
 
 FEW_SHARE: Final = 8
-"""Relationships fewer than one for so many nodes are sorted by their ends, not scattered over all nodes."""
+"""Relationships are grouped by sorting, not in a dense array, if they number under 1/8 of the node slots."""
 
 
 def holds(guard: Guard, view: GraphView) -> bool:
-    """Whether the factors of a pattern are independent in a view."""
+    """Return whether ``view`` satisfies ``guard``, so that message passing gives exact results."""
     counters = getattr(view, "counters", None)
     if counters is not None and counters.nodes_deleted:
-        return False  # relationships may still lead to nodes that are gone, and the law has its say there
+        return False  # relationships may still lead to deleted nodes, which only the row-based plan handles
     for types in guard.loop_free:
         if not all(view.fact(LoopFree(t)) for t in types or view.relationship_types()):
             return False
@@ -49,7 +47,7 @@ def holds(guard: Guard, view: GraphView) -> bool:
 
 
 class MessagePassing:
-    """The messages of one run."""
+    """Computes the messages of a pattern tree for one run."""
 
     def __init__(self, predicates: dict[str, Predicate], context: Context) -> None:
         self._predicates = predicates
@@ -58,14 +56,15 @@ class MessagePassing:
         self._top = nodes.max() + 1 if len(nodes) else 1
         self._all: IntArray | None = None
         self.strings: dict[Measure, StringColumn] = {}
-        """Of measures whose numbers are ranks of strings: the strings by rank."""
+        """For each min or max over strings, the column that maps ranks back to strings."""
 
     def of(
         self, node: TreeNode, within: IntArray | None = None, without: int | None = None, is_root: bool = False
     ) -> Message:
-        """The message of ``node``, of the nodes ``within`` only (ascending), or ``without`` one of its branches.
+        """Compute the message of the subtree at ``node``.
 
-        ``is_root``: it goes no further, so that nodes without a way cost nothing more.
+        ``within`` restricts it to these ascending slots, and ``without`` omits the edge at that position. With
+        ``is_root``, unmatched nodes may stay in the result, since it is not propagated further.
         """
         message = Message(self._candidates(node, within))
         counting = not node.carries
@@ -108,7 +107,7 @@ class MessagePassing:
         return within
 
     def _measure(self, message: Message, measure: Measure) -> None:
-        """Add a measure of the node itself: a property of it, once for each way."""
+        """Add a measure of the node's own property to ``message``, weighted by the match counts."""
         column = self._context.view.property(Element.NODE, message.slots, measure.key)
         nulls = column.nulls()
         if measure.kind == "count":
@@ -121,7 +120,7 @@ class MessagePassing:
             if not isinstance(column, TypedColumn) or column.kind not in (Kind.INTEGER, Kind.FLOAT):
                 raise Unsuited
             if column.kind == Kind.FLOAT and nulls is not None:
-                raise Unsuited  # of no value the sum is the integer 0
+                raise Unsuited  # the sum of only nulls is the integer 0, not a float
             data = column.data if nulls is None else np.where(nulls, 0, column.data)
             with np.errstate(all="ignore"):
                 message.sums[measure] = data if message.counts is None else times(data, message.counts)
@@ -143,7 +142,7 @@ class MessagePassing:
         return data if nulls is None else np.where(nulls, neutral(measure, data), data)
 
     def _over(self, edge: TreeEdge, slots: IntArray) -> Message:
-        """For each of ``slots`` what its neighbours by ``edge`` add up to; it may be none."""
+        """Aggregate the child's message over the neighbours of each of ``slots``; counts may be zero."""
         view, types = self._context.view, edge.types or None
         if edge.is_plain:
             return Message(slots, view.degrees(slots, types, edge.direction))
@@ -160,10 +159,9 @@ class MessagePassing:
         return self._spread(self.of(edge.node), types, back, slots, total, counted)
 
     def _over_and_back(self, edge: TreeEdge, next_edge: TreeEdge, slots: IntArray) -> Message:
-        """The same where the branch ``next_edge`` of the far node must not follow the relationship back.
+        """Aggregate along ``edge`` when the child's ``next_edge`` must not return over the same relationship.
 
-        Less, for each relationship that both might take, what hangs from the near node as if it were the end of that
-        branch, with all else that hangs from the far one.
+        A match that does return ends at the parent node again. These matches are computed separately and subtracted.
         """
         back = edge.direction.reversed
         rest = self.of(edge.node, None, edge.back)
@@ -176,7 +174,7 @@ class MessagePassing:
         return less(self._spread(whole, edge.types or None, back, slots, None), combined(taken, ends))
 
     def _over_pair(self, one: TreeEdge, other: TreeEdge, slots: IntArray) -> Message:
-        """For each of ``slots`` the ways by two branches, less those in which both take the same relationship."""
+        """Multiply two sibling edges, and subtract the matches in which both use the same relationship."""
         ways = combined(self._over(one, slots), self._over(other, slots))
         a, b = self.of(one.node), self.of(other.node)
         _, in_a, in_b = np.intersect1d(a.slots, b.slots, assume_unique=True, return_indices=True)
@@ -198,7 +196,7 @@ class MessagePassing:
         return found
 
     def _aligned(self, message: Message, slots: IntArray) -> Message:
-        """A message as numbers for each of ``slots``."""
+        """Reindex ``message`` to ``slots``, with neutral values for absent nodes."""
         out = Message(slots, self._dense(message.slots, message.ways()).take(slots))
         for measure, data in message.sums.items():
             out.sums[measure] = self._dense(message.slots, data).take(slots)
@@ -227,7 +225,7 @@ class MessagePassing:
         return np.concatenate(positions), np.concatenate(ends)
 
     def _looked_up(self, edge: TreeEdge, slots: IntArray, degrees: IntArray) -> Message:
-        """From few nodes: list their relationships, and ask only the nodes that these lead to."""
+        """Aggregate along ``edge`` from few parent nodes, evaluating the child only for their neighbours."""
         position, end = self._neighbours(slots, degrees, edge.types or None, edge.direction)
         met = np.zeros(self._top, np.bool_)
         met[end] = True
@@ -247,10 +245,10 @@ class MessagePassing:
         total: int | None,
         counted: IntArray | None = None,
     ) -> Message:
-        """A message one relationship further: for each of ``onto`` the sums over its neighbours.
+        """Propagate ``message`` one hop, summing over the neighbours of each node in ``onto``.
 
-        ``onto`` None: for each node that has such a neighbour. ``total``: the relationships of ``onto``;
-        ``counted``: the counts, where they are known.
+        If ``onto`` is None, the result covers every node reached. The caller may pass the summed degree of ``onto`` as
+        ``total`` and the resulting counts as ``counted`` if it knows them.
         """
         view, context = self._context.view, self._context
         degrees = view.degrees(message.slots, types, back)
@@ -288,7 +286,7 @@ class MessagePassing:
     def _spread_few(
         self, message: Message, degrees: IntArray, types: _Types, back: Direction, onto: IntArray | None
     ) -> Message:
-        """The same over few relationships: no array of all nodes is made."""
+        """Propagate ``message`` over few relationships, without allocating an array of all nodes."""
         source, end = self._neighbours(message.slots, degrees, types, back)
         if onto is None:
             onto = distinct(end)
@@ -320,7 +318,7 @@ class MessagePassing:
         return out
 
     def _gathered(self, message: Message, source: IntArray, into: IntArray, slots: IntArray, size: int) -> Message:
-        """The numbers at positions ``source`` of a message, added up by position ``into`` of ``slots``."""
+        """Aggregate the entries at positions ``source`` of ``message`` into positions ``into`` of ``slots``."""
         if message.counts is None:
             out = Message(slots, np.bincount(into, minlength=size).astype(np.int64, copy=False))
         else:

@@ -1,9 +1,8 @@
-"""Whether a tree of relationships can be matched from a node: bottom-up semijoins (Yannakakis 1981).
+"""Evaluate EXISTS over a pattern tree with bottom-up semijoins (Yannakakis 1981).
 
-``EXISTS { (p)-[:LIVES_IN]->(:City {name: $name}) }`` is true of the nodes that a set holds. The set is made from the
-leaves inwards: the nodes that satisfy a leaf's labels and predicate, then those with a relationship to one of them, and
-so on; each part of the graph is looked at once, however many rows ask, and from the side with fewer relationships. For
-few rows that is more than they need, so they look for their first match instead, in rounds.
+``EXISTS { (p)-[:LIVES_IN]->(:City {name: $name}) }`` becomes a membership test in a set of nodes. The set is built once
+from the leaves up: first the nodes that satisfy a leaf, then their neighbours, and so on. That does not pay off for few
+outer rows, which search for their first match instead.
 """
 
 from __future__ import annotations
@@ -26,10 +25,10 @@ from ..runtime.traversal import degree_slices, element_slots, labelled
 from .primitives import satisfying, show_tree
 
 SET_SHARE = 32
-"""The set is made once more rows have asked than one for so many nodes: one looks at few neighbours, the set at all."""
+"""The node set is built once the probe rows reach 1/32 of all nodes."""
 
 SUMS_SHARE = 4
-"""Members with more than one in so many of all relationships are added up by neighbour, not listed."""
+"""Sum directly in the CSR, instead of listing neighbours, if over 1/4 of all relationships are involved."""
 
 
 class _Probes(Struct):
@@ -40,9 +39,9 @@ class _Probes(Struct):
 
 
 class Semijoin(Operator):
-    """The rows of ``input`` from whose ``source`` the branches match at least once.
+    """Keeps the rows of ``input`` for which the tree has a match at the row's ``root`` node.
 
-    ``search`` says the same row by row: a plan from an argument of the input's columns, stopped at the first match.
+    ``search`` is the equivalent correlated plan, which runs until the set is built.
     """
 
     input: Operator

@@ -1,6 +1,6 @@
-"""What message passing passes: numbers by node, and how those of several branches become one.
+"""Messages and their arithmetic: per-node counts, sums and extremes that can be added and multiplied.
 
-See ``messages`` for what they mean. All arithmetic on integers is exact, or not done at all (``Unsuited``).
+Integer arithmetic is exact; an operation that could overflow raises ``Unsuited``.
 """
 
 from __future__ import annotations
@@ -21,17 +21,18 @@ Numbers: TypeAlias = NDArray[Any]
 
 
 GAPS_SHARE: Final = 2
-"""Nodes without a way are left out at once where fewer than one in so many have any."""
+"""Unmatched nodes are removed from a message immediately if at most 1/2 of its nodes match."""
 
 
 class Unsuited(Exception):
-    """The data is not what these kernels add up exactly as the law does: the plan must be run row by row."""
+    """The kernels cannot aggregate these values exactly, so the row-based plan must run."""
 
 
 class Message(Struct):
-    """``slots`` ascending; ``counts`` None where all are 1. A measure's numbers are aligned with ``slots``.
+    """For each node in ascending ``slots``, the matches of a subtree and the measures aggregated over them.
 
-    ``gaps``: some of the nodes may have no way at all. To leave out a few costs more than to add up their zeros.
+    ``counts`` is None if all counts are 1. ``gaps`` means that some counts may be zero: carrying a few zeros is cheaper
+    than removing them.
     """
 
     slots: IntArray
@@ -41,15 +42,15 @@ class Message(Struct):
     gaps: bool = False
 
     def ways(self) -> IntArray:
-        """``counts`` as an array."""
+        """Return the match counts as an array."""
         return np.ones(len(self.slots), np.int64) if self.counts is None else self.counts
 
     def copy(self) -> Message:
-        """The same, to be changed."""
+        """Return a copy that shares the arrays but has its own dictionaries."""
         return Message(self.slots, self.counts, dict(self.sums), dict(self.extremes), self.gaps)
 
     def matched(self) -> Message:
-        """The message of the nodes that have a way; itself where all do."""
+        """Return the message without the nodes whose count is zero."""
         if not self.gaps or self.counts is None:
             return self
         message = self.take(true_positions(self.counts != 0))
@@ -57,7 +58,7 @@ class Message(Struct):
         return message
 
     def take(self, positions: IntArray) -> Message:
-        """The message of some of the nodes."""
+        """Return the message restricted to the nodes at ``positions``."""
         return Message(
             self.slots.take(positions),
             None if self.counts is None else self.counts.take(positions),
@@ -68,26 +69,26 @@ class Message(Struct):
 
 
 def extreme(measure: Measure) -> np.ufunc:
-    """What takes the better of two. NaN is larger than every number: maximum passes it on, fmin passes it over."""
+    """Return the ufunc for min or max. NaN sorts above all numbers, so ``maximum`` keeps it and ``fmin`` skips it."""
     return np.maximum if measure.kind == "max" else np.fmin
 
 
 def neutral(measure: Measure, data: Numbers) -> Any:
-    """What loses against every number."""
+    """Return the identity element of min or max for the type of ``data``."""
     if data.dtype == np.float64:
         return -np.inf if measure.kind == "max" else np.nan
     return INTEGER_MIN if measure.kind == "max" else INTEGER_MAX
 
 
 def largest(data: Numbers) -> int:
-    """The largest absolute value of integers; 0 of floats, which have no bound."""
+    """Return the largest absolute value of an integer array, or 0 for floats, which need no overflow check."""
     if not len(data) or data.dtype == np.float64:
         return 0
     return max(abs(int(data.min())), abs(int(data.max())))
 
 
 def times(a: Numbers, b: IntArray) -> Numbers:
-    """Products; Unsuited where integers might leave 64 bits."""
+    """Multiply element-wise; raise Unsuited if integers could overflow 64 bits."""
     if a.dtype == np.float64:
         with np.errstate(all="ignore"):
             return a * b
@@ -97,7 +98,7 @@ def times(a: Numbers, b: IntArray) -> Numbers:
 
 
 def plus(a: Numbers, b: Numbers) -> Numbers:
-    """Sums; Unsuited where integers might leave 64 bits."""
+    """Add element-wise; raise Unsuited if integers could overflow 64 bits."""
     if largest(a) + largest(b) > INTEGER_MAX:
         raise Unsuited
     with np.errstate(all="ignore"):
@@ -105,10 +106,9 @@ def plus(a: Numbers, b: Numbers) -> Numbers:
 
 
 def joined(message: Message, reached: Message, counting: bool = False, last: bool = False) -> Message:
-    """The message with one more branch, of whose numbers there is one for each node.
+    """Multiply ``message``, possibly in place, by the aligned result of one edge, and drop unmatched nodes.
 
-    ``counting``: nothing but ways is ever asked of these nodes, so a few may stay without any, or all where this is
-    the ``last`` that is done with them.
+    With ``counting`` (there are no measures), a few unmatched nodes may remain, or all of them in the ``last`` step.
     """
     counts, before = reached.ways(), message.counts
     kept = None
@@ -137,9 +137,9 @@ def joined(message: Message, reached: Message, counting: bool = False, last: boo
 
 
 def combined(a: Message, b: Message) -> Message:
-    """Each way of one with each of the other, node by node."""
+    """Multiply two aligned messages for inclusion-exclusion."""
     if a.extremes or b.extremes or any(x.dtype == np.float64 for m in (a, b) for x in m.sums.values()):
-        raise Unsuited  # what is counted too often could not be taken back
+        raise Unsuited  # extremes and float sums cannot be subtracted exactly
     counts, others = a.ways(), b.ways()
     out = Message(a.slots, times(counts, others))
     out.sums = {m: times(x, others) for m, x in a.sums.items()} | {m: times(x, counts) for m, x in b.sums.items()}
@@ -147,7 +147,7 @@ def combined(a: Message, b: Message) -> Message:
 
 
 def less(a: Message, b: Message) -> Message:
-    """What is in ``a`` and not in ``b``, node by node."""
+    """Subtract the matches of ``b`` from those of ``a``, node by node."""
     if any(largest(x) + largest(b.sums.get(m, x)) > INTEGER_MAX for m, x in a.sums.items()):
         raise Unsuited
     out = Message(a.slots, a.ways() - b.ways())
@@ -156,7 +156,7 @@ def less(a: Message, b: Message) -> Message:
 
 
 def added(a: Message, b: Message) -> Message:
-    """Both ways to the same nodes."""
+    """Add the matches of two aligned messages, node by node."""
     out = Message(a.slots, plus(a.ways(), b.ways()))
     out.sums = {m: plus(x, b.sums[m]) for m, x in a.sums.items()}
     out.extremes = {m: extreme(m)(x, b.extremes[m]) for m, x in a.extremes.items()}

@@ -1,7 +1,7 @@
-"""The ways to find a pattern node's candidates: by label, by index, by id.
+"""Enumerate the access paths of a pattern element: label scan, index lookup or lookup by id.
 
-Each path says which predicates it answers itself, which variables it needs bound before, how many rows it yields for
-one input row and what that costs. Choosing between them is the pattern planner's.
+Each path states the predicates it enforces, the variables it needs, and its rows and cost per input row. The pattern
+planner chooses among them.
 """
 
 from __future__ import annotations
@@ -45,13 +45,13 @@ class AccessPath(Struct, frozen=True):
     values: tuple[Expr, ...] = ()
 
     def physical(self, expression: Callable[[Expr], Expr]) -> AccessPath:
-        """The same path, with the subqueries in what it looks up made physical by ``expression``."""
+        """Return this path with the subqueries in its lookup values planned by ``expression``."""
         low, high = (b if b is None else (expression(b[0]), b[1]) for b in (self.low, self.high))
         value = None if self.value is None else expression(self.value)
         return replace(self, value=value, low=low, high=high, values=tuple(map(expression, self.values)))
 
     def operator(self, input: Operator, dead: bool = False) -> Operator:
-        """The physical operator for this path over ``input``; of a ``dead`` node only the number counts."""
+        """Build the operator for this path. ``dead`` means that the node is never read, only counted."""
         match self.lookup:
             case "equal" | "any":
                 assert self.index is not None and self.value is not None
@@ -75,7 +75,7 @@ class AccessPath(Struct, frozen=True):
 def access_paths(
     node: PatternNode, predicates: Sequence[Expr], catalog: PlanningCatalog, selectivity: Selectivity
 ) -> list[AccessPath]:
-    """Every path to ``node``, the label scan first."""
+    """Return all access paths for ``node``, the label scan first."""
     statistics, costs = catalog.statistics, catalog.costs
     total = label_rows(statistics, node.labels)
     paths = [
@@ -207,7 +207,7 @@ def _range(
     selectivity: Selectivity,
     costs: Costs,
 ) -> AccessPath:
-    """The first lower and the first upper bound; further ones stay filters."""
+    """Build a range lookup from the first lower and the first upper bound; further bounds remain filters."""
     low = next(((v, op == ">=", p) for p, op, v in found if op in (">", ">=")), None)
     high = next(((v, op == "<=", p) for p, op, v in found if op in ("<", "<=")), None)
     needs: frozenset[str] = frozenset()
@@ -234,7 +234,7 @@ def _range(
 def relationship_paths(
     relationship: PatternRelationship, predicates: Sequence[Expr], catalog: PlanningCatalog
 ) -> list[AccessPath]:
-    """Every index that finds a relationship of one type by its properties."""
+    """Return the index lookups for a single-hop relationship of exactly one type."""
     if len(relationship.types) != 1 or relationship.length is not None or relationship.shortest is not None:
         return []
     total = float(catalog.statistics.relationships(relationship.types[0]))
@@ -252,7 +252,7 @@ def _searches(
     share: Callable[[Sequence[Expr]], float],
     relationship: bool = False,
 ) -> list[AccessPath]:
-    """Paths by composite, text and point indexes; of a relationship also by those on one key."""
+    """Return lookups in composite, text and point indexes, and for relationships also in single-key indexes."""
     element = Element.RELATIONSHIP if relationship else Element.NODE
     paths: list[AccessPath] = []
     for index in catalog.indexes():

@@ -1,8 +1,4 @@
-"""A pattern graph as the search of its plan reads it: sets of nodes, relationships and predicates as bits of integers.
-
-What a step asks for again and again is looked up here: which predicates read what, which relationships touch a node,
-which access paths find it.
-"""
+"""Lookup tables for join ordering, with sets of nodes, relationships and predicates stored as integer bitsets."""
 
 from __future__ import annotations
 
@@ -21,13 +17,13 @@ from .steps import Follow
 from .subgraphs import bits
 
 FEW: Final = 64
-"""Relationships or predicates up to which it is quicker to look at all than at those of one node."""
+"""Up to this many relationships or predicates, scanning all is faster than looking up those of one node."""
 
 
 class PatternIndex:
-    """One pattern graph, by number and by name.
+    """Precomputed incidence, predicate dependencies and access paths of one pattern graph.
 
-    ``available``: the columns of the input rows.
+    ``available`` names the columns of the input rows.
     """
 
     def __init__(self, graph: PatternGraph, catalog: PlanningCatalog, available: frozenset[str]) -> None:
@@ -38,7 +34,7 @@ class PatternIndex:
         free = [n for n in graph.nodes if n.variable not in graph.arguments]
         self.vertices = [n.variable for n in free]
         self.input = 1 << len(free)
-        """The input's vertex, and its bit: what the input binds is bound with it."""
+        """The bit of the vertex that represents the input rows and all their variables."""
         self.all_nodes = (self.input << 1) - 1
         self.bit = dict.fromkeys(available | graph.arguments, self.input)
         self.bit |= {n.variable: 1 << i for i, n in enumerate(free)}
@@ -57,9 +53,9 @@ class PatternIndex:
             for end in {r.source, r.target}:
                 self.incident.setdefault(end, []).append(r)
         self.incidence = {v: sum(self.number[r.variable] for r in near) for v, near in self.incident.items()}
-        """By node: the relationships that touch it."""
+        """For each node, the bitset of its incident relationships."""
         self.met = {v: [(self.number[r.variable], *_met(r, v)) for r in near] for v, near in self.incident.items()}
-        """By node: the relationships that touch it, as followed to it and as seen from it, or None."""
+        """For each node, (bit, towards the node, away from the node) per incident relationship; see ``_met``."""
         self.ends = {r.variable: self.mask_of((r.source, r.target)) for r in graph.relationships}
         self.edges = [
             (self.number[r.variable], self.bit[r.source], self.bit[r.target], r)
@@ -68,24 +64,24 @@ class PatternIndex:
         ]
         self._follows: dict[tuple[int, bool, bool, bool], Follow] = {}
         self.is_small = len(graph.relationships) <= FEW
-        """Whether all relationships are looked at after each step."""
+        """Whether the search checks all relationships after each step."""
         self.slow = [r for r in fresh if r.length is not None or r.shortest is not None]
 
     def _index_predicates(self, graph: PatternGraph, reads: Sequence[frozenset[str]]) -> None:
         # A predicate without variables is evaluated on the input rows.
         self.reads = [self.mask_of(names) or self.input for names in reads]
         self.alike: dict[int, int] = {}
-        """By what they read: the predicates."""
+        """Maps a bitset of variables to the bitset of the predicates that read exactly those."""
         for number, mask in enumerate(self.reads):
             self.alike[mask] = self.alike.get(mask, 0) | 1 << number
         self.has_subquery = [_has_subquery(p) for p in graph.predicates]
         ranks = {id(p): rank for rank, p in enumerate(cheap_first(graph.predicates, self.catalog.costs))}
         self.rank = [ranks[id(p)] for p in graph.predicates]
-        """The order to test them in."""
+        """The position of each predicate in evaluation order."""
         self.subject = [
             next(iter(names)) if len(names) == 1 and names <= self.labels.keys() else None for names in reads
         ]
-        """The one node that a predicate is about."""
+        """For each predicate, the only node that it reads, or None."""
         self.about: dict[str, int] = {}
         for number, name in enumerate(self.subject):
             if name is not None:
@@ -115,7 +111,7 @@ class PatternIndex:
             self.path_answers[id(path)] = self._numbers_of(path.answers)
 
     def mask_of(self, variables: Iterable[str]) -> int:
-        """The bits of variables: that of the input for all that is not the pattern's own."""
+        """Return the bitset of ``variables``; those from outside the pattern map to the input's bit."""
         mask = 0
         for name in variables:
             mask |= self.bit.get(name, self.input)
@@ -128,24 +124,24 @@ class PatternIndex:
         return mask
 
     def is_whole(self, state: State) -> bool:
-        """Whether a plan has bound and solved all of the pattern."""
+        """Return whether ``state`` covers every node and relationship of the pattern."""
         return state.bound & self.all_nodes == self.all_nodes and state.solved == self._all_relationships
 
     def hop_is_readable(self, relationship: PatternRelationship, state: State) -> bool:
-        """It is tested while the path grows, so what it reads of the rest of the pattern must be there."""
+        """Return whether all variables that the per-hop predicate of ``relationship`` reads are bound."""
         if relationship.hop_predicate is None:
             return True
         reads = free_variables(relationship.hop_predicate) - {relationship.hop_variable or ""}
         return self.mask_of(reads) & ~state.bound == 0
 
     def is_between(self, relationship: PatternRelationship, state: State) -> bool:
-        """Whether both ends of a relationship that is not bound are."""
+        """Return whether both endpoints are bound and the relationship does not come from the input."""
         return self.ends[relationship.variable] & ~state.bound == 0 and (
             relationship.variable not in self.graph.arguments
         )
 
     def step_of(self, relationship: PatternRelationship, backwards: bool, into: bool, bare: bool = False) -> Follow:
-        """The step that follows a relationship so; the same object each time."""
+        """Return the cached Follow step for these arguments."""
         key = (self.number[relationship.variable], backwards, into, bare)
         found = self._follows.get(key)
         if found is None:
@@ -154,7 +150,7 @@ class PatternIndex:
         return found
 
     def candidates(self, fresh: Iterable[str] | None) -> Iterable[int]:
-        """The predicates that may read one of the nodes ``fresh`` or a relationship of theirs; None: all."""
+        """Return the predicates that may read the nodes ``fresh`` or their relationships; all if it is None."""
         if fresh is None or len(self.reads) <= FEW:
             return range(len(self.reads))
         found: dict[int, None] = {}
@@ -166,7 +162,7 @@ class PatternIndex:
 
 
 def _met(relationship: PatternRelationship, node: str) -> tuple[Follows | None, Follows | None]:
-    """A single hop as followed to a node, and one of a single type as seen from it."""
+    """Describe a single hop towards ``node`` (None for a self-loop) and away from it (None unless it has one type)."""
     if relationship.length is not None:
         return None, None
     direction = relationship.direction

@@ -1,4 +1,4 @@
-"""How many rows the steps of a pattern's plan are expected to keep and to make, each question answered once."""
+"""Cached degree and selectivity estimates for join ordering."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from .steps import Follow
 from .subgraphs import bits
 
 RARE_SHARE: Final = 1e-4
-"""A share of nodes so small that a sample of relationships does not tell whether they are met more or less often."""
+"""Below this selectivity, the relationship sample is too small to show a correlation with node degree."""
 
 
 class Estimates:
-    """Degrees and shares in one pattern graph, given what a plan has done already."""
+    """Estimates degrees and selectivities in one pattern, conditioned on the steps of a partial plan."""
 
     def __init__(self, pattern: PatternIndex) -> None:
         self._pattern = pattern
@@ -29,9 +29,9 @@ class Estimates:
         self._corrects = bool(pattern.catalog.corrections)
         self._number = pattern.number
         self._near = {v: (near, pattern.about.get(v, 0)) for v, near in pattern.incidence.items()}
-        """By node: the relationships that touch it and the predicates about it: its degrees depend on them."""
+        """For each node, the bitsets of the relationships and predicates that affect its estimated degree."""
         self._led_by: dict[str, dict[Follows, int]] = {}
-        """By node: how it may be met, and the relationships that lead to it so."""
+        """For each node, the bitset of the relationships that lead to it, per types and direction."""
         for variable, met in pattern.met.items():
             ways = self._led_by[variable] = {}
             for number, towards, _ in met:
@@ -43,7 +43,7 @@ class Estimates:
         self._known_means: dict[tuple[int, bool, int, int], tuple[float, float]] = {}
 
     def degrees(self, state: State, step: Follow) -> tuple[float, float]:
-        """(relationships of a row, those of them whose far end has the labels)."""
+        """Estimate the fan-out of ``step`` per row, before and after checking the target's labels."""
         relationships, predicates = self._near[step.source]
         number = self._number[step.relationship.variable]
         key = (number, step.backwards, state.solved & relationships, (state.done | state.tested) & predicates)
@@ -53,11 +53,11 @@ class Estimates:
         return (found[0], found[1] * self.correction(step)) if self._corrects else found
 
     def correction(self, step: Follow) -> float:
-        """What runs have shown of following a relationship."""
+        """Return the correction factor that earlier runs have observed for this expand."""
         return self._pattern.catalog.corrections.factor(part_of_follow(step, self._named, self._name))
 
     def _means(self, state: State, step: Follow) -> tuple[float, float]:
-        """The same, without what runs have shown: it depends on the near end alone."""
+        """Compute ``degrees`` without corrections; of ``state``, only the steps at the source node matter."""
         relationship = step.relationship
         source, target = self._pattern.labels.get(step.source, ()), self._pattern.labels.get(step.target, ())
         mean = kept = 0.0
@@ -66,16 +66,16 @@ class Estimates:
             kept = max(kept, self._degree(source, reached_by, relationship.types, target, step.direction))
         tested = self._pattern.about.get(step.source, 0) & (state.done | state.tested)
         if tested and len(relationship.types) == 1 and relationship.length is None:
-            # What passed the tests has as many relationships as pass them among the ends of all relationships.
+            # Filtered nodes may have atypical degrees: scale by the selectivity among relationship endpoints.
             met_by = Follows(relationship.types, step.direction)
             share = self._tested_share(step.source, tested, self._met_by(state, step.source))
             met = self._tested_share(step.source, tested, met_by)
-            if max(share, met) > RARE_SHARE:  # else a sample does not tell
+            if max(share, met) > RARE_SHARE:  # otherwise the sample is too small
                 mean, kept = mean * met / max(share, 1e-12), kept * met / max(share, 1e-12)
         return mean, kept
 
     def target_weight(self, state: State, step: Follow) -> float:
-        """How much more often than the mean the far end, which passed tests, is met by the relationships of a step."""
+        """Estimate the degree of the already filtered target nodes relative to the mean degree."""
         tested = self._pattern.about.get(step.target, 0) & (state.done | state.tested)
         if not tested or len(step.relationship.types) != 1:
             return 1.0
@@ -84,14 +84,14 @@ class Estimates:
         return met / max(share, 1e-12) if max(share, met) > RARE_SHARE else 1.0
 
     def _met_by(self, state: State, variable: str) -> Follows | None:
-        """A relationship that a node was met by, as seen from it."""
+        """Return a solved single-type relationship at ``variable``, as seen from that node."""
         for number, _, seen in self._pattern.met.get(variable, ()):
             if seen is not None and number & state.solved:
                 return seen
         return None
 
     def _tested_share(self, variable: str, predicates: int, met_by: Follows | None) -> float:
-        """What predicates on one node keep, of nodes met by a relationship."""
+        """Estimate the selectivity of a bitset of predicates on a node reached through ``met_by``."""
         key = (variable, predicates, met_by)
         found = self._known_shares.get(key)
         if found is None:
@@ -101,7 +101,7 @@ class Estimates:
         return found
 
     def nodes_with(self, labels: tuple[str, ...]) -> float:
-        """Nodes with ``labels``, at least one."""
+        """Return the number of nodes with ``labels``, but at least 1."""
         found = self._sizes.get(labels)
         if found is None:
             found = self._sizes[labels] = max(1.0, label_rows(self.statistics, labels))
@@ -126,11 +126,11 @@ class Estimates:
         return found
 
     def _reached_by(self, state: State, step: Follow) -> list[Follows]:
-        """The relationships that the source of a step was met by before, as followed to it: it is more often a hub."""
+        """Return the solved relationships that lead to the step's source; they bias it towards high degrees."""
         return [towards for towards, numbers in self._led_by[step.source].items() if numbers & state.solved]
 
     def share_kept(self, number: int, state: State) -> float:
-        """What a predicate keeps of the rows that others on the same variables have passed already."""
+        """Estimate the selectivity of predicate ``number``, given those already applied to the same variables."""
         same = self._pattern.alike[self._pattern.reads[number]] & (state.done | state.tested)
         subject = self._pattern.subject[number]
         if subject is not None:
@@ -147,7 +147,7 @@ class Estimates:
         return found
 
     def share(self, variable: str, path: AccessPath | None = None) -> float:
-        """The share of a node's candidates that its own predicates keep, without those that ``path`` answers."""
+        """Estimate the selectivity of a node's own predicates, except those that ``path`` enforces."""
         share = 1.0
         for number in self._pattern.readers.get(self._pattern.bit[variable].bit_length() - 1, ()):
             predicate = self._pattern.graph.predicates[number]

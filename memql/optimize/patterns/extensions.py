@@ -1,7 +1,6 @@
-"""From a plan of a part of a pattern to one of a larger part: by an access path, a hop, or several at once.
+"""Extend a partial plan with an access path, an expand or a multiway intersection.
 
-A plan goes on with one node or relationship; then every relationship is solved whose ends are bound, and each predicate
-tested whose variables are.
+After each extension, the plan solves the relationships and applies the predicates whose variables are now bound.
 """
 
 from __future__ import annotations
@@ -30,11 +29,11 @@ from .steps import (
 from .subgraphs import bits
 
 UNWANTED_NS: Final = 1e15
-"""What a step costs more that is switched off, but may be the only one there is."""
+"""The penalty, in nanoseconds, for a step that is disabled but may be the only option."""
 
 
 class Extensions:
-    """The ways to go on from a plan of a part of one pattern graph."""
+    """Generates and costs the extensions of partial plans for one pattern graph."""
 
     def __init__(self, pattern: PatternIndex, estimates: Estimates) -> None:
         self._pattern = pattern
@@ -44,7 +43,7 @@ class Extensions:
         self._intersects = pattern.catalog.enabled("multiway_intersection")
 
     def extended(self, left: State, second: int, few: bool = False) -> Iterator[Sequence[State]]:
-        """Plans that go on from ``left`` to the vertices ``second`` too; ``few``: only the likeliest ways."""
+        """Yield the plans that add the vertices ``second`` to ``left``. ``few`` keeps only the two best expands."""
         for relationship, path in self._pattern.relationship_paths:
             if (
                 self._pattern.ends[relationship.variable] == second
@@ -78,10 +77,10 @@ class Extensions:
             yield self.closed(self._intersected(left, variable, legs), (variable,))
 
     def closed(self, state: State, fresh: Sequence[str] | None = ()) -> list[State]:
-        """``state`` with every relationship solved whose ends are bound, and all tested that can be.
+        """Solve every relationship between bound nodes, and apply every predicate that is ready.
 
-        ``fresh``: the nodes bound last, None for any. Paths of variable length and shortest paths may cost much: a
-        second state leaves them for later, where there is a later.
+        ``fresh`` names the newly bound nodes; None checks all. Variable-length and shortest paths can be expensive, so
+        if unbound nodes remain, a second returned state postpones them.
         """
         if self._pattern.is_small:
             fresh = None
@@ -110,14 +109,14 @@ class Extensions:
                 else:
                     left.append(relationship)
             if len(left) == len(late):
-                break  # a hop reads what is not bound yet
+                break  # a per-hop predicate reads a variable that is still unbound
         found = [self.tested(closed, True, fresh)]
         if closed is not state and state.bound & self._pattern.all_nodes != self._pattern.all_nodes:
             found.append(self.tested(state, True, fresh))
         return found
 
     def bind(self, state: State, path: AccessPath) -> list[State]:
-        """Find a node by an access path."""
+        """Extend ``state`` by binding a node through an access path."""
         rows = state.rows * path.rows
         cost = state.rows * path.cost + rows * self._costs.expand_row_ns
         reached = state.after(
@@ -126,7 +125,7 @@ class Extensions:
         return self.closed(reached, (path.variable,))
 
     def bind_relationship(self, state: State, relationship: PatternRelationship, path: AccessPath) -> State:
-        """Find a relationship with its ends by an access path."""
+        """Extend ``state`` by binding a relationship and its endpoints through an index."""
         rows = state.rows * path.rows * (2.0 if relationship.direction is Direction.BOTH else 1.0)
         cost = self._costs.operator_ns + state.rows * path.cost + rows * self._costs.expand_row_ns
         total = max(1, self._estimates.statistics.nodes())
@@ -145,7 +144,7 @@ class Extensions:
         )
 
     def project(self, state: State, relationship: PatternRelationship) -> State:
-        """Find or check the ends of a relationship that is bound."""
+        """Extend ``state`` by binding or checking the endpoints of a bound relationship."""
         ends = self._pattern.mask_of((relationship.source, relationship.target))
         both = 2.0 if relationship.direction is Direction.BOTH and ends & ~state.bound else 1.0
         cost = self._costs.operator_ns + state.rows * self._costs.expand_row_ns
@@ -154,7 +153,7 @@ class Extensions:
         )
 
     def follow(self, state: State, relationship: PatternRelationship) -> list[State]:
-        """The ways to follow a relationship from what is bound, none where it cannot be yet."""
+        """Return one plan for each bound endpoint from which ``relationship`` can be expanded now."""
         forwards = self._pattern.bit[relationship.source] & state.bound != 0
         backwards = self._pattern.bit[relationship.target] & state.bound != 0
         if relationship.shortest is not None and not (forwards and backwards):
@@ -169,7 +168,7 @@ class Extensions:
         return [self.followed(state, choice) for choice in choices]
 
     def followed(self, state: State, step: Follow) -> State:
-        """``state`` with a relationship followed, and nothing tested yet."""
+        """Append the expand ``step`` to ``state``, without applying predicates."""
         relationship = step.relationship
         target = () if step.bare else self._pattern.labels.get(step.target, ())
         mean, kept = self._estimates.degrees(state, step)
@@ -202,7 +201,7 @@ class Extensions:
                 work += UNWANTED_NS
         ends = self._pattern.ends[relationship.variable]
         if step.bare:
-            ends &= ~self._pattern.input  # where it leads to stands for a node of the input, and is none
+            ends &= ~self._pattern.input  # reaching an input node as a join key does not bind the input
         return state.after(
             step,
             rows,
@@ -212,7 +211,7 @@ class Extensions:
         )
 
     def _intersected(self, state: State, variable: str, legs: Sequence[Follow]) -> State:
-        """All ``legs`` at once: each row begins with its leg of fewest relationships, and looks up the others."""
+        """Append a multiway intersection: each row iterates over its smallest leg and probes the others."""
         rows, least = state.rows, float("inf")
         nodes = self._estimates.nodes_with(self._pattern.labels.get(variable, ()))
         bound, solved = self._pattern.bit[variable], 0
@@ -229,14 +228,14 @@ class Extensions:
             solved |= self._pattern.number[leg.relationship.variable]
         each = self._costs.expand_row_ns + (len(legs) - 1) * self._costs.intersect_row_ns
         work = state.rows * (2 * len(legs) * self._costs.expand_source_ns + least * each)
-        work += sum(lists) - max(lists)  # the longest are walked, not looked up in
+        work += sum(lists) - max(lists)  # the longest lists are iterated, not probed
         step = Intersection(variable, tuple(legs))
         return state.after(step, rows, (1 + len(legs)) * self._costs.operator_ns + work, bound, solved)
 
     def tested(self, state: State, subqueries: bool, fresh: Iterable[str] | None = None) -> State:
-        """``state`` with the predicates tested that can be; those with subqueries only where ``subqueries``.
+        """Apply the predicates whose variables are bound; include those with subqueries only if ``subqueries``.
 
-        ``fresh``: the nodes bound last; what reads none of them was tested before. None: look at all.
+        ``fresh`` names the newly bound nodes, whose predicates are the only new candidates; None checks all.
         """
         whole = self._pattern.is_whole(state)
         ready: list[int] = []

@@ -1,4 +1,4 @@
-"""What the predicates of a pattern element let an index be asked: which of them it answers, and with which values."""
+"""Match the predicates on a pattern element to the lookups that an index supports."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _DISTANCE = ("point.distance", "distance")
 
 
 class Question(Struct, frozen=True):
-    """A question to an index; ``answers`` are the predicates that need no filter afterwards."""
+    """An index lookup with its values; ``answers`` are the predicates that it fully enforces."""
 
     lookup: Lookup
     values: tuple[Expr, ...]
@@ -25,7 +25,7 @@ class Question(Struct, frozen=True):
 
 
 class _Tests(Struct):
-    """What is said of one key: (predicate, value) pairs; bounds with whether they are included."""
+    """The conditions on one property key, as (predicate, value); bounds also have an inclusive flag."""
 
     equal: list[tuple[Expr, Expr]] = field(default_factory=list)
     one_of: list[tuple[Expr, Expr]] = field(default_factory=list)
@@ -37,7 +37,7 @@ class _Tests(Struct):
 def questions(
     index: IndexDefinition, variable: str, predicates: Sequence[Expr], single: bool = False
 ) -> list[Question]:
-    """All that an index may be asked of ``variable``; ``single``: also those on one key."""
+    """Return the lookups in ``index`` that can bind ``variable``. ``single`` includes single-key range indexes."""
     if index.kind is IndexKind.TEXT:
         return _of_text(index, variable, predicates)
     if index.kind is IndexKind.POINT:
@@ -48,7 +48,7 @@ def questions(
 
 
 def _tests(variable: str, predicates: Sequence[Expr]) -> dict[str, _Tests]:
-    """By key, what the predicates compare with something else than ``variable``."""
+    """Group by property key the comparisons of ``variable`` with values that do not depend on it."""
     found: dict[str, _Tests] = {}
     for predicate in predicates:
         match predicate:
@@ -88,7 +88,7 @@ def _key(expr: Expr, variable: str) -> str | None:
 
 
 def _of_keys(index: IndexDefinition, tests: dict[str, _Tests]) -> list[Question]:
-    """The first keys that equal something, and a range or prefix of the next one."""
+    """Build lookups with equality on the leading keys and a range or string prefix on the next key."""
     answers: list[Expr] = []
     values: list[Expr] = []
     for key in index.keys:

@@ -1,4 +1,4 @@
-"""Plans of two parts of a pattern as one: halves found by themselves meet in a hash join, or each row with each."""
+"""Combine two partial plans with a hash join or a cross product."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ from .steps import (
 )
 
 BUILD_ROWS_MAX: Final = 2e7
-"""Rows that half of a hash join is expected to hold at most."""
+"""The maximum estimated rows on the build side of a hash join."""
 
 HASH_CACHED_ROWS: Final = 65_536
-"""Rows of a join's table that stay in the cache."""
+"""The number of hash table rows that fit into the processor cache."""
 
 
 class Joins:
-    """The ways to join plans of two parts of one pattern graph."""
+    """Generates and costs the joins between partial plans for one pattern graph."""
 
     def __init__(self, pattern: PatternIndex, estimates: Estimates, extensions: Extensions) -> None:
         self._pattern = pattern
@@ -37,12 +37,12 @@ class Joins:
         self._estimates = estimates
         self._extensions = extensions
         self._early: dict[int, tuple[State, bool]] = {}
-        """By identity: plans, and whether all that they find may be found early."""
+        """The cached results of ``_may_run_early``, keyed by the ``id`` of the state."""
         self.halves: dict[int, tuple[Join, State]] = {}
-        """Joins by identity, with the plan of their other half."""
+        """Maps the ``id`` of each Join step to the step and the plan of its build side."""
 
     def _may_run_early(self, right: State) -> bool:
-        """Whether all of a half may be found although its rows might never be asked for: it cannot fail."""
+        """Return whether a build side cannot fail, so that it may compute rows that are never needed."""
         found = self._early.get(id(right))
         if found is None:
             found = self._early[id(right)] = right, all(map(self._may_step_run_early, right.chain()))
@@ -64,7 +64,7 @@ class Joins:
         return True
 
     def joined(self, left: State, right: State, correlated: bool, bound: float) -> Iterator[Sequence[State]]:
-        """Plans that join two halves on the nodes that one of them reaches in the other, for less than ``bound``."""
+        """Yield hash joins in which one side expands to nodes of the other; prune those that cannot beat ``bound``."""
         mine, its = left.bound & self._pattern.all_nodes, right.bound & self._pattern.all_nodes & ~self._pattern.input
         solved = left.solved | right.solved
         edges = [
@@ -93,7 +93,7 @@ class Joins:
             yield self._extensions.closed(joined, None)
 
     def _least(self, reaching: State, other: State, edges: Sequence[PatternRelationship], builds: bool) -> float:
-        """What a join costs at least whose ``reaching`` half follows ``edges``; ``builds``: that is built."""
+        """Return a lower cost bound for a join where ``reaching`` expands ``edges``; ``builds``: as the build side."""
         edge = edges[0]
         cost = reaching.cost + other.cost + 3 * self._costs.operator_ns
         cost += other.rows * (self._costs.hash_probe_ns if builds else self._costs.hash_build_ns)
@@ -105,13 +105,13 @@ class Joins:
             )
             mean = self._estimates.degrees(reaching, self._pattern.step_of(edge, backwards, False, True))[0]
             each = self._costs.expand_row_ns
-            if len(edges) == 1:  # else the others may leave few of the rows
+            if len(edges) == 1:  # further edges could filter out most rows
                 each += self._costs.hash_build_ns if builds else self._costs.hash_probe_ns
             cost += reaching.rows * (self._costs.expand_source_ns + mean * each)
         return cost
 
     def _join_cost(self, probes: float, built: float, rows: float, keys: int) -> float:
-        """What a hash join takes beside its halves."""
+        """Estimate the cost of a hash join, excluding its inputs."""
         miss = self._costs.hash_miss_ns if built > HASH_CACHED_ROWS else 0.0
         work = built * (self._costs.hash_build_ns + miss) + probes * (max(1, keys) * self._costs.hash_probe_ns + miss)
         return 2 * self._costs.operator_ns + work + rows * self._costs.hash_row_ns
@@ -119,9 +119,9 @@ class Joins:
     def _reached(
         self, state: State, other: State, edges: Sequence[PatternRelationship]
     ) -> tuple[State | None, tuple[str, ...], float]:
-        """(``state`` with ``edges`` followed to the other half, the nodes reached there, matches of a pair of rows).
+        """Expand ``edges`` from ``state`` towards ``other``; return the plan, the join keys and the join selectivity.
 
-        The other half tests those nodes: here they only have to be the same.
+        The reached nodes are not filtered here, because ``other`` does that.
         """
         keys: dict[str, None] = {}
         match = 1.0
@@ -140,7 +140,7 @@ class Joins:
             ends = self._estimates.nodes_with(self._pattern.labels.get(end, ()))
             share = reached.rows / max(before, 1e-9) / ends
             if relationship.length is None:
-                # As a step from either end would have it: whichever knows of hubs on its way.
+                # Estimate from both sides and take the larger: only one may know that it reaches hubs.
                 again = self._pattern.step_of(relationship, not backwards, False)
                 starts = self._estimates.nodes_with(self._pattern.labels.get(step.source, ()))
                 share = max(
@@ -152,7 +152,7 @@ class Joins:
         return at, tuple(keys), match
 
     def crossed(self, left: State, part: State, may_join: bool) -> list[State]:
-        """The ways to each row of ``left`` with each match of a part that reads nothing of it; nothing tested yet."""
+        """Return the nested-loop and hash plans that combine ``left`` with an independent ``part``, unfiltered."""
         again = left
         for item in part.chain():
             assert item.last is not None
@@ -170,7 +170,7 @@ class Joins:
             )
         reached = [again]
         equal = self._equalities(left, part)
-        # A scan alone is as quick again for each row, and holds nothing.
+        # Repeating a bare scan for each row is as fast as a join and needs no memory.
         worth_it = equal or (left.rows > 1.0 and len(part.chain()) > 1)
         if may_join and worth_it and part.rows <= BUILD_ROWS_MAX and self._may_run_early(part):
             rows = left.rows * part.rows
@@ -184,14 +184,14 @@ class Joins:
             joined.done |= part.done
             joined.tested |= part.tested
             for number in equal:
-                joined.tested |= 1 << number  # a hash may be the same by chance
+                joined.tested |= 1 << number  # rechecked later, because hashes can collide
             reached.append(joined)
         if len(reached) > 1 and not self._pattern.catalog.enabled("expand_halves"):
             del reached[0]
         return reached
 
     def _equalities(self, left: State, part: State) -> dict[int, tuple[Expr, Expr]]:
-        """The predicates that say that a value of one half is one of the other, by number, with the values."""
+        """Return the equi-join conditions between both plans, as (left, right) values by predicate number."""
         found: dict[int, tuple[Expr, Expr]] = {}
         for number, predicate in enumerate(self._pattern.graph.predicates):
             if (left.done | part.done | left.tested | part.tested) >> number & 1:

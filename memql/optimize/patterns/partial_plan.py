@@ -1,4 +1,4 @@
-"""What the search of a pattern's plan compares: plans of its parts."""
+"""The partial plans that join ordering compares."""
 
 from __future__ import annotations
 
@@ -11,21 +11,21 @@ from .steps import (
 
 
 class State(Struct):
-    """A plan of a part of the pattern, and what it has bound, solved and tested: sets are integers, bit by bit."""
+    """A plan for part of a pattern, with bitsets of its ``bound`` variables and ``solved`` relationships."""
 
     bound: int
     solved: int
     done: int
-    """Predicates that need no more."""
+    """The bitset of the predicates that are fully applied."""
     tested: int
-    """Predicates that may fail and were tested leniently."""
+    """The bitset of the predicates that were applied provisionally and must be rechecked."""
     rows: float
     cost: float
     last: Costed | None = None
     before: State | None = None
 
     def chain(self) -> list[State]:
-        """The states with a step that lead here, this one last."""
+        """Return the state after each step of this plan, in order."""
         found: list[State] = []
         state: State | None = self
         while state is not None:
@@ -36,7 +36,7 @@ class State(Struct):
         return found
 
     def after(self, step: Step, rows: float, cost: float, bound: int = 0, solved: int = 0, done: int = 0) -> State:
-        """The state that ``step`` leads to; ``cost`` is what it adds."""
+        """Return the state after appending ``step``; ``cost`` is the cost of that step alone."""
         total = self.cost + cost
         return State(
             self.bound | bound,

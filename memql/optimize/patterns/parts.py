@@ -1,8 +1,7 @@
-"""The parts of a pattern by name: what an operator's rows were estimated by, so that runs can correct it.
+"""Name the estimates behind each step, so that run-time feedback can correct them (``cost.corrections``).
 
-A predicate has the same name in every statement. Following a relationship is named with its whole pattern: how many
-there are depends on what else holds of their ends (who lives in one city follows others there), and what one pattern
-shows would mislead another.
+A predicate has the same name in every statement. The name of an expand includes its pattern, because fan-out correlates
+with the other conditions on the endpoints: a correction from one pattern would mislead another.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from .steps import BindNode, BindRelationship, Follow, Step, Test
 
 
 def name_of(graph: PatternGraph) -> str:
-    """A short name of a pattern, the same for all values of its parameters."""
+    """Return a short hash of a pattern that does not depend on parameter values."""
     labels = {node.variable: node.labels for node in graph.nodes}
     parts = [f"{node.variable}:{':'.join(node.labels)}" for node in graph.nodes]
     parts += [show_relationship(relationship) for relationship in graph.relationships]
@@ -27,7 +26,7 @@ def name_of(graph: PatternGraph) -> str:
 
 
 def parts_of(step: Step, labels: Mapping[str, tuple[str, ...]], selectivity: Selectivity, name: str) -> tuple[str, ...]:
-    """The names of what the rows of a step of the pattern ``name``, whose nodes have ``labels``, were estimated by."""
+    """Return the names of the estimates behind ``step`` in the pattern whose hash is ``name``."""
     match step:
         case Test(predicate, _):
             return (selectivity.part(predicate),)
@@ -40,7 +39,7 @@ def parts_of(step: Step, labels: Mapping[str, tuple[str, ...]], selectivity: Sel
 
 
 def part_of_follow(step: Follow, labels: Mapping[str, tuple[str, ...]], name: str) -> str:
-    """The name of following a relationship in the pattern ``name``."""
+    """Return the name of the estimate for an expand in the pattern whose hash is ``name``."""
     relationship = step.relationship
     source, target = labels.get(step.source, ()), () if step.bare else labels.get(step.target, ())
     part = part_of_relationships(source, relationship.types, target, step.direction, step.into)

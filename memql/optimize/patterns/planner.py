@@ -1,14 +1,11 @@
-"""From a pattern graph to a plan: which part first, what next, in which direction, and what meets what.
+"""Order the joins of a pattern by dynamic programming over connected subgraphs (DPccp, Moerkotte and Neumann 2006).
 
-Dynamic programming over connected subgraphs (DPccp, Moerkotte and Neumann 2006). Vertices are the nodes that the
-pattern binds, and one more for the input rows with what they bring; edges are relationships, and access paths that look
-up what another node has. A plan of a set of vertices has solved every single hop between them: a cycle is closed as
-soon as it can be. Two sets become one by binding a node (access path), following one of the relationships between them
-and testing the others (Expand, ExpandInto), following several at once (multiway intersection), or by joining two halves
-that were found by themselves (hash join). Predicates are applied as soon as their variables are bound.
+The vertices are the unbound pattern nodes, plus one for the input rows. The edges are relationships, and index lookups
+whose value depends on another node. Two vertex sets are combined by an access path, an Expand, a multiway intersection
+or a hash join. A plan for a set includes every single hop within it, so cycles are closed as early as possible.
+Predicates are applied as soon as their variables are bound.
 
-Patterns with more pairs of subgraphs than ``PAIRS_MAX`` are planned greedily: the step that multiplies rows least comes
-next (Fegaras 1998), from a queue, so that planning takes some microseconds for each element.
+Patterns beyond ``VERTICES_MAX`` or ``PAIRS_MAX`` are planned by ``greedy``.
 """
 
 from __future__ import annotations
@@ -37,19 +34,19 @@ from .steps import (
 from .subgraphs import bits, components, connected_pairs
 
 VERTICES_MAX: Final = 13
-"""Vertices up to which all connected subgraphs are looked at: twelve nodes and the input."""
+"""The maximum number of vertices for dynamic programming: twelve nodes and the input."""
 
 PAIRS_MAX: Final = 600
-"""Pairs of subgraphs up to which all are looked at: some tens of milliseconds."""
+"""The maximum number of subgraph pairs for dynamic programming; they take some tens of milliseconds."""
 
 ALTERNATIVES_KEPT: Final = 4
-"""Ways not taken that a step remembers, for EXPLAIN."""
+"""The number of rejected alternatives that each step keeps for EXPLAIN."""
 
 
 class PatternPlanner:
-    """Plans one pattern graph.
+    """Chooses the join order of one pattern graph.
 
-    ``available``: the columns of the input rows. ``joins``: whether halves may be found by themselves and joined.
+    ``available`` names the columns of the input rows, and ``joins`` allows hash joins.
     """
 
     def __init__(
@@ -61,10 +58,10 @@ class PatternPlanner:
         self._joining = Joins(self._pattern, self._estimates, self._extensions)
         self._may_join = joins and catalog.enabled("hash_join")
         self._others: dict[int, list[State]] = {}
-        """Plans not taken, by what they had bound."""
+        """The rejected plans, keyed by the bitset of their bound nodes."""
 
     def steps(self, rows: float) -> tuple[Costed, ...]:
-        """The cheapest plan found, for ``rows`` input rows."""
+        """Return the cheapest plan found for ``rows`` input rows."""
         root = State(self._pattern.input, 0, 0, 0, rows, 0.0)
         root = self._extensions.tested(root, True)
         for relationship in self._pattern.graph.relationships:
@@ -80,7 +77,7 @@ class PatternPlanner:
         return self._recorded(final)
 
     def _neighbours(self, root: State) -> list[int]:
-        """By vertex: those that an edge joins it to."""
+        """Return the bitset of adjacent vertices for each vertex."""
         size = len(self._pattern.vertices) + 1
         found = [0] * size
 
@@ -91,7 +88,7 @@ class PatternPlanner:
                 found[bit] |= a & ~(1 << bit)
 
         def vertex(bit: int) -> int:
-            return self._pattern.input if bit & root.bound else bit  # what the input's relationships bind goes with it
+            return self._pattern.input if bit & root.bound else bit  # endpoints of input relationships
 
         for relationship in self._pattern.graph.relationships:
             join(vertex(self._pattern.bit[relationship.source]), vertex(self._pattern.bit[relationship.target]))
@@ -109,7 +106,7 @@ class PatternPlanner:
         return found
 
     def _pairs(self, root: State) -> list[tuple[int, int]] | None:
-        """The pairs of connected sets, None where they are too many."""
+        """Return the pairs of connected subgraphs, or None if there are too many."""
         if len(self._pattern.vertices) >= VERTICES_MAX:
             return None
         pairs: list[tuple[int, int]] = []
@@ -123,7 +120,7 @@ class PatternPlanner:
         best: dict[int, list[State]] = {}
         bound_by_input = root.bound & self._pattern.all_nodes
         best[self._pattern.input] = [root]
-        # Where nothing reads the input, whatever is whole without it is whole.
+        # If the pattern does not read the input, treat the input's vertex as bound from the start.
         start = (
             State(self._pattern.input, 0, root.done, 0, 1.0, 0.0)
             if self._is_free(root)
@@ -152,7 +149,7 @@ class PatternPlanner:
         return self._together(best, root)
 
     def _is_free(self, root: State) -> bool:
-        """Whether nothing of the pattern reads what the input brings."""
+        """Return whether the pattern is independent of the input columns."""
         hops = (r.hop_predicate for r in self._pattern.graph.relationships if r.hop_predicate is not None)
         reads = [mask for number, mask in enumerate(self._pattern.reads) if not root.done >> number & 1]
         reads += [self._pattern.mask_of(p.needs) for paths in self._pattern.paths.values() for p in paths]
@@ -161,7 +158,7 @@ class PatternPlanner:
         return not self._pattern.graph.arguments and not any(mask & self._pattern.input for mask in reads)
 
     def _unite(self, best: dict[int, list[State]], key: int, first: int, second: int) -> None:
-        """Offer all plans of ``key`` that go on from one of ``first``."""
+        """Offer every plan for ``key`` that extends a plan for ``first`` with the vertices ``second``."""
         lefts = best.get(first, ())
         for left in lefts:
             for states in self._extensions.extended(left, second):
@@ -171,7 +168,7 @@ class PatternPlanner:
             rights = [(right, False) for right in best.get(second, ())]
             if first & self._pattern.input and first != self._pattern.input and self._may_correlate(best):
                 rights += [(right, True) for right in best.get(second | self._pattern.input, ())]
-            # Both halves alone may cost more than what there is.
+            # Prune joins whose inputs alone cost more than the known plans.
             bound = max((state.cost for state in best.get(key, ())), default=float("inf"))
             for right, correlated in rights:
                 if left.cost + right.cost >= bound:
@@ -180,7 +177,7 @@ class PatternPlanner:
                     self._offer(best, key, states)
 
     def _offer(self, best: dict[int, list[State]], key: int, states: Sequence[State]) -> None:
-        """Keep what is cheapest among plans that have solved the same."""
+        """Keep the cheapest plan for each set of solved relationships."""
         for state in states:
             known = best.setdefault(key, [])
             for number, other in enumerate(known):
@@ -194,7 +191,7 @@ class PatternPlanner:
                 known.append(state)
 
     def _remember(self, worse: State) -> None:
-        """Keep what was not taken."""
+        """Record a rejected plan for EXPLAIN."""
         found = self._others.setdefault(worse.bound & self._pattern.all_nodes, [])
         found.append(worse)
         if len(found) > 4 * ALTERNATIVES_KEPT:
@@ -202,7 +199,7 @@ class PatternPlanner:
             del found[2 * ALTERNATIVES_KEPT :]
 
     def _together(self, best: dict[int, list[State]], root: State) -> State:
-        """All parts as one plan: those that nothing connects meet each with each, the smallest first."""
+        """Combine the connected components by cross products or value joins, smallest first."""
         parts: list[State] = []
         state = root
         for members in components(self._neighbours(root)):
@@ -223,7 +220,7 @@ class PatternPlanner:
         return state if self._pattern.is_whole(state) else self._greedy(state)
 
     def _recorded(self, state: State) -> tuple[Costed, ...]:
-        """The steps that lead to a state, each with the ways not taken to where it leads."""
+        """Return the steps of ``state``, each with its rejected alternatives."""
         found: list[Costed] = []
         before = 0
         for item in state.chain():
@@ -236,7 +233,7 @@ class PatternPlanner:
         return tuple(found)
 
     def _whole(self, step: Step) -> Step:
-        """A join with the steps of its other half, which are not written down while there is still a choice."""
+        """Fill in the build side of a Join step, which is left empty during the search."""
         return (
             step
             if not isinstance(step, Join)
@@ -244,7 +241,7 @@ class PatternPlanner:
         )
 
     def _alternatives(self, others: Sequence[State]) -> tuple[Alternative, ...]:
-        """The cheapest of each description, the cheapest first."""
+        """Return the cheapest rejected plan per description, sorted by cost."""
         found: dict[str, Alternative] = {}
         for other in sorted(others, key=lambda s: s.cost):
             key, at = other.bound & self._pattern.all_nodes, other
@@ -262,7 +259,7 @@ class PatternPlanner:
         return tuple(found.values())
 
     def _may_correlate(self, best: dict[int, list[State]]) -> bool:
-        """Whether both halves may begin with the input: it solves nothing that both would have."""
+        """Return whether both join sides may start from the input; they must not share a solved relationship."""
         return all(state.solved == 0 for state in best[self._pattern.input])
 
     def _greedy(self, state: State) -> State:
@@ -270,7 +267,7 @@ class PatternPlanner:
 
 
 def _shown_chain(chain: Sequence[State]) -> str:
-    """How a plan begins, and its last step."""
+    """Describe a plan by its first and last binding step."""
     steps = [state.last.step for state in chain if state.last is not None and state.last.step.binds]
     if not steps:
         return ""
@@ -280,5 +277,5 @@ def _shown_chain(chain: Sequence[State]) -> str:
 def order_pattern(
     graph: PatternGraph, catalog: PlanningCatalog, rows: float, available: frozenset[str], joins: bool = True
 ) -> Sequence[Costed]:
-    """The steps of ``graph`` in the order chosen, for ``rows`` input rows that have the columns ``available``."""
+    """Return the ordered steps of ``graph`` for ``rows`` input rows with the columns ``available``."""
     return PatternPlanner(graph, catalog, available, joins).steps(rows)

@@ -1,7 +1,6 @@
-"""What a plan of a pattern is made of: steps, each with what it is expected to give and to cost.
+"""The output of join ordering: a sequence of steps with estimated rows and costs.
 
-A plan is a sequence of steps; a ``Join`` holds the sequence of its other half. ``physical_match`` makes operators of
-them.
+A ``Join`` holds the steps of its build side. ``physical_match`` turns steps into operators.
 """
 
 from __future__ import annotations
@@ -33,10 +32,10 @@ class BindNode(Struct, frozen=True):
 
 
 class Follow(Struct, frozen=True):
-    """Follow a relationship from a bound end; ``into`` where the other end is bound too.
+    """Expand a relationship from a bound endpoint, in ``direction`` as seen from that endpoint.
 
-    ``backwards``: from the pattern's target to its source. ``direction`` is as seen from the bound end. ``bare``: the
-    other end is joined with a half that tests its labels, so they are not tested here.
+    ``backwards``: start at the pattern's target. ``into``: the other endpoint is bound too. ``bare``: skip its label
+    check, because the other side of a join performs it.
     """
 
     relationship: PatternRelationship
@@ -52,7 +51,7 @@ class Follow(Struct, frozen=True):
 
     @property
     def target(self) -> str:
-        """The other end."""
+        """The endpoint that the step leads to."""
         return self.relationship.source if self.backwards else self.relationship.target
 
     @property
@@ -74,7 +73,7 @@ class Intersection(Struct, frozen=True):
 
 
 class Project(Struct, frozen=True):
-    """A relationship variable that is bound already: bind or check its ends."""
+    """Bind or check the endpoints of a relationship that is already bound."""
 
     relationship: PatternRelationship
 
@@ -85,10 +84,10 @@ class Project(Struct, frozen=True):
 
 
 class Test(Struct, frozen=True):
-    """A predicate whose variables are bound now.
+    """Filter by a predicate whose variables are bound.
 
-    ``lenient``: it may fail, and the pattern is not matched whole yet. Rows on which it fails are kept: it is tested
-    again at the end, on what has become a match.
+    A ``lenient`` test runs a predicate that may fail on incomplete matches. It keeps the rows that raise an error, and
+    the predicate is evaluated again on the complete matches.
     """
 
     predicate: Expr
@@ -101,7 +100,7 @@ class Test(Struct, frozen=True):
 
 
 class Count(Struct, frozen=True):
-    """Multiply by the matches of the branches that hang from a node that is bound now."""
+    """Multiply row weights by the matches of a folded tree whose root is bound."""
 
     root: TreeNode
 
@@ -124,10 +123,10 @@ class BindRelationship(Struct, frozen=True):
 
 
 class Join(Struct, frozen=True):
-    """Join with another half, found by itself, on the nodes ``keys`` that both bind.
+    """Hash join with the build side ``right`` on the nodes ``keys``.
 
-    ``correlated``: the other half begins with the same input rows; otherwise it reads nothing of them. ``values``:
-    pairs of a value of this half and one of the other that must be equal, too; that is tested again afterwards.
+    If ``correlated``, the build side starts from the same input rows; otherwise it does not read them. ``values`` holds
+    further (probe, build) expressions that must be equal; a later filter rechecks them.
     """
 
     right: tuple[Costed, ...]
@@ -142,7 +141,7 @@ class Join(Struct, frozen=True):
 
     @property
     def relationships(self) -> frozenset[str]:
-        """The relationships that the other half has found."""
+        """The relationship variables that the build side binds."""
         return relationships_of(self.right)
 
 
@@ -162,7 +161,7 @@ class Costed(Struct, frozen=True):
 
 
 def relationships_of(steps: tuple[Costed, ...]) -> frozenset[str]:
-    """The relationships that steps follow or find."""
+    """Return the relationship variables that ``steps`` solve."""
     found: set[str] = set()
     for item in steps:
         match item.step:
@@ -178,7 +177,7 @@ def relationships_of(steps: tuple[Costed, ...]) -> frozenset[str]:
 
 
 def shown(step: Step) -> str:
-    """A step in a few words."""
+    """Describe a step briefly for EXPLAIN."""
     match step:
         case BindNode(path):
             how = "scan" if path.lookup == "scan" else path.lookup if path.index is None else f"by {path.index}"

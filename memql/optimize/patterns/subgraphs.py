@@ -1,8 +1,7 @@
-"""Pairs of connected subgraphs, for dynamic programming over a pattern: DPccp (Moerkotte and Neumann 2006).
+"""Enumerate pairs of connected subgraphs for dynamic programming (DPccp, Moerkotte and Neumann 2006).
 
-Vertices are numbered from 0 and sets of them are integers, bit by bit. Each pair of disjoint, connected sets with an
-edge between is named once, and both sets have been named whole, as the union of an earlier pair, before they are
-halves of a pair. No set is looked at that is not connected, which is what makes this the least work of its kind.
+Vertices are numbered from 0, and vertex sets are integer bitsets. Each pair of disjoint, connected, adjacent sets is
+yielded once, after the pairs that form its two sets. Disconnected sets are never visited.
 """
 
 from __future__ import annotations
@@ -11,7 +10,7 @@ from collections.abc import Iterator, Sequence
 
 
 def connected_pairs(neighbours: Sequence[int]) -> Iterator[tuple[int, int]]:
-    """All pairs of disjoint connected sets that an edge joins; ``neighbours[v]`` are those of vertex v.
+    """Yield all pairs of disjoint, connected, adjacent vertex sets; ``neighbours[v]`` is the adjacency bitset of v.
 
     >>> sorted(connected_pairs([0b010, 0b101, 0b010]))
     [(1, 2), (1, 6), (2, 4), (3, 4)]
@@ -25,7 +24,7 @@ def connected_pairs(neighbours: Sequence[int]) -> Iterator[tuple[int, int]]:
 
 
 def bits(members: int) -> Iterator[int]:
-    """The vertices of a set, ascending."""
+    """Yield the positions of the set bits in ascending order."""
     while members:
         low = members & -members
         yield low.bit_length() - 1
@@ -33,7 +32,7 @@ def bits(members: int) -> Iterator[int]:
 
 
 def around(members: int, neighbours: Sequence[int]) -> int:
-    """The vertices next to a set."""
+    """Return the vertices outside ``members`` that are adjacent to it."""
     found = 0
     for vertex in bits(members):
         found |= neighbours[vertex]
@@ -41,7 +40,7 @@ def around(members: int, neighbours: Sequence[int]) -> int:
 
 
 def components(neighbours: Sequence[int]) -> Iterator[int]:
-    """The sets of vertices that edges connect, largest parts whole.
+    """Yield the connected components as bitsets.
 
     >>> list(components([0b010, 0b001, 0b000]))
     [3, 4]
@@ -57,7 +56,7 @@ def components(neighbours: Sequence[int]) -> Iterator[int]:
 
 
 def _subsets(members: int) -> Iterator[int]:
-    """All subsets but the empty one, each after its own subsets."""
+    """Yield all non-empty subsets, each after its own subsets."""
     subset = 0
     while True:
         subset = (subset - members) & members
@@ -67,7 +66,7 @@ def _subsets(members: int) -> Iterator[int]:
 
 
 def _connected(members: int, excluded: int, neighbours: Sequence[int]) -> Iterator[int]:
-    """Connected sets that hold ``members`` and more, without ``excluded``."""
+    """Yield the connected proper supersets of ``members`` that add no vertex of ``excluded``."""
     reach = around(members, neighbours) & ~excluded
     for subset in _subsets(reach):
         yield members | subset
@@ -76,7 +75,7 @@ def _connected(members: int, excluded: int, neighbours: Sequence[int]) -> Iterat
 
 
 def _partners(members: int, neighbours: Sequence[int]) -> Iterator[tuple[int, int]]:
-    """Pairs whose first half is ``members``."""
+    """Yield the pairs whose first set is ``members``."""
     lowest = members & -members
     excluded = ((lowest << 1) - 1) | members
     reach = around(members, neighbours) & ~excluded

@@ -1,4 +1,4 @@
-"""``memoradb calibrate``: measures on a graph of its own, in memory, and writes the table."""
+"""``memoradb calibrate``: measure operator costs on an in-memory graph and write the cost table."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import click
 
 
 def calibrated(data: str | None, out: str | None) -> None:
-    """Measure, write and show. ``data``: the directory of a database; ``out``: a file instead."""
+    """Measure and print the costs, and write them to the database directory ``data`` or the file ``out``."""
     import memoradb
     from memoradb.core.errors import ForeignDirectory
     from memoradb.database import open_here
@@ -26,8 +26,8 @@ def calibrated(data: str | None, out: str | None) -> None:
     if data is None:
         place.write_bytes(to_json(costs))
     else:
-        place.unlink(missing_ok=True)  # one that cannot be read would keep the database from opening
-        with open_here(data, create=False):  # nobody else has it open while it gets its table
+        place.unlink(missing_ok=True)  # a malformed table would prevent opening the database
+        with open_here(data, create=False):  # hold the directory lock while writing
             place.write_bytes(to_json(costs))
     click.echo(f"{'nanoseconds':24} {'default':>10} {'measured':>10}")
     for name, default, found in changed(costs):

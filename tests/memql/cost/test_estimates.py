@@ -1,4 +1,4 @@
-"""Selectivities and degrees: exact where counts are, by sample or guess where not, and never out of bounds."""
+"""Selectivity and degree estimates are exact where counts exist, and always stay within bounds."""
 
 import pytest
 from hypothesis import given

@@ -1,4 +1,4 @@
-"""Statistics that are all wrong: random numbers of any size, for plans that must be right all the same."""
+"""Random statistics, for testing that results do not depend on estimates."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ VALUES: tuple[Value, ...] = (0, 1, 7, -3, 2.5, "a", "zz", True, False)
 
 
 class ScrambledStatistics:
-    """Implements ``Statistics``: the same wrong answer to the same question, for one ``seed``."""
+    """Implements ``Statistics`` with random answers that are deterministic for a given ``seed``."""
 
     def __init__(self, seed: object, labels: Sequence[str] = ("A", "B", "C")) -> None:
         self._seed = seed
@@ -85,7 +85,7 @@ class ScrambledStatistics:
 
 
 def scramble(seed: object, patch: Any = setattr) -> None:
-    """Let every plan from now on be made with such statistics; ``patch`` is that of a test that undoes it."""
+    """Make the planner use scrambled statistics. Pass ``monkeypatch.setattr`` as ``patch`` to undo it afterwards."""
     statistics = ScrambledStatistics(seed)
     made = PlanningCatalog.__init__
 

@@ -1,4 +1,4 @@
-"""The table of costs: written, read, used, and refused where it is none."""
+"""Measuring, writing, loading and validating the cost table."""
 
 import json
 
@@ -17,7 +17,7 @@ DEFAULTS = DEFAULT_COSTS.by_name()
 
 @pytest.fixture
 def small(monkeypatch):
-    """A graph that is measured in a moment."""
+    """Shrink the calibration graph so that measuring is fast."""
     graph = [statement.replace(str(calibration.NODES), "400") for statement in calibration.GRAPH]
     monkeypatch.setattr(calibration, "GRAPH", [g.replace("19999", "399") for g in graph])
     monkeypatch.setattr(calibration, "NODES", 400)

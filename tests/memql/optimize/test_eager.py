@@ -1,4 +1,4 @@
-"""Which clauses conflict, and which with themselves."""
+"""Detection of read-write conflicts between clauses and within one clause."""
 
 import pytest
 
@@ -21,7 +21,7 @@ def db():
 
 
 def find(db, text, kind):
-    """The first node of a kind in a statement's plan."""
+    """Return the first node of class ``kind`` in the plan of ``text``."""
     waiting = [db.query_engine.prepare(text, db.storage.snapshot()).plan.rewritten]
     while waiting:
         node = waiting.pop(0)

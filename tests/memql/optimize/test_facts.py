@@ -1,4 +1,4 @@
-"""Plans that rest on facts: right on every view, since they give way where a fact is not true."""
+"""A plan that depends on facts is replaced on views in which a fact does not hold."""
 
 import pytest
 from hypothesis import given, settings
@@ -41,7 +41,7 @@ def rows(execute, query):
 
 
 def plain(database, query):
-    """The rows of a plan that rests on no fact and uses no rule."""
+    """Return the rows of ``query`` planned without facts or rewrite rules."""
     from memoradb.memql.rewrite.driver import RULES
     from memoradb.memql.session import Options
 
@@ -80,7 +80,7 @@ def test_an_older_snapshot_keeps_its_own_facts(db):
     assert old.fact(fact)
     db.execute("CREATE (:A {id: 100})-[:T]->(:C)")
     assert not db.storage.snapshot().fact(fact)
-    assert old.fact(fact) in (True, False)  # remembered
+    assert old.fact(fact) in (True, False)  # caches the fact
     assert db.query_engine.prepare(QUERIES[0], db.storage.snapshot()).plan.for_view(old) is not None
 
 

@@ -1,4 +1,4 @@
-"""Plans whose estimates prove wrong are made again with what was seen; those that write are not."""
+"""Read-only statements are replanned when their estimates prove wrong; writing statements are not."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from memoradb.storage.store.statistics import SnapshotStatistics
 
 @pytest.fixture
 def db():
-    with memoradb.open(None, clock=ManualClock(0)) as database:  # no run takes long by it
+    with memoradb.open(None, clock=ManualClock(0)) as database:  # no run counts as slow with this clock
         database.execute("CREATE INDEX FOR (a:A) ON (a.flag)")
         database.execute("UNWIND range(1, 4000) AS i CREATE (:A {k: i, flag: true})")
         database.execute("UNWIND range(1, 40) AS i CREATE (:B {k: i})")
@@ -25,7 +25,7 @@ def db():
 
 @pytest.fixture
 def wrong(monkeypatch):
-    """Statistics by which hardly any node has the flag."""
+    """Make the statistics claim that almost no node has the flag."""
     true = SnapshotStatistics.values
 
     def values(self, label, key, *more):

@@ -1,4 +1,4 @@
-"""The plan cache: by text, then by fingerprint; outdated by schema and statistics; bounded."""
+"""Plan cache lookup by text and fingerprint, invalidation and eviction."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""EXPLAIN and PROFILE: both plans, estimates, and what was seen."""
+"""EXPLAIN and PROFILE show the logical and physical plan, with estimated and actual rows."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""Message passing gives what making and aggregating rows gives, whatever the graph holds."""
+"""Message passing gives the same results as row-based aggregation on any graph."""
 
 import math
 import os
@@ -33,7 +33,7 @@ kinds = {
 
 @st.composite
 def graphs(draw):
-    """(nodes, relationships): labels and x, y of each; type, start and end of each."""
+    """Draw nodes as (labels, x, y) and relationships as (type, start, end)."""
     xs, ys = (kinds[draw(st.sampled_from(sorted(kinds)))] for _ in range(2))
     nodes = [(draw(labels), draw(xs), draw(ys)) for _ in range(draw(st.integers(1, NODES)))]
     ends = st.integers(0, len(nodes) - 1)
@@ -45,7 +45,7 @@ def graphs(draw):
 
 @st.composite
 def queries(draw):
-    """An aggregation over a tree of up to four nodes; most are such as message passing may take."""
+    """Draw an aggregation over a tree of up to four nodes; most qualify for message passing."""
     names = ["a", "b", "c", "d"]
     hops = []
     count = draw(st.integers(1, 3))
@@ -99,7 +99,7 @@ def load(database, graph):
 
 
 def shown(value):
-    """A value to compare by: floats to twelve digits."""
+    """Normalise a value for comparison, rounding floats to twelve digits."""
     if isinstance(value, float):
         return "nan" if math.isnan(value) else f"{value:.12g}" if math.isfinite(value) else str(value)
     return repr(value)
@@ -122,13 +122,13 @@ def same_every_way(execute, text):
 
 @pytest.fixture(autouse=True)
 def always_chosen(monkeypatch):
-    """Graphs here are so small that rows are as cheap."""
+    """Force message passing, which would not be cheaper on these small graphs."""
     monkeypatch.setattr(factorising, "_cost", lambda *_: 0.0)
 
 
 @pytest.fixture(params=["as it is", "listed", "added up"], autouse=True)
 def sides(request, monkeypatch):
-    """From which side relationships are looked at."""
+    """Force each strategy for reading relationships in turn."""
     if request.param != "as it is":
         monkeypatch.setattr(message_passing, "LISTED_SHARE", 0 if request.param == "listed" else 1 << 20)
 

@@ -1,4 +1,4 @@
-"""Folding counts exactly what expanding makes: on graphs with self-loops, parallel relationships and short cycles."""
+"""Folding counts exactly the rows of expanding, also with self-loops, parallel relationships and short cycles."""
 
 from collections.abc import Iterator
 
@@ -42,7 +42,7 @@ def edge(types, direction, variable, labels=(), predicate=None, edges=()):
 
 @pytest.fixture(scope="module", params=[fold.SPARSE_SHARE, 0], ids=["as it is", "nothing remembered"], autouse=True)
 def sparse_share(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Graphs here are small: without this no node would be counted without being remembered."""
+    """Also run without the count cache, which these small graphs would otherwise always use."""
     before, fold.SPARSE_SHARE = fold.SPARSE_SHARE, request.param
     yield
     fold.SPARSE_SHARE = before
@@ -89,7 +89,7 @@ def test_a_branch_of_two_hops_passes_numbers_on(graph, one, other, wanted):
 
 @st.composite
 def patterns(draw):
-    """(MATCH text, its variables): a tree or cycle of up to three hops over four nodes."""
+    """Draw the MATCH text and variables of a tree or cycle with up to three hops."""
     hops, read = [], set()
     names = ["a", "b", "c", "d"]
     for number in range(draw(st.integers(1, 3))):

@@ -1,4 +1,4 @@
-"""EXISTS as a set of nodes, and subqueries that are run once, against the same looked for row by row."""
+"""Semijoins and run-once subqueries give the same results as evaluating the subquery per row."""
 
 import pytest
 from hypothesis import given, settings
@@ -26,7 +26,7 @@ def graphs(draw):
 
 @st.composite
 def trees(draw):
-    """A tree that hangs from n."""
+    """Draw a tree pattern rooted at ``n``."""
     names, parts = ["n"], []
     for i in range(draw(st.integers(1, 3))):
         source = draw(st.sampled_from(names))

@@ -1,4 +1,4 @@
-"""Every plan of a pattern finds the same matches: joined, intersected, expanded; against walking over lists."""
+"""Plans with joins, intersections or expands all find the same matches as a brute-force search."""
 
 from collections import Counter
 
@@ -34,7 +34,7 @@ WAYS = {
 
 @st.composite
 def patterns(draw):
-    """Hops as (source, target, types, direction), over up to five nodes, with cycles; labels and conditions by node."""
+    """Draw a possibly cyclic pattern of up to five nodes: hops (source, target, types, direction) and node filters."""
     names = ["a", "b", "c", "d", "e"]
     hops = []
     for number in range(draw(st.integers(1, 5))):
@@ -62,7 +62,7 @@ def text_of(pattern) -> str:
 
 
 def matches(graph: SimpleGraph, pattern, given_nodes=None):
-    """Every match as (nodes by name, relationships in order)."""
+    """Find every match by brute force, as (nodes by name, relationships in order)."""
     hops, labelled, small = pattern
 
     def fits(name: str, slot: int) -> bool:
@@ -125,13 +125,13 @@ def test_every_way_finds_the_same_matches(graph, pattern, bound):
 def test_every_way_begins_with_each_row_of_its_input(graph, pattern, bound, from_nodes):
     names = sorted({n for hop in pattern[0] for n in hop[:2]})
     text = text_of(pattern)
-    if from_nodes:  # both ends of the pattern are given by the row
+    if from_nodes:  # the input row binds both ends of the pattern
         first, last = names[0], names[-1]
         before = f"MATCH ({first}), ({last}) WHERE {first}.n <= {last}.n WITH {first}, {last}, 1 AS one ORDER BY one"
         starts = [{first: i, last: j} for i in range(NODES) for j in range(i, NODES) if first != last or i == j]
         if first == last:
             before = f"MATCH ({first}) WITH {first}, 1 AS one ORDER BY one"
-    else:  # looked up by what is in the row
+    else:  # the ends are looked up by values of the input row
         first = last = names[0]
         before = "UNWIND [2, 0, 3, 2] AS n"
         text += (" AND " if " WHERE " in text else " WHERE ") + f"{first}.n = n"
@@ -218,7 +218,7 @@ def social():
 
 
 def plan_of(database: memoradb.Database, text: str, disabled: tuple[str, ...] = ()) -> list[str]:
-    """The operators of a plan."""
+    """Return the operators in the plan of ``text``."""
     plan = database.query_engine.prepare(text, database.storage.snapshot(), disabled).plan
     return [line.name for line in physical_lines(plan.root)]
 
