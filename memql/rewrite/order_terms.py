@@ -11,6 +11,7 @@ Hellerstein and Stonebraker 1993).
 
 from __future__ import annotations
 
+from ..cost.constants import Costs
 from ..cost.evaluation import cheap_first
 from ..plan.expr import And, Expr, rewrite_up
 from ..plan.nodes import LogicalNode
@@ -21,11 +22,11 @@ from .rule import RuleCatalog, rule
 @rule(on=And)
 def order_terms(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
     """Evaluate cheap conjuncts before expensive ones."""
-    return map_expressions(node, lambda expr: rewrite_up(expr, _ordered))
+    return map_expressions(node, lambda expr: rewrite_up(expr, lambda part: _ordered(part, catalog.costs)))
 
 
-def _ordered(expr: Expr) -> Expr:
+def _ordered(expr: Expr, costs: Costs) -> Expr:
     if not isinstance(expr, And):
         return expr
-    ordered = cheap_first(expr.operands)
+    ordered = cheap_first(expr.operands, costs)
     return expr if all(a is b for a, b in zip(ordered, expr.operands, strict=True)) else And(tuple(ordered))

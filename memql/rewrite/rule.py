@@ -15,11 +15,14 @@ from typing import Protocol, TypeAlias
 
 from memoradb.storage.view import Fact, IndexDefinition
 
+from ..cost.constants import Costs
 from ..plan.nodes import LogicalNode
 
 
 class RuleCatalog(Protocol):
     """The information about the graph that rules may use."""
+
+    costs: Costs
 
     def indexes(self) -> Sequence[IndexDefinition]:
         """Return all index and constraint definitions."""
