@@ -442,15 +442,6 @@ def _properties(expr: Expr) -> set[Property]:
     return found if visit(expr) else set()
 
 
-def constant(expr: Expr) -> tuple[bool, Value]:
-    """Whether ``expr`` is the same on every row and known now, and its value if so."""
-    match expr:
-        case Literal(value):
-            return True, value
-        case _:
-            return False, None
-
-
 def is_row_independent(expr: Expr) -> bool:
     """Whether ``expr`` is a literal or a parameter: the same on every row."""
     return isinstance(expr, (Literal, Parameter))

@@ -14,7 +14,7 @@ from memoradb.memql.cost.cardinality import (
     list_rows,
     trail_rows,
 )
-from memoradb.memql.cost.selectivity import EQUALITY_GUESS, RANGE_GUESS, Selectivity, constant, is_row_independent
+from memoradb.memql.cost.selectivity import EQUALITY_GUESS, RANGE_GUESS, Selectivity, is_row_independent
 from memoradb.memql.plan.expr import (
     And,
     Call,
@@ -115,7 +115,6 @@ def test_labels_and_degrees_are_counted(statistics):
 
 def test_literals_and_parameters_are_the_same_on_every_row():
     assert is_row_independent(P) and is_row_independent(Literal(1)) and not is_row_independent(K)
-    assert constant(Literal(None)) == (True, None) and constant(P) == (False, None)
 
 
 def test_terms_about_one_node_count_less_and_less_and_those_about_two_whole(statistics):
