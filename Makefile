@@ -16,6 +16,8 @@ COMMIT ?= HEAD
 
 # Otherwise hnswlib is built for this CPU, and the wheel that pip caches may crash on another.
 export HNSWLIB_NO_NATIVE := 1
+# Tests and benchmarks start many processes, each of which would otherwise compile the package again.
+unexport PYTHONDONTWRITEBYTECODE
 # Seconds that the tests spend on random and mutated statements.
 export MEMORADB_CAMPAIGN_SECONDS ?= 60
 

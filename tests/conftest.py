@@ -1,6 +1,7 @@
 """Hypothesis profiles, and the flag that rewrites golden files."""
 
 import os
+import signal
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -11,6 +12,9 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "default"))
 
 os.environ["MEMORADB_DATA"] = os.path.join(os.devnull, "none")
 """An invalid default path, so that a test which names no database fails instead of writing to the developer's."""
+
+# A shell starts background jobs with SIGINT ignored, and the processes that tests interrupt would inherit that.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -47,7 +47,7 @@ def test_a_stopped_process_keeps_its_lock_and_goes_on_where_it_was(tmp_path: Pat
         assert [writer.stdout.readline() for _ in range(2)] == ["started\n", "open\n"]
         before = [writer.stdout.readline() for _ in range(10)]
         writer.send_signal(signal.SIGSTOP)
-        with pytest.raises(StorageError, match="Another process"):
+        with pytest.raises(StorageError, match=f"Process {writer.pid} "):
             memoradb.open(tmp_path / "db")
         writer.send_signal(signal.SIGCONT)
         after = [writer.stdout.readline() for _ in range(30)]

@@ -19,6 +19,11 @@ from memoradb.storage.log.writer import LogWriter
 from tests.storage.workload import PATH, UUID, commit, open_engine
 
 
+@pytest.fixture
+def small_segments():
+    """Override the folder's fixture: finishing a small segment would sync the log early."""
+
+
 def an_engine(vfs: MemoryVfs, clock: ManualClock, durability: str = "strict") -> Engine:
     return Engine.open(PATH, vfs=vfs, clock=clock, durability=durability, new_uuid=lambda: UUID, background=False)
 
