@@ -29,9 +29,9 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import memoradb
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import Cancelled
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.session import Options
 
 _ROWS: Final = "UNWIND range(1, $rows / 1000) AS i UNWIND range(1, 1000) AS j WITH 1000 * i + j AS x"

@@ -22,11 +22,12 @@ from typing import TYPE_CHECKING
 
 from msgspec import structs
 
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import MemQLError, TransactionClosed
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 
-from .exec.runtime.context import Cancellation, Context
+from .exec.runtime.context import Context
 from .options import PLAIN_OPTIONS, Options
 from .procedures.registry import UNDECLARED, Procedure
 from .result import StatementResult

@@ -7,10 +7,11 @@ from typing import Final
 
 from msgspec import Struct
 
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 
-from .exec.runtime.context import Cancellation, KernelUse
+from .exec.runtime.context import KernelUse
 from .result import StatementResult
 
 

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
+from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ArgumentError,
@@ -37,7 +38,7 @@ from . import nested
 from .as_of import is_timed
 from .cost.constants import DEFAULT_COSTS, Costs
 from .exec.runtime.calls import Committed, OwnTransaction, Running
-from .exec.runtime.context import Cancellation, Context, batch_bytes, writer_of
+from .exec.runtime.context import Context, batch_bytes, writer_of
 from .exec.runtime.materialise import shown
 from .exec.runtime.operator import Frame
 from .exec.runtime.profile import Profile
@@ -138,6 +139,24 @@ class QueryEngine:
             MemoraDBError: any error from ``core.errors``.
         """
         options = options or PLAIN_OPTIONS
+        if options.cancellation is None:
+            if options.timeout_ms is None:
+                return self._execute(text, parameters, transaction, options, caller)
+            options = structs.replace(options, cancellation=self._cancellation(options))
+        previous = CURRENT.set(options.cancellation)
+        try:
+            return self._execute(text, parameters, transaction, options, caller)
+        finally:
+            CURRENT.reset(previous)
+
+    def _execute(
+        self,
+        text: str,
+        parameters: Mapping[str, Value] | None,
+        transaction: Transaction | NestedTransaction | None,
+        options: Options,
+        caller: Context | None,
+    ) -> StatementResult:
         if type(text) is not str:
             text = statement_text(text)
         started = self.clock.monotonic_ns()

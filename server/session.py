@@ -17,10 +17,10 @@ from typing import Any, Final, TypeVar
 
 from msgspec import structs
 
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import DeadlineExceeded, MemoraDBError
 from memoradb.core.origin import Origin
 from memoradb.database import Database
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.result import StatementResult
 from memoradb.memql.session import PLAIN_OPTIONS, Options
 from memoradb.storage.history import Answered

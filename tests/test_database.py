@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 import memoradb
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock, SystemClock
 from memoradb.core.errors import (
     Cancelled,
@@ -26,7 +27,6 @@ from memoradb.core.errors import (
 )
 from memoradb.core.temporal import Date
 from memoradb.core.values import Node, Path, Relationship
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.session import Options
 
 

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from contextlib import nullcontext
 from typing import Any
 
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import RemoteProtocolError
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.result import StatementResult
 
 from ..wire.messages import decode_value

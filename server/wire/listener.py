@@ -10,6 +10,7 @@ from typing import Final, cast
 
 from msgspec import structs
 
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import (
     AuthenticationError,
     LimitError,
@@ -20,7 +21,6 @@ from memoradb.core.errors import (
 from memoradb.core.limits import CONNECTIONS_MAX
 from memoradb.core.values import Value
 from memoradb.core.version import __version__
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.result import StatementResult
 from memoradb.memql.session import Options
 from memoradb.storage.transactions.transaction import Isolation, Transaction

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 import memoradb
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemQLError, TransactionClosed
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.result import StatementResult
 from memoradb.server.config import ServerConfig
 from memoradb.server.session import SessionCore

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
 
@@ -10,9 +10,10 @@ from msgspec.structs import replace
 
 from memoradb.core import limits
 from memoradb.core.batch import Batch
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock
 from memoradb.core.columns import Column, ListColumn, lift
-from memoradb.core.errors import Cancelled, DeadlineExceeded, QueryMemoryExceeded, ReadOnlyDatabase
+from memoradb.core.errors import QueryMemoryExceeded, ReadOnlyDatabase
 from memoradb.core.footprint import batch_bytes
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
@@ -45,36 +46,6 @@ _ROWS_MIN: Final[dict[KernelUse, tuple[int, int]]] = {
     "always": (0, 0),
     "never": (1 << 62, 1 << 62),
 }
-
-
-class Cancellation:
-    """A cancellation token with an optional deadline. Any thread may cancel; operators check between batches.
-
-    The statement also stops if any token in ``others`` is cancelled or expires.
-    """
-
-    def __init__(self, clock: Clock, deadline_ns: int | None = None, others: Sequence[Cancellation] = ()) -> None:
-        self._clock = clock
-        self._deadline_ns = deadline_ns
-        self._cancelled = False
-        self._others = others
-
-    def cancel(self) -> None:
-        """Stop the statement at its next batch."""
-        self._cancelled = True
-
-    def end_by(self, deadline_ns: int) -> None:
-        """Set the deadline to ``deadline_ns`` unless it is already earlier."""
-        self._deadline_ns = deadline_ns if self._deadline_ns is None else min(self._deadline_ns, deadline_ns)
-
-    def check(self) -> None:
-        """Raise Cancelled or DeadlineExceeded if the statement must stop."""
-        if self._cancelled:
-            raise Cancelled("The statement was cancelled.")
-        if self._deadline_ns is not None and self._clock.monotonic_ns() > self._deadline_ns:
-            raise DeadlineExceeded("The statement ran longer than its time limit.")
-        for other in self._others:
-            other.check()
 
 
 def writer_of(view: GraphView) -> GraphWriter:

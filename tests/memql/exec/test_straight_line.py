@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 import memoradb
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import (
     Cancelled,
     DeadlineExceeded,
@@ -20,7 +21,6 @@ from memoradb.core.errors import (
     TypeMismatch,
     WriteConflict,
 )
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.exec.straight_line import EXPANDED_MAX, ROWS_MAX
 from memoradb.memql.session import Options
 

@@ -8,10 +8,10 @@ from hypothesis import strategies as st
 
 import memoradb
 from memoradb.core import limits
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, Cancelled, LimitError, QueryMemoryExceeded, TypeMismatch
 from memoradb.core.values import Path
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.procedures import paths
 from memoradb.memql.session import Options
 

@@ -6,6 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from pyroaring import BitMap
 
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled
 from memoradb.core.values import NodeRef
@@ -13,7 +14,6 @@ from memoradb.memql.exec.paths import reach
 from memoradb.memql.exec.paths.frontier import Marks
 from memoradb.memql.exec.paths.reach import MARK_BYTES, Looks, Reach, is_reachability
 from memoradb.memql.exec.paths.var_expand import VarLengthExpand
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.exec.runtime.operator import Frame
 from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
 from memoradb.memql.plan.expr import Call, Literal, Variable

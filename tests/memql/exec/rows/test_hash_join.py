@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 import memoradb
 from memoradb.core.batch import Batch
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.columns import ListColumn, RaggedColumn, lift, relationship_column
 from memoradb.core.errors import Cancelled, QueryMemoryExceeded
 from memoradb.core.semantics import equals
@@ -20,7 +21,7 @@ from memoradb.memql.exec.paths.var_expand import VarLengthExpand
 from memoradb.memql.exec.rows import hash_table
 from memoradb.memql.exec.rows.hash_join import HashJoin, relationships_apart
 from memoradb.memql.exec.rows.hash_table import Table
-from memoradb.memql.exec.runtime.context import Cancellation, Context
+from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.exec.runtime.operator import Demand, Frame, Operator
 from memoradb.memql.exec.runtime.spill import SystemTemporaryFiles
 from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan

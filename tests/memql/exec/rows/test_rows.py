@@ -6,6 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.core.batch import Batch
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.columns import lift
 from memoradb.core.errors import Cancelled, DivisionByZero, MemQLSyntaxError, QueryMemoryExceeded, TypeMismatch
@@ -19,7 +20,6 @@ from memoradb.memql.exec.rows.project import Project
 from memoradb.memql.exec.rows.sort import Sort, Top
 from memoradb.memql.exec.rows.union import Union
 from memoradb.memql.exec.rows.unwind import Unwind
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.exec.runtime.operator import Frame
 from memoradb.memql.exec.runtime.profile import Profile
 from memoradb.memql.exec.scans.index_scan import NodeById, NodeIndexSeek

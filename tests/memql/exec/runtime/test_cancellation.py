@@ -9,9 +9,9 @@ from collections.abc import Iterator
 import pytest
 
 import memoradb
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled, DeadlineExceeded
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.kernels import compile as compiled
 from memoradb.memql.kernels import grouping, per_string
 from memoradb.memql.session import Options

@@ -3,10 +3,10 @@
 import pytest
 
 import memoradb
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled, DeadlineExceeded, QueryMemoryExceeded
 from memoradb.memql.exec.rows.unwind import Unwind
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.exec.scans.node_scan import ArgumentScan
 from memoradb.memql.exec.subqueries.apply import Apply
 from memoradb.memql.plan.expr import Variable

@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 
 import memoradb
 from memoradb.core.batch import Batch
+from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.columns import (
     ConstantColumn,
@@ -34,7 +35,6 @@ from memoradb.memql.exec.rows.distinct import Distinct
 from memoradb.memql.exec.rows.eager import Eager
 from memoradb.memql.exec.rows.sort import Sort, Top
 from memoradb.memql.exec.rows.union import Union
-from memoradb.memql.exec.runtime.context import Cancellation
 from memoradb.memql.exec.runtime.operator import Frame
 from memoradb.memql.exec.runtime.spill import Spill, SystemTemporaryFiles
 from memoradb.memql.plan.expr import Literal, Variable

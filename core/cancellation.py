@@ -1,0 +1,50 @@
+"""Cooperative cancellation: long work checks its statement's token at least every few milliseconds."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextvars import ContextVar
+from typing import Final
+
+from .clock import Clock
+from .errors import Cancelled, DeadlineExceeded
+
+
+class Cancellation:
+    """A cancellation token with an optional deadline. Any thread may cancel; operators check between batches.
+
+    The statement also stops if any token in ``others`` is cancelled or expires.
+    """
+
+    def __init__(self, clock: Clock, deadline_ns: int | None = None, others: Sequence[Cancellation] = ()) -> None:
+        self._clock = clock
+        self._deadline_ns = deadline_ns
+        self._cancelled = False
+        self._others = others
+
+    def cancel(self) -> None:
+        """Stop the statement at its next batch."""
+        self._cancelled = True
+
+    def end_by(self, deadline_ns: int) -> None:
+        """Set the deadline to ``deadline_ns`` unless it is already earlier."""
+        self._deadline_ns = deadline_ns if self._deadline_ns is None else min(self._deadline_ns, deadline_ns)
+
+    def check(self) -> None:
+        """Raise Cancelled or DeadlineExceeded if the statement must stop."""
+        if self._cancelled:
+            raise Cancelled("The statement was cancelled.")
+        if self._deadline_ns is not None and self._clock.monotonic_ns() > self._deadline_ns:
+            raise DeadlineExceeded("The statement ran longer than its time limit.")
+        for other in self._others:
+            other.check()
+
+
+CURRENT: Final[ContextVar[Cancellation | None]] = ContextVar("cancellation", default=None)
+"""The token of the statement that this thread is compiling or running."""
+
+
+def check_cancelled() -> None:
+    """Check the current statement's token. For code without a context, such as the parser and scalar functions."""
+    if (cancellation := CURRENT.get()) is not None:
+        cancellation.check()
