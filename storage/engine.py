@@ -40,7 +40,7 @@ from .log.maintenance import IdleWatch
 from .log.writer import LogWriter
 from .memory_limit import MemoryPool
 from .opening.directory import open_directory
-from .opening.recovery import recover
+from .opening.recovery import Progress, recover
 from .overlay import Overlay
 from .store.apply import apply
 from .store.graph_store import GraphStore
@@ -168,6 +168,7 @@ class Engine:
         history_cache: int = HISTORY_VIEW_BYTES,
         note: str = "",
         lock: Lock | None = None,
+        progress: Progress | None = None,
     ) -> Engine:
         """Open the database at ``path``, or an in-memory database if ``path`` is None.
 
@@ -184,6 +185,7 @@ class Engine:
             history_cache: maximum bytes of past states cached between reads.
             note: text shown to other processes that find the directory locked.
             lock: the directory lock, if the caller already holds it.
+            progress: called during recovery; see ``Progress``.
 
         Raises:
             DatabaseLocked: another process has the database open.
@@ -211,7 +213,7 @@ class Engine:
         uuid, lock = open_directory(vfs, path, create, new_uuid, note=note, lock=lock)
         try:
             vfs.make_directory(f"{path}/log")
-            store, reader, checkpoint = recover(vfs, path, uuid)
+            store, reader, checkpoint = recover(vfs, path, uuid, progress)
             writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path)
             sequencer = LocalSequencer(writer)
             engine = Engine(
@@ -259,6 +261,16 @@ class Engine:
     def statistics(self) -> Statistics:
         """Statistics of the latest committed state."""
         return self.store.snapshot().statistics
+
+    @property
+    def failure(self) -> str | None:
+        """Why the database refuses writes until it is reopened, or None. Costs one ``stat``; valid after ``close``."""
+        if self._failed is not None:
+            return f"A commit failed half-way: {self._failed!r}."
+        if self._log is None:
+            return None
+        error = self._log.failure if self._closed else self._log.probe()
+        return None if error is None else error.message
 
     def metrics(self) -> dict[str, int | float]:
         """Return counters and gauges for monitoring."""
@@ -555,8 +567,7 @@ class Engine:
             self.checkpointer.stop()
         try:
             # Do not hold the writer lock here: a checkpoint in another thread may be waiting for it.
-            stopped = self._log is not None and self._log.is_failed
-            if not self._closed and not stopped and self._failed is None:
+            if not self._closed and self.failure is None:
                 self.checkpoint()
         finally:
             with self._write_lock:

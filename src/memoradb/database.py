@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from memoradb.memql.nested import NestedTransaction
     from memoradb.memql.procedures.registry import Procedure, ProcedureMode
     from memoradb.storage.disk.vfs import Lock
+    from memoradb.storage.opening.recovery import Progress
     from memoradb.storage.transactions.transaction import Isolation
     from memoradb.storage.transactions.transaction import Transaction as StorageTransaction
 
@@ -432,10 +433,12 @@ def open_here(
     embedder: Embedder | EmbeddingFunction | None = None,
     note: str = "",
     lock: Lock | None = None,
+    progress: Progress | None = None,
 ) -> Database:
     """Open a database in this process, with the arguments of ``memoradb.open``.
 
     ``note`` is shown to processes that find the directory locked. ``lock`` is the directory lock, if already held.
+    ``progress`` is called with the replayed and total bytes of log while the database recovers.
 
     Raises:
         DatabaseLocked: another process has the database open.
@@ -460,6 +463,7 @@ def open_here(
         history_cache=history_cache,
         note=note,
         lock=lock,
+        progress=progress,
     )
     database = Database(engine, clock, random or SystemRandom(), given, costs)
     database._path = path

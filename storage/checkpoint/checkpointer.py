@@ -201,6 +201,7 @@ class Checkpointer:
         """
         with self._working:
             is_short, self._is_urgent = self._is_urgent, False
+            self._writer.check_in_place()
             if self._checkpointed == self._store.position and not is_short:
                 return None
             self._fold(at_rest=True)
@@ -214,6 +215,7 @@ class Checkpointer:
                 self._publish(pin.snapshot.position)
                 log_bytes = self._log_bytes + bytes_then - self._bytes_counted
                 written = self._write(pin, place, at, members, log_bytes)
+                self._writer.check_in_place()
             except BaseException:
                 with self._lock:
                     pin.release()

@@ -63,6 +63,10 @@ class File(Protocol):
         """Make all written data and the file size durable."""
         ...
 
+    def check_in_place(self) -> None:
+        """Raise StorageError if another program has deleted, moved, replaced or shortened the file."""
+        ...
+
     def truncate(self, size: int) -> None:
         """Truncate the file to ``size`` bytes."""
         ...
@@ -200,12 +204,12 @@ class RealFile:
     """A ``File`` backed by an operating system file descriptor."""
 
     def __init__(self, path: str, create: bool) -> None:
-        self._path = path
+        self._path = os.path.abspath(path)
         flags = os.O_RDWR | getattr(os, "O_BINARY", 0) | (os.O_CREAT if create else 0)
         try:
             self._descriptor = os.open(path, flags, 0o644)
-            found = os.fstat(self._descriptor)
-            self._size, self._has_name = found.st_size, found.st_nlink > 0
+            self._opened = os.stat(path)
+            self._size = self._opened.st_size
         except OSError as error:
             raise translate(error, path) from error
 
@@ -253,15 +257,19 @@ class RealFile:
                 os.fdatasync(self._descriptor)
             else:
                 os.fsync(self._descriptor)
-            # Some file systems always report a link count of 0, hence the test of ``_has_name``.
-            is_deleted = self._has_name and os.fstat(self._descriptor).st_nlink == 0
         except OSError as error:
             raise translate(error, self._path) from error
-        if is_deleted:
-            raise StorageError(
-                f"{self._path} was deleted while it was open.",
-                hint="What is written to it would be gone with this process.",
-            )
+
+    def check_in_place(self) -> None:
+        size = self._size  # read first: another thread may be extending the file
+        try:
+            found = os.stat(self._path)
+        except (FileNotFoundError, NotADirectoryError) as error:
+            raise StorageError(f"{self._path} was deleted while it was open, or moved.") from error
+        except OSError:
+            return  # a missing permission, for example, says nothing about the file
+        if not os.path.samestat(found, self._opened) or found.st_size < size:
+            raise StorageError(f"{self._path} was replaced while it was open.")
 
     def truncate(self, size: int) -> None:
         try:

@@ -417,6 +417,9 @@ class MemoryFile:
     def preallocate(self, size: int) -> None:
         self._vfs.preallocate(self._path, self._content, size)
 
+    def check_in_place(self) -> None:
+        return None  # no other program shares this disk
+
     def start_writing(self, offset: int, size: int) -> None:
         return None
 

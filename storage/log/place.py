@@ -59,8 +59,8 @@ START: Final = LogPlace(1, 0, 0, 0)
 """The beginning of every log."""
 
 
-def segments(vfs: Vfs, directory: str) -> list[tuple[SegmentHeader, str]]:
-    """Return (header, path) for the latest gap-free series of started segments, oldest first.
+def segments(vfs: Vfs, directory: str, first: int = 0) -> list[tuple[SegmentHeader, str]]:
+    """Return (header, path) for the latest gap-free series of started segments from ``first`` on, oldest first.
 
     Raises:
         CorruptionError, ForeignDirectory: a header before the newest valid one is damaged or has another format.
@@ -68,7 +68,7 @@ def segments(vfs: Vfs, directory: str) -> list[tuple[SegmentHeader, str]]:
     found: list[tuple[SegmentHeader, str]] = []
     numbers = segment_numbers(vfs.list(directory))
     for number in reversed(numbers):
-        if found and found[-1][0].number != number + 1:
+        if number < first or (found and found[-1][0].number != number + 1):
             break
         path = f"{directory}/{segment_name(number)}"
         try:

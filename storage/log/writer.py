@@ -29,6 +29,9 @@ from .superblock import NAMES, Superblock, replace_damaged, write_superblock
 REST_SECONDS: Final = 0.0005
 """Seconds that background work sleeps between steps, so that committers can acquire the GIL."""
 
+PROBE_US: Final = 1_000
+"""Microseconds between the probes of appends under relaxed durability, where no sync precedes the reply."""
+
 _CHANGESET: Final = RecordKind.CHANGESET
 _HARD_STATE: Final = RecordKind.HARD_STATE
 
@@ -71,6 +74,7 @@ class LogWriter:
         self._pause = pause
         self._commits_durable = commits_durable
         self._is_prompt = durability == "strict"
+        self._probed_us = 0
         self._lock = threading.Lock()
         self._mark_lock = threading.Lock()
         self._failed: StorageError | None = None
@@ -105,6 +109,7 @@ class LogWriter:
     def _roll(self, needed: int) -> None:
         """Sync the current segment completely, then start the next one."""
         self._sync_file(self._segment.file)
+        self.check_in_place()
         for log in self._groups.values():
             log.durable = log.index
         self._commit_group.advance(self._sequence)
@@ -121,7 +126,7 @@ class LogWriter:
         Raises:
             StorageError: the disk is full or failed; the log remains intact.
         """
-        if self._failed is None:
+        if self.probe() is None:
             self._segment.prepare()
         while self._failed is None and self.archive.pack_next(self._segment.header.number - waiting_max):
             pass
@@ -166,6 +171,9 @@ class LogWriter:
         most = HARD_STATE_BYTES_MAX if kind == _HARD_STATE else RECORD_BYTES_MAX
         if len(payload) > most:
             raise ConfigurationError(f"A record of {len(payload):,} bytes is too large for the log, at most {most:,}.")
+        if self._durability == "relaxed" and abs(time_us - self._probed_us) >= PROBE_US:
+            self._probed_us = time_us
+            self.check_in_place()
         hashed = payload_digest(payload)
         with self._lock:
             log = self._own if group == 0 else self._log(group)
@@ -305,6 +313,7 @@ class LogWriter:
         for full in retired:
             full.close()
         self._sync_file(file)
+        self.check_in_place()
         with self._lock:
             for log, index, cuts in dirty:
                 if log.cuts == cuts and log.durable < index:
@@ -321,6 +330,21 @@ class LogWriter:
                 hint="The database takes no more writes. Mend the disk and open it again.",
             ) from error
         self.syncs += 1
+
+    def probe(self) -> StorageError | None:
+        """Stop the writer if its file is no longer in place. Return the error that stopped it, if any."""
+        file = self._segment.file
+        try:
+            file.check_in_place()
+        except StorageError as error:
+            if file is self._segment.file:  # otherwise it has filled up, and compression may replace it
+                self._failed = self._failed or error
+        return self._failed
+
+    def check_in_place(self) -> None:
+        """Raise ReadOnlyDatabase if the writer has stopped, or the next start would not find its file."""
+        if self.probe() is not None:
+            self._check()
 
     def _check(self) -> None:
         if self._failed is not None:
@@ -344,6 +368,7 @@ class LogWriter:
                     if state is not None and state.index <= log.durable and (state.index or state.hard_state):
                         states.append(state)
             if durable != self._marked:
+                self.check_in_place()  # the directory may now be another database's
                 for _ in range(1 if self._generation else len(NAMES)):  # write both files the first time
                     block = Superblock(self._generation + 1, durable, tuple(states), self.losses, self.doubts)
                     write_superblock(self._vfs, self._superblock, block)
@@ -462,6 +487,11 @@ class LogWriter:
     def is_relaxed(self) -> bool:
         """Whether commits return without waiting for durability."""
         return self._durability == "relaxed"
+
+    @property
+    def failure(self) -> StorageError | None:
+        """The error that stopped the writer, if any."""
+        return self._failed
 
     @property
     def is_failed(self) -> bool:

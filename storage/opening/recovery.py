@@ -2,20 +2,30 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
+from typing import TypeAlias
+
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
 from ..checkpoint.manifest import manifest_numbers, read_manifest
 from ..checkpoint.opener import open_store
 from ..disk.vfs import Vfs
-from ..log.place import START, LogPlace
+from ..log.place import START, LogPlace, segments
 from ..log.reader import LogReader
-from ..log.record import RecordKind
+from ..log.record import Record, RecordKind
 from ..log.superblock import read_superblock
+from ..log.torn_tail import written_end
 from ..store.graph_store import GraphStore
 from ..store.replay import Replay, Unreadable
 
+Progress: TypeAlias = Callable[[int, int], None]
+"""Receives the replayed and the total bytes of log: first 0, then at most once per percent, and last the total.
 
-def recover(vfs: Vfs, path: str, uuid: str) -> tuple[GraphStore, LogReader, int]:
+It is not called if there is nothing to replay.
+"""
+
+
+def recover(vfs: Vfs, path: str, uuid: str, progress: Progress | None = None) -> tuple[GraphStore, LogReader, int]:
     """Return the recovered store, a reader at the end of the log, and the position of the checkpoint used.
 
     Nothing on disk is modified.
@@ -27,11 +37,42 @@ def recover(vfs: Vfs, path: str, uuid: str) -> tuple[GraphStore, LogReader, int]
     store, place = _checkpointed(vfs, path, uuid)
     checkpoint = store.position
     reader = LogReader(vfs, f"{path}/log", uuid, read_superblock(vfs, path), place)
-    replay(store, reader, f"{path}/log")
+    records = None if progress is None else _Reported(vfs, f"{path}/log", reader, progress)
+    replay(store, reader, f"{path}/log", records)
+    if records is not None:
+        records.finish()
     return store, reader, checkpoint
 
 
-def replay(store: GraphStore, reader: LogReader, where: str) -> int:
+class _Reported:
+    """Iterates over a reader's records and reports the progress."""
+
+    def __init__(self, vfs: Vfs, directory: str, reader: LogReader, progress: Progress) -> None:
+        self._vfs, self._directory, self._reader, self._progress = vfs, directory, reader, progress
+        self._total = 0
+
+    def __iter__(self) -> Iterator[Record]:
+        start, done, due = self._reader.place, 0, 0
+        for record in self._reader.records():
+            if done >= due:
+                self._total = self._total or max(self._bytes_after(start), 1)
+                self._progress(min(done, self._total - 1), self._total)
+                due = done + self._total // 100
+            yield record
+            done += record.size
+
+    def _bytes_after(self, place: LogPlace) -> int:
+        found = segments(self._vfs, self._directory, place.segment)
+        sizes = (header.bytes if header.compressed else written_end(self._vfs.map(path), 0) for header, path in found)
+        return sum(sizes) - place.offset_bytes
+
+    def finish(self) -> None:
+        """Report that all records have been applied, if there were any."""
+        if self._total:
+            self._progress(self._total, self._total)
+
+
+def replay(store: GraphStore, reader: LogReader, where: str, records: _Reported | None = None) -> int:
     """Apply the changesets from ``reader`` to ``store``, and return the number of entries read.
 
     Raises:
@@ -40,7 +81,7 @@ def replay(store: GraphStore, reader: LogReader, where: str) -> int:
     count = 0
     replayed = Replay(store)
     try:
-        for record in reader.records():
+        for record in records or reader.records():
             count += 1
             if record.kind is RecordKind.CHANGESET and record.index > store.position:
                 replayed.add(record.index, record.payload)
