@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from memoradb.core import limits
 from memoradb.core.errors import ConfigurationError
@@ -13,28 +13,31 @@ from memoradb.core.errors import ConfigurationError
 class ServerConfig:
     """The settings of a server. Port 0 disables a protocol.
 
-    Clients must present ``token``. None disables authentication, which is allowed only on loopback.
-    ``query_timeout_ms`` limits each statement. ``grace_seconds`` is how long running statements may continue at
-    shutdown.
+    Clients must present ``token`` or a named token; see ``tokens``. With neither, authentication is off, which is
+    allowed only on loopback. ``settings`` describes the other fields. A negative ``slow_statement_ms`` turns the log of
+    slow statements off.
     """
 
     host: str = "127.0.0.1"
     http_port: int = 8080
     wire_port: int = 7688
     mcp_port: int = 9090
-    token: str | None = None
+    token: str | None = field(default=None, repr=False)
     query_timeout_ms: int = limits.QUERY_TIMEOUT_MS
     body_bytes_max: int = limits.HTTP_BODY_BYTES_MAX
     grace_seconds: float = 5.0
     mcp_tools: str = "core"
     mcp_read_only: bool = False
+    log_statements: bool = False
+    slow_statement_ms: int = 1_000
+    log_file: str | None = None
 
-    def check(self) -> None:
+    def check(self, has_named_tokens: bool = False) -> None:
         """Raise ``ConfigurationError`` if a port is invalid or a non-loopback host has no token."""
-        if self.token is None and not is_loopback(self.host):
+        if self.token is None and not has_named_tokens and not is_loopback(self.host):
             raise ConfigurationError(
                 f"Refusing to listen on {self.host} without authentication.",
-                hint="Set a token (--token-file, or MEMORADB_TOKEN), or listen on 127.0.0.1.",
+                hint="Set a token (`memoradb token add`, --token-file or MEMORADB_TOKEN), or listen on 127.0.0.1.",
             )
         for name in ("http_port", "wire_port", "mcp_port"):
             port = getattr(self, name)

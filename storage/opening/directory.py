@@ -33,7 +33,7 @@ from ..log.superblock import NAMES as SUPERBLOCKS
 
 FORMAT: Final = 1
 IDENTITY: Final = "memoradb.json"
-OWN_NAMES: Final = frozenset((IDENTITY, "lock", "costs.json", *SUPERBLOCKS, "log", "metadata", *FOLDERS))
+OWN_NAMES: Final = frozenset((IDENTITY, "lock", "tokens.json", "costs.json", *SUPERBLOCKS, "log", "metadata", *FOLDERS))
 
 UNLOCKED: Final = "read without a lock, since nothing can be written there: it must not be open elsewhere"
 """The notice in a report when ``lock_to_read`` could not take the lock."""

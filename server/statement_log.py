@@ -1,0 +1,143 @@
+"""Log statements as JSON lines: slow ones with their plan, and all others on request.
+
+A background thread renders plans and writes, so a slow disk or a full pipe never blocks a client. Lines are pure
+ASCII, so a client's text cannot forge a line or control a terminal. Parameters are not logged.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import threading
+from collections import deque
+from collections.abc import Callable
+from datetime import UTC, datetime
+from typing import Any, Final
+
+from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.errors import MemoraDBError
+from memoradb.database import Database
+from memoradb.memql.as_of import is_timed
+
+from .config import ServerConfig
+
+TEXT_MAX: Final = 10_000
+"""Characters kept of a statement, plan or error message."""
+
+WAITING_MAX: Final = 2_000
+"""Maximum entries waiting to be written. Further ones are dropped and counted."""
+
+PLAN_NS: Final = 250_000_000
+"""Nanoseconds allowed for compiling a slow statement whose plan is not cached."""
+
+CLOSE_SECONDS: Final = 2.0
+"""How long ``close`` waits for a destination that blocks."""
+
+
+class StatementLog:
+    """The statement log of one server; thread-safe."""
+
+    def __init__(self, database: Database, config: ServerConfig) -> None:
+        self.write: Callable[[bytes], object] = lambda lines: append(config.log_file, lines)
+        """Receives whole lines, in the background thread."""
+        self.slow = 0
+        self.dropped = 0
+        self._engine = database.query_engine
+        self._logs_all = config.log_statements
+        self._slow_ns = float("inf") if config.slow_statement_ms < 0 else config.slow_statement_ms * 1_000_000
+        self._waiting: deque[dict[str, Any]] = deque()
+        self._lock = threading.Lock()
+        self._writer: threading.Thread | None = None
+
+    def record(
+        self,
+        statement: str,
+        *,
+        principal: str | None,
+        protocol: str,
+        duration_ns: int,
+        client: str | None = None,
+        rows: int | None = None,
+        error: BaseException | None = None,
+    ) -> None:
+        """Report a finished statement. Call it for every statement; it never blocks or raises.
+
+        ``client`` is the client's own name or address, and defaults to ``principal``.
+        """
+        is_slow = duration_ns >= self._slow_ns
+        if not (is_slow or self._logs_all):
+            return
+        entry = {
+            "time": datetime.fromtimestamp(self._engine.clock.now_ns() / 1e9, UTC).isoformat(timespec="milliseconds"),
+            "principal": principal,
+            "client": client or principal,
+            "protocol": protocol,
+            "duration_ms": round(duration_ns / 1e6, 3),
+            "statement": _shortened(statement),
+            "rows": rows,
+            "error": None if error is None else _described(error),
+            "slow": is_slow,
+        }
+        with self._lock:
+            self.slow += is_slow
+            if len(self._waiting) >= WAITING_MAX:
+                self.dropped += 1
+                return
+            self._waiting.append(entry)
+            if self._writer is None or not self._writer.is_alive():
+                self._writer = threading.Thread(target=self._drain, name="memoradb-statement-log", daemon=True)
+                self._writer.start()
+
+    def close(self) -> None:
+        """Wait for the waiting entries to be written."""
+        if (writer := self._writer) is not None:
+            writer.join(CLOSE_SECONDS)
+
+    def _drain(self) -> None:
+        while True:
+            with self._lock:
+                if not self._waiting:
+                    self._writer = None
+                    return
+                entries, self._waiting = self._waiting, deque()
+            for entry in entries:
+                if entry["slow"]:
+                    entry["plan"] = self._plan(entry["statement"])
+            try:
+                self.write("".join(f"{json.dumps(entry)}\n" for entry in entries).encode())
+            except OSError:
+                with self._lock:
+                    self.dropped += len(entries)
+
+    def _plan(self, statement: str) -> str | None:
+        """Render the statement's plan, normally from the plan cache. Return None if it has none."""
+        from memoradb.memql.explain.report import report
+        from memoradb.memql.explain.text import text_of
+
+        if len(statement) > TEXT_MAX:
+            return None
+        engine = self._engine
+        CURRENT.set(Cancellation(engine.clock, engine.clock.monotonic_ns() + PLAN_NS))
+        try:
+            view = engine.storage.snapshot()
+            if past := is_timed(statement):
+                statement = engine.preparation.timed(statement, view).rest
+            return _shortened(text_of(report(engine.prepare(statement, view, past=past).plan, None)))
+        except (MemoraDBError, RecursionError):
+            return None
+
+
+def append(path: str | None, lines: bytes) -> None:
+    """Append to a log file, or to standard error if ``path`` is None. Reopening each time allows rotation."""
+    target = 2 if path is None else os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
+    with open(target, "wb", closefd=path is not None) as file:
+        file.write(lines)
+
+
+def _shortened(text: str) -> str:
+    return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."
+
+
+def _described(error: BaseException) -> dict[str, str | None]:
+    code, message = (error.code, error.message) if isinstance(error, MemoraDBError) else (None, str(error))
+    return {"type": type(error).__name__, "code": code, "message": _shortened(message)}
