@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec import Struct
 
 from memoradb.core.batch import Batch
+from memoradb.core.cancellation import checked
 from memoradb.core.errors import MemQLError, SemanticError
 from memoradb.core.spans import Span, position_of
 from memoradb.core.values import Value
@@ -28,9 +29,10 @@ if TYPE_CHECKING:
     from .syntax import ast as a
     from .syntax import ast_expr as e
 
-_SKIP: Final = r"(?:\s+|//[^\n]*|/\*(?s:.*?)\*/)"
+_SKIP: Final = r"(?>\s+|//[^\n]*|/\*(?s:.*?)\*/)"
 _BEGINNING: Final = re.compile(
-    rf"{_SKIP}*(?:CYPHER{_SKIP}+(?:[\d.]+{_SKIP}+)?)*(?:(?:EXPLAIN|PROFILE){_SKIP}+(?:VERBOSE{_SKIP}+)?)?AS{_SKIP}+OF\b",
+    rf"(?>{_SKIP}*(?:CYPHER{_SKIP}+(?:[\d.]++{_SKIP}+)?)*(?:(?:EXPLAIN|PROFILE){_SKIP}+(?:VERBOSE{_SKIP}+)?)?)"
+    rf"AS(?>{_SKIP}+)OF\b",
     re.IGNORECASE,
 )
 _MOMENTS: Final = Type.DATETIME | Type.LOCAL_DATETIME | Type.DATE | Type.STRING
@@ -84,7 +86,7 @@ def take_apart(text: str, catalog: Catalog) -> Timed:
     row = Retagger(tokenize(text))
     row.run()
     start, end = as_of.span.start, row.tokens[row.start()].start_pos
-    blank = "".join(c if c == "\n" else " " for c in text[start:end])
+    blank = "".join(c if c == "\n" else " " for c in checked(text[start:end]))
     return Timed(text[:start] + blank + text[end:], evaluate, parameters, as_of.transaction, as_of.span)
 
 

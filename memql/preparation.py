@@ -11,8 +11,9 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from memoradb.core.errors import MemoraDBError, MemQLError, QueryTooComplex
-from memoradb.core.limits import NESTING_DEPTH_MAX
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError, MemQLError, QueryTooComplex
+from memoradb.core.limits import NESTING_DEPTH_MAX, PLAN_CACHE_TEXT_BYTES
 from memoradb.core.spans import Span, position_of
 from memoradb.core.values import Value
 from memoradb.storage.view import GraphView
@@ -94,7 +95,7 @@ class Preparation(Struct):
             MemQLError: the statement is invalid; the error includes its position.
         """
         given = given or {}
-        if disabled_rules:
+        if disabled_rules or len(text) > PLAN_CACHE_TEXT_BYTES:
             return _prepared(
                 text, self._compile(statement_text(text), view, {}, given, None, disabled_rules), {}, False
             )
@@ -111,7 +112,14 @@ class Preparation(Struct):
             revision = 0 if compiled is None else compiled.revision + 1
             try:
                 compiled = self._compile(lifted.key, view, types, {**given, **lifted.parameters}, corrections)
+            except (Cancelled, DeadlineExceeded):
+                raise
+            except QueryTooComplex as error:
+                error.span = error.span and places_in_text(text)(error.span)
+                raise error.relocated(lifted.key, text) from None
             except MemoraDBError:
+                if lifted.key == text:
+                    raise
                 # Compile the original text, so that the error points into it. If that succeeds, use its plan.
                 prepared = _prepared(text, self._compile(text, view, {}, given), {}, False)
                 plans.by_text.put(text, version, prepared)
@@ -197,6 +205,7 @@ def _prepared(text: str, plan: PhysicalPlan, literals: Mapping[str, Value], fing
     notifications = []
     place = places_in_text(text) if fingerprinted and plan.logical.remarks else None
     for remark in plan.logical.remarks:
+        check_cancelled()
         spans = (remark.span, *remark.quoted)
         at, *quoted = spans if place is None else map(place, spans)
         parts = [" ".join(text[s.start : s.end].split()) for s in quoted]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping
 
 from msgspec import Struct, field
 
@@ -19,8 +19,9 @@ AGGREGATES = frozenset(
 class Aggregation(Struct):
     """Binding state of an aggregating projection: its grouping keys and the aggregates found so far."""
 
-    keys: Sequence[tuple[e.Expression, BoundVariable]] = ()
-    found: list[Aggregate] = field(default_factory=list)
+    keys: Mapping[e.Expression, BoundVariable]
+    found: dict[str, Aggregate] = field(default_factory=dict)
+    """Keyed by the ``repr`` of the call, which distinguishes 1, 1.0 and true."""
 
 
 def contains_aggregate(expr: e.Expression) -> bool:

@@ -9,10 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import AmbiguousAggregation, SemanticError, UnsupportedFeature
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
 from ..plan import expr as b
+from ..plan.properties import is_small
 from ..syntax import ast_expr as e
 from ..types import Type, literal_type, require
 from .aggregation import Aggregation, contains_aggregate
@@ -53,10 +55,10 @@ class ExpressionBinder:
         self, expr: e.Expression, scope: Scope, aggregation: Aggregation | None = None, predicate: bool = False
     ) -> Bound:
         """Return the bound expression and its static type. ``predicate`` allows a pattern to be used as a boolean."""
+        check_cancelled()
         if aggregation is not None and isinstance(expr, (e.Variable, e.Property)):
-            for key, variable in aggregation.keys:
-                if key == expr:
-                    return b.Variable(variable.column), variable.type
+            if (variable := aggregation.keys.get(expr)) is not None:
+                return b.Variable(variable.column), variable.type
         match expr:
             case e.Literal():
                 return self._literal(expr)
@@ -261,8 +263,26 @@ class ExpressionBinder:
         aggregation: Aggregation | None,
     ) -> Bound:
         bound = [self.bind(o, scope, aggregation)[0] for o in operands]
-        pairs = tuple(b.Call(operator, (bound[i], bound[i + 1]), expr.span) for i, operator in enumerate(operators))
-        return (pairs[0] if len(pairs) == 1 else b.And(pairs)), Type.BOOLEAN | Type.NULL
+        pairs: list[b.Expr] = []  # from right to left
+        right = bound[-1]
+        definition: tuple[str, b.Expr] | None = None
+        for i in reversed(range(len(operators))):
+            left, of_left = self._shared(bound[i]) if i else (bound[i], None)
+            pairs.append(b.Call(operators[i], (left, right), expr.span))
+            if definition is not None:
+                pairs = [_let(*definition, b.And(tuple(reversed(pairs))))]
+            right, definition = left, of_left
+        return b.conjunction(tuple(reversed(pairs))), Type.BOOLEAN | Type.NULL
+
+    def _shared(self, value: b.Expr) -> tuple[b.Expr, tuple[str, b.Expr] | None]:
+        """Prepare ``value`` for repeated use: return it if small, else a variable and its definition for ``_let``.
+
+        Copies of copies would make the plan exponentially large.
+        """
+        if is_small(value):
+            return value, None
+        name = self.names.fresh("shared")
+        return b.Variable(name), (name, value)
 
     def _case(
         self,
@@ -272,7 +292,9 @@ class ExpressionBinder:
         scope: Scope,
         aggregation: Aggregation | None,
     ) -> Bound:
-        tested = None if subject is None else self.bind(subject, scope, aggregation)[0]
+        tested, definition = (
+            (None, None) if subject is None else self._shared(self.bind(subject, scope, aggregation)[0])
+        )
         bound = []
         kind = Type.NULL if otherwise is None else Type(0)
         for condition, value in branches:
@@ -281,7 +303,13 @@ class ExpressionBinder:
             kind |= result_kind
             bound.append((test if tested is None else b.Call("=", (tested, test), condition.span), result))
         other, other_kind = (b.NULL, Type.NULL) if otherwise is None else self.bind(otherwise, scope, aggregation)
-        return b.Case(tuple(bound), other), kind | other_kind
+        case = b.Case(tuple(bound), other)
+        return case if definition is None else _let(*definition, case), kind | other_kind
+
+
+def _let(name: str, value: b.Expr, body: b.Expr) -> b.Expr:
+    """Return ``body`` with ``name`` bound to ``value``, as a fold of one step."""
+    return b.Reduce(name, value, f"{name} step", b.ListOf((b.TRUE,)), body)
 
 
 def _chain(expr: e.Binary) -> list[e.Expression]:

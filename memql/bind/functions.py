@@ -98,12 +98,11 @@ class FunctionBinder:
                     "An aggregate of random values has no meaning.", span=expr.span, detail="NonConstantExpression"
                 )
             arguments.append(bound)
-        for known in aggregation.found:
-            same = known.function == name and known.arguments == tuple(arguments) and known.distinct == expr.distinct
-            if same and repr(known.arguments) == repr(tuple(arguments)):
-                return b.Variable(known.variable), definition.result
+        call = repr((name, arguments, expr.distinct))
+        if (known := aggregation.found.get(call)) is not None:
+            return b.Variable(known.variable), definition.result
         column = self._expressions.names.fresh(name)
-        aggregation.found.append(Aggregate(column, name, tuple(arguments), expr.distinct, expr.span))
+        aggregation.found[call] = Aggregate(column, name, tuple(arguments), expr.distinct, expr.span)
         result = Type.INTEGER if name == "count" else Type.LIST if name == "collect" else definition.result
         return b.Variable(column), result
 

@@ -6,6 +6,7 @@ from typing import Any, cast
 
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import check_cancelled, checked
 from memoradb.core.errors import AmbiguousAggregation, SemanticError, UndefinedVariable
 
 from ..plan import expr as b
@@ -91,10 +92,11 @@ class ProjectionBuilder:
             after.lose(
                 scope.names(), "After DISTINCT or an aggregate only projected columns are left, and `{}` is none."
             )
-        plan = self._sorted(projection, plan, sort_scope, _Shadow(after, scope), substitutes, collected, grouped)
+        projected = _Projected(after, substitutes if projection.order_by or where is not None else [])
+        plan = self._sorted(projection, plan, sort_scope, _Shadow(after, scope), projected, collected, grouped)
         if where is not None:
             if grouped:
-                where, visible = substitute(where, substitutes), _substituted(after, substitutes)
+                where, visible = projected.substitute(where), projected
             else:
                 visible = _Shadow(after, scope)
             plan = nodes.Selection(plan, self._expressions.predicate(where, visible))
@@ -126,7 +128,7 @@ class ProjectionBuilder:
         scope: Scope,
         after: Scope,
     ) -> tuple[LogicalNode, Scope, list[tuple[e.Expression, BoundVariable]], Collected]:
-        keys: list[tuple[str, b.Expr]] = []
+        keys: dict[str, b.Expr] = {}
         simple: list[tuple[e.Expression, BoundVariable]] = []
         for name, expression in items:
             if contains_aggregate(expression):
@@ -138,12 +140,11 @@ class ProjectionBuilder:
             else:
                 column = self._names.user(name)
                 variable = BoundVariable(column, kind)
-            if column not in [k for k, _ in keys]:
-                keys.append((column, bound))
+            keys.setdefault(column, bound)
             after.add(name, variable)
             if isinstance(expression, (e.Variable, e.Property)):
                 simple.append((expression, variable))
-        collected = Collected(simple)
+        collected = Collected(dict(reversed(simple)))
         made: list[tuple[str, b.Expr]] = []
         for name, expression in items:
             if not contains_aggregate(expression):
@@ -155,35 +156,27 @@ class ProjectionBuilder:
             column = self._names.user(name)
             made.append((column, bound))
             after.add(name, BoundVariable(column, kind))
-        self._check_sorting([s.expression for s in projection.order_by], simple, collected, scope, after)
-        plan = nodes.Aggregation(plan, tuple(keys), tuple(collected.found))
+        if sorting := [s.expression for s in projection.order_by if contains_aggregate(s.expression)]:
+            collected.keys = {**{e.Variable(n): v for n, v in after.items()}, **collected.keys}
+            self._check_sorting(sorting, collected, _Shadow(after, scope))
+        plan = nodes.Aggregation(plan, tuple(keys.items()), tuple(collected.found.values()))
         if made:
             plan = nodes.Projection(plan, tuple(made), True)
         return plan, after, list(simple), collected
 
-    def _check_sorting(
-        self,
-        sorting: list[e.Expression],
-        simple: list[tuple[e.Expression, BoundVariable]],
-        collected: Collected,
-        scope: Scope,
-        after: Scope,
-    ) -> None:
+    def _check_sorting(self, sorting: list[e.Expression], collected: Collected, scope: Scope) -> None:
         """Check that aggregating sort keys use only the projection's own aggregates and columns."""
+        known = len(collected.found)
         for expression in sorting:
-            if not contains_aggregate(expression):
-                continue
-            known = len(collected.found)
-            visible = Collected([*simple, *((e.Variable(n), v) for n, v in after.items())], list(collected.found))
             try:
-                self._expressions.bind(expression, _Shadow(after, scope), visible)
+                self._expressions.bind(expression, scope, collected)
             except AmbiguousAggregation as error:
                 if _lone_lookups(expression):
                     raise UndefinedVariable(
                         "ORDER BY names what the projection does not keep.", span=error.span, hint=error.hint
                     ) from None
                 raise
-            if len(visible.found) > known:
+            if len(collected.found) > known:
                 raise UndefinedVariable(
                     "ORDER BY aggregates what the projection does not.",
                     span=expression.span,
@@ -196,14 +189,14 @@ class ProjectionBuilder:
         plan: LogicalNode,
         scope: Scope,
         both: Scope,
-        substitutes: list[tuple[e.Expression, BoundVariable]],
+        projected: _Projected,
         collected: Collected | None,
         grouped: bool,
     ) -> LogicalNode:
         if projection.order_by:
             keys = []
             for item in projection.order_by:
-                bound = self._sort_key(item.expression, scope, both, substitutes, collected, grouped)
+                bound = self._sort_key(item.expression, scope, both, projected, collected, grouped)
                 keys.append(nodes.SortKey(bound, item.descending))
             plan = nodes.Sort(plan, tuple(keys))
         if projection.skip is not None:
@@ -217,7 +210,7 @@ class ProjectionBuilder:
         expression: e.Expression,
         scope: Scope,
         both: Scope,
-        substitutes: list[tuple[e.Expression, BoundVariable]],
+        projected: _Projected,
         collected: Collected | None,
         grouped: bool,
     ) -> b.Expr:
@@ -228,16 +221,10 @@ class ProjectionBuilder:
                     span=expression.span,
                     detail="InvalidAggregation",
                 )
-            for known, variable in substitutes:
-                if _same(known, expression):
-                    return b.Variable(variable.column)
-            names = [(e.Variable(n), v) for n, v in scope.items()]
-            visible = Collected([*collected.keys, *names], list(collected.found))
-            bound, _ = self._expressions.bind(expression, both, visible)
-            return bound
+            if projected.placeholder(expression) is None:
+                return self._expressions.bind(expression, both, collected)[0]
         if grouped:
-            replaced = substitute(expression, substitutes)
-            return self._expressions.bind(replaced, _substituted(scope, substitutes))[0]
+            return self._expressions.bind(projected.substitute(expression), projected)[0]
         return self._expressions.bind(expression, scope)[0]
 
     def _count(self, expression: e.Expression, clause: str) -> b.Expr:
@@ -276,12 +263,36 @@ class _Shadow(Scope):
             self.add(name, variable)
 
 
-def _substituted(scope: Scope, substitutes: list[tuple[e.Expression, BoundVariable]]) -> Scope:
-    """Return ``scope`` extended with the placeholder names that ``substitute`` generates."""
-    holder = Scope(scope)
-    for i, (_, variable) in enumerate(substitutes):
-        holder.add(f" substitute {i}", variable)
-    return holder
+class _Projected(Scope):
+    """The scope after DISTINCT or an aggregate, with a placeholder variable for each projected expression."""
+
+    def __init__(self, outer: Scope, items: list[tuple[e.Expression, BoundVariable]]) -> None:
+        super().__init__(outer)
+        self._placeholders: dict[e.Expression, list[tuple[e.Expression, str]]] = {}
+        for i, (expression, variable) in enumerate(checked(items)):
+            self.add(name := f" substitute {i}", variable)
+            self._placeholders.setdefault(expression, []).append((expression, name))
+
+    def placeholder(self, expression: e.Expression) -> str | None:
+        """Return the placeholder of ``expression``; ``repr`` distinguishes 1, 1.0 and true, which are equal."""
+        equal = self._placeholders.get(expression, ())
+        return next((name for item, name in equal if repr(item) == repr(expression)), None)
+
+    def substitute(self, expression: e.Expression) -> e.Expression:
+        """Replace each subexpression that equals a projected item with its placeholder."""
+        check_cancelled()
+        if (name := self.placeholder(expression)) is not None:
+            return e.Variable(name, span=expression.span)
+        if isinstance(expression, (e.SubqueryExpression, e.PatternExpression)):
+            return expression
+
+        def inside(value: Any) -> Any:
+            if isinstance(value, tuple):
+                return tuple(map(inside, value))
+            return self.substitute(cast("e.Expression", value)) if isinstance(value, e.Syntax) else value
+
+        changes = {name: inside(getattr(expression, name)) for name in expression.__struct_fields__ if name != "span"}
+        return replace(expression, **changes) if changes else expression
 
 
 def plan_narrowed(plan: LogicalNode, columns: tuple[str, ...]) -> LogicalNode:
@@ -299,25 +310,3 @@ def _lone_lookups(expression: e.Expression) -> bool:
             isinstance(s, e.Binary) for s in sides
         )
     return False
-
-
-def _same(left: e.Expression, right: e.Expression) -> bool:
-    """Compare two expressions structurally, distinguishing 1, 1.0 and true, which Python considers equal."""
-    return left == right and repr(left) == repr(right)
-
-
-def substitute(expression: e.Expression, known: list[tuple[e.Expression, BoundVariable]]) -> e.Expression:
-    """Replace each subexpression that equals a projected item with a placeholder for that item's column."""
-    for i, (part, _) in enumerate(known):
-        if _same(part, expression):
-            return e.Variable(f" substitute {i}", span=expression.span)
-    if isinstance(expression, (e.SubqueryExpression, e.PatternExpression)):
-        return expression
-
-    def inside(value: Any) -> Any:
-        if isinstance(value, tuple):
-            return tuple(map(inside, value))
-        return substitute(cast("e.Expression", value), known) if isinstance(value, e.Syntax) else value
-
-    changes = {name: inside(getattr(expression, name)) for name in expression.__struct_fields__ if name != "span"}
-    return replace(expression, **changes) if changes else expression

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.spans import Span
 from memoradb.storage.view import Element, IndexKind
 
@@ -168,6 +169,7 @@ class _Reader:
                 self._key(key, properties.span)
 
     def _key(self, key: str, span: Span) -> None:
+        check_cancelled()
         known = self._catalog.property_keys()
         if key not in known and key not in self._made:
             kind = NotificationKind.UNKNOWN_PROPERTY_KEY
@@ -201,6 +203,7 @@ class _Reader:
         groups: list[tuple[set[str], list[p.PathPattern]]] = []
 
         def join(names: set[str], patterns: list[p.PathPattern]) -> None:
+            check_cancelled()
             names, patterns = set(names), list(patterns)
             for group in [g for g in groups if g[0] & names]:
                 groups.remove(group)
@@ -226,6 +229,7 @@ class _Reader:
             self._add(Remark(kind, description, second.span, quoted=quoted), clause.span)
 
     def _index(self, node: p.NodePattern, where: e.Expression | None) -> None:
+        check_cancelled()
         if not isinstance(node.labels, p.LabelName):
             return
         label = node.labels.name

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 
 from msgspec import Struct
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import SemanticError, UndefinedVariable
 from memoradb.core.spans import Span
 
@@ -82,6 +83,7 @@ class Scope:
 
     def add(self, name: str, variable: BoundVariable) -> None:
         """Declare a variable in this scope."""
+        check_cancelled()
         self._variables[name] = variable
 
     def names(self) -> Iterator[str]:

@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
+from memoradb.core.cancellation import check_cancelled
+
 from ..plan.expr import (
     Call,
     Expr,
@@ -28,6 +30,7 @@ _TEXT: Final = frozenset(("STARTS WITH", "ENDS WITH", "CONTAINS", "tolower", "to
 
 def evaluation_ns(expr: Expr, costs: Costs = DEFAULT_COSTS) -> float:
     """Estimate the nanoseconds to evaluate ``expr``, including its operands, for one row."""
+    check_cancelled()
     match expr:
         case Literal() | Parameter() | Variable():
             return 0.0

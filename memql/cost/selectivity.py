@@ -14,7 +14,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from memoradb.core import semantics
-from memoradb.core.errors import MemoraDBError
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError
 from memoradb.core.values import Value
 from memoradb.storage.view import Element, Follows, RangeBound, Statistics, ValueSummary
 
@@ -47,6 +48,8 @@ POINT_GUESS: Final = 0.05
 OTHER_GUESS: Final = 0.5
 LIST_GUESS: Final = 10
 """The assumed length of a list whose value is unknown."""
+LIST_SAMPLE: Final = 256
+"""The maximum number of items of an IN list that are estimated."""
 
 RANGE_OPERATORS: Final = frozenset(("<", "<=", ">", ">="))
 MIRRORED: Final = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "="}
@@ -71,10 +74,10 @@ _TESTS: Final[dict[str, Callable[..., Any]]] = {
     "trim": lambda a: a.strip() if isinstance(a, str) else None,
     "left": lambda a, n: a[:n] if isinstance(a, str) else None,
     "substring": lambda a, *n: a[n[0] : n[0] + n[1]] if len(n) == 2 else a[n[0] :],
-    "%": lambda a, b: a % b,
+    "%": lambda a, b: a % b if isinstance(a, (int, float)) else None,
     "+": lambda a, b: a + b,
     "-": lambda a, b: a - b,
-    "*": lambda a, b: a * b,
+    "*": lambda a, b: a * b if isinstance(a, (int, float)) and isinstance(b, (int, float)) else None,
     "/": lambda a, b: a / b,
 }
 """The functions that the estimator can evaluate. They only approximate MemQL semantics."""
@@ -164,6 +167,7 @@ class Selectivity:
 
     def part(self, predicate: Expr) -> str:
         """Return the name under which corrections for ``predicate`` are stored."""
+        check_cancelled()
         return part_of_predicate(predicate, {**self._labels, **self._types})
 
     def distinct(self, expr: Expr) -> float | None:
@@ -236,6 +240,7 @@ class Selectivity:
     # --- single predicates
 
     def _share(self, predicate: Expr) -> float:
+        check_cancelled()
         match predicate:
             case Literal(value):
                 return 1.0 if value is True else 0.0
@@ -283,6 +288,7 @@ class Selectivity:
                 return OTHER_GUESS
 
     def _label_share(self, name: str, test: LabelTest) -> float:
+        check_cancelled()
         labels = self._labels.get(name, ())
         match test.operator:
             case Op.NAME:
@@ -333,6 +339,7 @@ class Selectivity:
                 return EQUALITY_GUESS if isinstance(operand, Property) else 0.0
 
     def _equality(self, left: Expr, right: Expr) -> float:
+        check_cancelled()
         for subject, other in ((left, right), (right, left)):
             match subject:
                 case Property(Variable(name), key):
@@ -355,8 +362,11 @@ class Selectivity:
     def _membership(self, predicate: Expr, left: Expr, right: Expr) -> float:
         try:
             items = self._value(right)
-            count = len(items) if isinstance(items, list) else 0
-            return min(1.0, sum(self._equality(left, Literal(item)) for item in dict.fromkeys(map(_hashable, items))))
+            if not isinstance(items, list):
+                raise _Unknown
+            stride = len(items) // LIST_SAMPLE + 1
+            sample = dict.fromkeys(items[::stride])
+            return min(1.0, stride * sum(self._equality(left, Literal(item)) for item in sample))
         except (_Unknown, TypeError):
             count = len(right.items) if isinstance(right, ListOf) else LIST_GUESS
         return min(1.0, count * self._equality(left, Parameter(" any")))
@@ -395,6 +405,7 @@ class Selectivity:
 
     def _value(self, expr: Expr, subject: Property | None = None, value: Value = None) -> Value:
         """Evaluate ``expr`` with ``subject`` set to ``value``; raise _Unknown if it is not supported."""
+        check_cancelled()
         match expr:
             case Literal(literal):
                 return literal
@@ -410,15 +421,12 @@ class Selectivity:
                     return None
                 try:
                     return _TESTS[name](*given)
+                except (Cancelled, DeadlineExceeded):
+                    raise
                 except (MemoraDBError, ArithmeticError, TypeError, ValueError, IndexError):
                     return None
             case _:
                 raise _Unknown
-
-
-def _hashable(value: Value) -> Value:
-    hash(value)
-    return value
 
 
 def _properties(expr: Expr) -> set[Property]:

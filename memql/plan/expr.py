@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from msgspec import Struct
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import check_cancelled, checked
 from memoradb.core.spans import NOWHERE, Located, Span
 from memoradb.core.values import Value
 
@@ -268,7 +269,7 @@ def _map_field(value: object, rule: Callable[[Expr], Expr]) -> object:
     if type(value) in _EXPRESSIONS:
         return rule(value)  # pyright: ignore[reportArgumentType]
     if type(value) is tuple:
-        mapped = tuple(_map_field(v, rule) for v in value)
+        mapped = tuple(_map_field(v, rule) for v in checked(value))
         return value if all(a is b for a, b in zip(value, mapped, strict=True)) else mapped
     return value
 
@@ -277,6 +278,7 @@ def map_children(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:
     """Apply ``rule`` to each direct child, but not to subquery plans; return ``expr`` itself if none changes."""
     if type(expr) in _CHILDLESS:
         return expr
+    check_cancelled()
     changes = {}
     for name in field_names(type(expr)):
         value = getattr(expr, name)
@@ -290,6 +292,7 @@ def children(expr: Expr) -> list[Expr]:
     """Return the direct children of ``expr`` in order."""
     found: list[Expr] = []
     if type(expr) not in _CHILDLESS:
+        check_cancelled()
         for name in field_names(type(expr)):
             _gather(getattr(expr, name), found)
     return found
@@ -308,7 +311,7 @@ def subqueries_in(value: object) -> list[Subquery]:
     if isinstance(value, Subquery):
         return [value]
     if isinstance(value, EXPRESSION_CLASSES):
-        return [s for child in children(value) for s in subqueries_in(child)]  # pyright: ignore[reportArgumentType]
+        return [s for child in checked(children(value)) for s in subqueries_in(child)]  # pyright: ignore[reportArgumentType]
     if isinstance(value, tuple):
         return [s for item in value for s in subqueries_in(item)]
     if isinstance(value, Struct) and type(value).__module__ == __name__.replace(".expr", ".nodes"):
@@ -326,6 +329,10 @@ def free_variables(expr: Expr) -> frozenset[str]:
     match expr:
         case Variable(name):
             return frozenset((name,))
+        case Property(subject):
+            return free_variables(subject)
+        case Literal() | Parameter():
+            return frozenset()
         case PathOf(elements):
             return frozenset(elements)
         case Subquery():
@@ -340,7 +347,7 @@ def free_variables(expr: Expr) -> frozenset[str]:
             step = free_variables(expr.step) - {expr.accumulator, expr.variable}
             return free_variables(expr.initial) | free_variables(expr.source) | step
         case _:
-            return frozenset().union(*map(free_variables, children(expr)))
+            return frozenset().union(*map(free_variables, checked(children(expr))))
 
 
 def conjuncts(expr: Expr | None) -> tuple[Expr, ...]:

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from memoradb.core.cancellation import check_cancelled
+
 from ..syntax.ast_expr import SubqueryKind
 from . import expr as e
 from . import nodes
@@ -43,6 +45,7 @@ def cannot_fail(predicate: e.Expr) -> bool:
 
 def is_safe(value: e.Expr) -> bool:
     """Return whether ``value`` evaluates without an error. In ``x.key``, x is assumed to be an element or a map."""
+    check_cancelled()
     match value:
         case e.Literal() | e.Parameter() | e.Variable() | e.PathOf():
             return True

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any, Final
 
 from msgspec import Struct
 from msgspec.structs import replace
+
+from memoradb.core.cancellation import check_cancelled, checked
 
 from ..functions.registry import lookup
 from . import expr as e
 from . import nodes
 from .nodes import LogicalNode
 from .pattern import PatternGraph, PatternRelationship
-from .transform import children, rewrite_up
+from .transform import children, is_logical, rewrite_up
 
 # --- output columns ----------------------------------------------------------
 
@@ -141,9 +144,13 @@ def expression_effects(expr: e.Expr) -> Effects:
             own = effects(plan)  # pyright: ignore[reportArgumentType]
         case _:
             own = Effects()
-    for child in e.children(expr):
-        own = own | expression_effects(child)
-    return own
+    return _combined(own, [expression_effects(child) for child in checked(e.children(expr))])
+
+
+def _combined(first: Effects, others: Sequence[Effects]) -> Effects:
+    if not others:
+        return first
+    return Effects(first.reads.union(*[x.reads for x in others]), first.writes.union(*[x.writes for x in others]))
 
 
 def _pattern_reads(graph: PatternGraph) -> Effects:
@@ -186,9 +193,7 @@ def own_effects(node: LogicalNode) -> Effects:
             own = Effects(frozenset(), frozenset(("schema",)))
         case _:
             pass
-    for expr in expressions_of(node):
-        own = own | expression_effects(expr)
-    return own
+    return _combined(own, [expression_effects(expr) for expr in checked(expressions_of(node))])
 
 
 def update_writes(items: Sequence[nodes.UpdateItem]) -> frozenset[str]:
@@ -276,11 +281,31 @@ def expressions_of(holder: object) -> list[e.Expr]:
     return found
 
 
+COPIED_NODES_MAX: Final = 64
+"""Maximum nodes of an expression that may be copied to each place that uses it."""
+
+
+def is_small(expr: e.Expr) -> bool:
+    """Return whether ``expr`` has at most ``COPIED_NODES_MAX`` nodes, including those of its subqueries."""
+    found: list[Any] = [expr]
+    for part in found:
+        if isinstance(part, e.Subquery):
+            found.append(part.plan)
+        elif e.is_expression(part):
+            found += e.children(part)
+        elif is_logical(part):
+            found += (*children(part), *expressions_of(part))
+        if len(found) > COPIED_NODES_MAX:
+            return False
+    return True
+
+
 def is_volatile(expr: e.Expr) -> bool:
     """Return whether ``expr`` can vary for the same row, like ``rand()`` or any function that is not built in.
 
     A volatile expression must be evaluated once per row, so row weights must be expanded first.
     """
+    check_cancelled()
     match expr:
         case e.Call(name, _):
             definition = lookup(name)
@@ -302,10 +327,13 @@ def plan_is_volatile(node: LogicalNode) -> bool:
 
 def effects(node: LogicalNode) -> Effects:
     """Return the read and write sets of a whole plan."""
-    total = own_effects(node)
-    for child in children(node):
-        total = total | effects(child)
-    return total
+    return _combined(own_effects(node), [effects(child) for child in _inputs(node)])
+
+
+def _inputs(node: LogicalNode) -> list[LogicalNode]:
+    """Return the children of ``node`` without its inner plan."""
+    below = children(node)
+    return below[:-1] if isinstance(node, (nodes.Apply, nodes.Foreach, nodes.Merge)) else below
 
 
 def writes(node: LogicalNode) -> bool:
@@ -338,10 +366,8 @@ def argument_variables(inner: LogicalNode) -> tuple[str, ...]:
         if isinstance(node, nodes.Argument):
             found.update(dict.fromkeys(node.variables))
             return
-        below = children(node)
         # Skip nested inner plans: their arguments come from their own outer side.
-        inner_sides = 1 if isinstance(node, (nodes.Apply, nodes.Foreach, nodes.Merge)) else 0
-        for child in below[: len(below) - inner_sides]:
+        for child in _inputs(node):
             visit(child)
 
     visit(inner)

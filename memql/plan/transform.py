@@ -7,6 +7,8 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import check_cancelled
+
 from . import nodes
 from .expr import field_names
 from .nodes import LogicalNode
@@ -51,6 +53,7 @@ def is_logical(value: object) -> bool:
 
 def children(node: LogicalNode) -> list[LogicalNode]:
     """Return the inputs of ``node``; the inner plan of an Apply, Foreach or Merge comes last."""
+    check_cancelled()
     found: list[LogicalNode] = []
     for name in field_names(type(node)):
         value = getattr(node, name)
@@ -63,6 +66,7 @@ def children(node: LogicalNode) -> list[LogicalNode]:
 
 def map_children(node: LogicalNode, rule: Callable[[LogicalNode], LogicalNode]) -> LogicalNode:
     """Apply ``rule`` to each child; return ``node`` itself if none changes."""
+    check_cancelled()
     changes: dict[str, Any] = {}
     for name in field_names(type(node)):
         value = getattr(node, name)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.cancellation import check_cancelled, checked
 from memoradb.core.errors import MemQLSyntaxError, UnsupportedFeature
 from memoradb.core.spans import Span
 
@@ -38,6 +39,7 @@ def tag_prefix(row: Retagger) -> None:
     i = 0
     if row.word(0) == "CYPHER":
         while row.word(i) == "CYPHER" or (i and row.type(i) in ("INT", "FLOAT")):
+            check_cancelled()
             row.types[i] = None
             i += 1
     if row.word(i) in ("EXPLAIN", "PROFILE") and row.type(i) == "IDENT":
@@ -58,7 +60,7 @@ def tag_as_of(row: Retagger) -> None:
         row.types[first] = "TRANSACTION"
         first += 1
     # The body starts at the first clause keyword outside brackets that follows a complete operand.
-    for i in range(first + 1, len(row.types)):
+    for i in checked(range(first + 1, len(row.types))):
         if row.parent[i] < 0 and row.type(i - 1) != "STAR" and _behind_operand(row, i) and _may_begin(row, i):
             if row.word(i) in ("EXPLAIN", "PROFILE"):
                 token = row.tokens[i]
@@ -96,7 +98,7 @@ def tag_schema(row: Retagger) -> None:
         types[start] = "DROP"
     elif not (first == "CREATE" and second in _CREATED and row.type(start + 1) == "IDENT"):
         return
-    for i in range(start + 1, len(types)):
+    for i in checked(range(start + 1, len(types))):
         word = row.word(i)
         known = word in _SCHEMA or (i == start + 1 and word in _INDEX_KINDS)
         if types[i] == "IDENT" and known and row.parent[i] < 0 and row.type(i - 1) != "DOT":
@@ -118,7 +120,7 @@ def tag_schema(row: Retagger) -> None:
 def tag_clauses(row: Retagger) -> None:
     """Tag SEARCH, LOAD CSV, IN TRANSACTIONS, LET, FILTER, FOR, FINISH, INSERT, OFFSET, path selectors and modes."""
     types = row.types
-    for i, kind in enumerate(types):
+    for i, kind in enumerate(checked(types)):
         if kind != "IDENT" or row.type(i - 1) == "DOT":
             continue
         word = row.word(i)
@@ -139,7 +141,7 @@ def _search(row: Retagger, i: int, _: str) -> None:
     types = row.types
     types[i], types[i + 4], types[i + 5] = "SEARCH", row.word(i + 4), "INDEX"
     end = row.match[i + 3]
-    for j in range(i + 6, end if end > 0 else len(types)):
+    for j in checked(range(i + 6, end if end > 0 else len(types))):
         if types[j] == "IDENT" and row.word(j) == "FOR" and row.parent[j] == i + 3:
             types[j] = "FOR"
             break
@@ -160,8 +162,11 @@ def _load(row: Retagger, i: int, _: str) -> None:
     if row.word(j) == "FROM":
         types[j] = "FROM"
     # FIELDTERMINATOR follows ``AS variable``; find that AS at the clause's own bracket depth.
-    while j < len(types) and not (types[j] == "AS" and row.parent[j] == row.parent[i]):
-        j += 1
+    while j < len(types) and types[j] != "AS" and row.parent[j] == row.parent[i]:
+        if row.word(j) == "LOAD" and row.word(j + 1) == "CSV":
+            return
+        check_cancelled()
+        j = max(j, row.match[j]) + 1
     if row.word(j + 2) == "FIELDTERMINATOR" and row.type(j + 3) == "STRING":
         types[j + 2] = "FIELDTERMINATOR"
 
@@ -174,7 +179,7 @@ def _transactions(row: Retagger, i: int, _: str) -> None:
     types[i] = "TRANSACTIONS"
     if row.word(i - 1) == "CONCURRENT":
         types[i - 1] = "CONCURRENT"
-    for j in range(i + 1, len(types)):
+    for j in checked(range(i + 1, len(types))):
         word = row.word(j)
         if types[j] in _CLAUSES or types[j] == "RBRACE":
             return

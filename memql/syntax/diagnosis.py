@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Any, Final
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import MemQLSyntaxError
 from memoradb.core.spans import Span, shortened
 
@@ -82,6 +83,7 @@ def accepted(stack: Sequence[int], tables: Tables) -> set[str]:
 
 
 def _takes(stack: Sequence[int], tables: Tables, terminal: str) -> bool:
+    check_cancelled()
     states = list(stack)
     while True:
         action = tables.actions[states[-1]].get(terminal)

@@ -21,6 +21,7 @@ from typing import Final
 
 from msgspec import Struct
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.spans import Span
 from memoradb.core.values import INTEGER_MAX, Value
 
@@ -37,18 +38,22 @@ class Fingerprint(Struct, frozen=True):
 
 _PIECE: Final = re.compile(
     r"""
-    \s*(?:(?P<operator><>|<=|>=|=~|=|<|>|\b(?:CONTAINS|STARTS\s+WITH|ENDS\s+WITH)\b)|(?P<key>\b[A-Za-z_]\w*)\s*:)
-    \s*(?P<literal>'[^'\\\n]*'|"[^"\\\n]*"|-?\d+(?:\.\d+)?(?![\w.]))
+    \s*+(?:(?P<operator><>|<=|>=|=~|=|<|>|\b(?:CONTAINS|STARTS\s+WITH|ENDS\s+WITH)\b)|(?P<key>\b[A-Za-z_]\w*+)\s*+:)
+    \s*+(?P<literal>'[^'\\\n]*+'|"[^"\\\n]*+"|-?\d{1,30}(?:\.\d++)?(?![\w.]))
   | (?P<skip>(?:\s+|//[^\n]*|/\*(?s:.*?)\*/)+)
   | (?P<open>[(\[{])
   | (?P<close>[)\]}])
   | (?P<clause>(?<![\w.:&|!$])(?:MATCH|WHERE|SET|CREATE|MERGE|RETURN|WITH|ORDER|SKIP|OFFSET|LIMIT|UNWIND|CALL|YIELD|CASE
         |DELETE|DETACH|REMOVE|UNION|OPTIONS|OPTIONAL|SEARCH|FOREACH|FOR|LET|FILTER|SHOW|DROP|INDEX|CONSTRAINT)\b)
-  | `(?:[^`]|``)*`
-  | '(?:[^'\\]|\\(?s:.))*'|"(?:[^"\\]|\\(?s:.))*"
+  | `[^`]*+`
+  | '[^'\\]*+(?:\\(?s:.)[^'\\]*+)*+'|"[^"\\]*+(?:\\(?s:.)[^"\\]*+)*+"
+  | (?:['"`]|/\*)(?s:.*)  # unclosed: take the rest, so that it is searched only once
     """,
     re.VERBOSE | re.IGNORECASE,
 )
+
+_UNCHECKED_MAX: Final = 2_048
+"""Characters that are scanned without cancellation checks."""
 
 _LIFTING: Final = frozenset(("MATCH", "WHERE", "SET", "CREATE", "MERGE"))
 _PROJECTING: Final = frozenset(("RETURN", "WITH"))
@@ -77,6 +82,14 @@ class _Walk:
         self.touched = -1
         """End offset of the last clause keyword; whitespace directly after it is not part of a column name."""
         self.edits = edits
+
+    def key(self) -> str:
+        """Scan the text and return its key."""
+        return _PIECE.sub(self.replace if len(self.text) < _UNCHECKED_MAX else self._check_and_replace, self.text)
+
+    def _check_and_replace(self, found: re.Match[str]) -> str:
+        check_cancelled()
+        return self.replace(found)
 
     def replace(self, found: re.Match[str]) -> str:
         """Return the text that replaces one regex match in the key."""
@@ -166,7 +179,7 @@ def fingerprint(text: str) -> Fingerprint:
     'MATCH(n)RETURN n'
     """
     walk = _Walk(text)
-    return Fingerprint(_PIECE.sub(walk.replace, text).strip(), walk.parameters)
+    return Fingerprint(walk.key().strip(), walk.parameters)
 
 
 def in_text(text: str, span: Span) -> Span:
@@ -177,7 +190,7 @@ def in_text(text: str, span: Span) -> Span:
 def places_in_text(text: str) -> Callable[[Span], Span]:
     """Return a function that maps key spans back to ``text``, scanning the text only once."""
     edits: list[tuple[int, int, int]] = []
-    key = _PIECE.sub(_Walk(text, edits).replace, text)
+    key = _Walk(text, edits).key()
     dropped = len(key) - len(key.lstrip())
     starts, offsets = [], []  # per edit: its start in the key, and the shift for key offsets after it
     shift = 0

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import MemQLSyntaxError
 from memoradb.core.limits import VAR_LENGTH_HOPS_MAX
 from memoradb.core.spans import Span
@@ -42,14 +43,12 @@ _ESCAPE: Final = re.compile(
 
 def span_of(children: list[Any]) -> Span:
     """Return the span from the start of the first child to the end of the last."""
-    start = end = -1
     for child in children:
-        found = _span(child)
-        if found is not None:
-            if start < 0:
-                start = found.start
-            end = found.end
-    return Span(max(start, 0), max(end, 0))
+        if (first := _span(child)) is not None:
+            for other in reversed(children):
+                if (last := _span(other)) is not None:
+                    return Span(first.start, last.end)
+    return Span(0, 0)
 
 
 def _span(child: Any) -> Span | None:
@@ -82,6 +81,7 @@ def unescape(token: Token) -> str:
     """Return the value of a string token, with quotes removed and escapes decoded."""
 
     def character(found: re.Match[str]) -> str:
+        check_cancelled()
         code = found.group(1)
         if code[0] in "uU" and len(code) > 1:
             if len(code) == 11:  # a UTF-16 surrogate pair, as written by JSON and Java

@@ -11,6 +11,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
+from memoradb.core.cancellation import checked
 from memoradb.core.errors import MemQLSyntaxError, QueryTooComplex
 from memoradb.core.limits import NESTING_DEPTH_MAX
 
@@ -49,7 +50,7 @@ class Automaton:
         states = [tables.start]
         values: list[Any] = []
         state = tables.start
-        for token in [*tokens, None]:
+        for token in checked([*tokens, None]):
             kind = END if token is None else token.type
             while True:
                 action = actions[state].get(kind)
@@ -111,10 +112,12 @@ def _arranged(make: Build, inline: frozenset[int], missing: list[int]) -> Build:
         for i, child in enumerate(children):
             if missing[i]:
                 found += [None] * missing[i]
-            if i in inline:
+            if i not in inline:
+                found.append(child)
+            elif found:
                 found += child
             else:
-                found.append(child)
+                found = child  # copying the list of a repetition at each step would take quadratic time
         if last:
             found += [None] * last
         return make(found)

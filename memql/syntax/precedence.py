@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import MemQLSyntaxError, QueryTooComplex
 from memoradb.core.limits import NESTING_DEPTH_MAX
 from memoradb.core.spans import Span
@@ -78,6 +79,8 @@ class _Climber:
         self._depth = 0
 
     def _peek(self) -> Item | None:
+        if self._at % 256 == 255:
+            check_cancelled()
         return self._items[self._at] if self._at < len(self._items) else None
 
     def expression(self, least: int) -> Expression:

@@ -14,8 +14,10 @@ keyword from a name. With all tokens available and brackets matched, arbitrary l
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import Final
 
+from memoradb.core.cancellation import check_cancelled, checked
 from memoradb.core.errors import MemQLSyntaxError, QueryTooComplex
 from memoradb.core.limits import NESTING_DEPTH_MAX
 from memoradb.core.spans import Span
@@ -42,7 +44,7 @@ class Retagger:
     def _brackets(self) -> tuple[list[int], list[int]]:
         count = len(self.types)
         match, parent, stack = [-1] * count, [-1] * count, []
-        for i, kind in enumerate(self.types):
+        for i, kind in enumerate(checked(self.types)):
             parent[i] = stack[-1] if stack else -1
             if kind in _OPENING:
                 stack.append(i)
@@ -66,9 +68,9 @@ class Retagger:
 
     def start(self) -> int:
         """Return the index where the statement body starts, after CYPHER, EXPLAIN, PROFILE, VERBOSE and AS OF."""
-        if self._begin is not None:
-            return self._begin
-        return next((i for i, kind in enumerate(self.types) if kind not in _PREFIX), 0)
+        if self._begin is None:
+            self._begin = next((i for i, kind in enumerate(self.types) if kind not in _PREFIX), 0)
+        return self._begin
 
     def begin(self, i: int) -> None:
         """Record that the statement body starts at token ``i``."""
@@ -106,7 +108,7 @@ class Retagger:
         self._brackets_and_functions()
         self._bars()
         out = []
-        for token, kind in zip(self.tokens, self.types, strict=True):
+        for token, kind in zip(checked(self.tokens), self.types, strict=True):
             if kind is not None:
                 token.type = kind
                 out.append(token)
@@ -122,7 +124,7 @@ class Retagger:
 
     def _names(self) -> None:
         types = self.types
-        for i, kind in enumerate(types):
+        for i, kind in enumerate(checked(types)):
             if kind in RESERVED and self._is_name(i):
                 before = self.type(i - 1)
                 if (
@@ -146,7 +148,7 @@ class Retagger:
     def _operators(self) -> None:
         """Merge multi-word operators such as IS NULL and STARTS WITH into single tokens."""
         types = self.types
-        for i, kind in enumerate(types):
+        for i, kind in enumerate(checked(types)):
             if kind == "IS":
                 self._type_brackets(i)
                 if self.type(i + 1) == "NULL":
@@ -181,7 +183,7 @@ class Retagger:
         if self.type(first) != "DCOLON" and self.word(first) != "TYPED":
             return
         depth = 0
-        for j in range(first + 1, len(self.types)):
+        for j in checked(range(first + 1, len(self.types))):
             kind = self.types[j]
             if kind == "LT":
                 depth += 1
@@ -190,10 +192,16 @@ class Retagger:
                 self.types[j] = "TYPE_END"
                 if not depth and self.type(j + 1) not in ("BAR", "LOR"):
                     return
-            elif kind in ("BAR", "LOR") and any(self.word(k) == "REQUIRE" for k in range(i)):
+            elif kind in ("BAR", "LOR") and self._first_require < i:
                 continue  # a union type in a constraint
             elif kind not in ("IDENT", "NOT", "NULL"):
                 return
+
+    @cached_property
+    def _first_require(self) -> int:
+        """The index of the first REQUIRE, or the number of tokens."""
+        count = len(self.tokens)
+        return next((i for i in checked(range(count)) if self.word(i) == "REQUIRE"), count)
 
     def _is_label(self, i: int) -> bool:
         """Return whether the IS at ``i`` introduces a label, as in GQL's ``(n IS Person)`` and ``-[IS KNOWS]->``."""
@@ -246,7 +254,7 @@ class Retagger:
         return following in ("LPAR", "LPAT", "GT", "PLUS", "STAR", "LBRACE") or left
 
     def _patterns(self) -> None:
-        for i, kind in enumerate(self.types):
+        for i, kind in enumerate(checked(self.types)):
             if kind == "LPAR" and self.opens_pattern(i):
                 self.types[i] = "LPAT"
 
@@ -254,7 +262,7 @@ class Retagger:
 
     def _brackets_and_functions(self) -> None:
         types = self.types
-        for i in range(len(types)):
+        for i in checked(range(len(types))):
             kind = types[i]
             if kind == "LSQB":
                 self._square(i)
@@ -286,7 +294,7 @@ class Retagger:
         opens = self.type(i + 1) == "LPAT" or (
             self.type(i + 1) == "IDENT" and self.type(i + 2) == "EQ" and self.type(i + 3) == "LPAT"
         )
-        if opens and any(self.types[k] == "BAR" and self.parent[k] == i for k in range(i, self.match[i])):
+        if opens and any(self.types[k] == "BAR" and self.parent[k] == i for k in checked(range(i, self.match[i]))):
             self.types[i] = "PCOMP"
 
     def _function(self, i: int) -> None:
@@ -302,6 +310,7 @@ class Retagger:
         else:
             first = i - 1
             while self.type(first - 1) == "DOT" and self.type(first - 2) == "IDENT":
+                check_cancelled()
                 first -= 2
             if self.type(first - 1) == "DOT":
                 return
@@ -313,18 +322,18 @@ class Retagger:
 
     def _join_name(self, first: int, last: int) -> None:
         token = self.tokens[first]
-        token.value = "".join(name_of(t) for t in self.tokens[first : last + 1])
+        token.value = "".join(name_of(t) for t in checked(self.tokens[first : last + 1]))
         token.end_pos = self.tokens[last].end_pos
 
     # --- bars
 
     def _bars(self) -> None:
         types = self.types
-        for opening, kind in enumerate(types):
+        for opening, kind in enumerate(checked(types)):
             if kind in ("LCOMP", "PCOMP") and self.match[opening] > 0:
                 bars = [
                     k
-                    for k in range(opening + 1, self.match[opening])
+                    for k in checked(range(opening + 1, self.match[opening]))
                     if types[k] == "BAR" and self.parent[k] == opening
                 ]
                 for k in bars[:-1]:
@@ -332,11 +341,11 @@ class Retagger:
                 if bars:
                     types[bars[-1]] = "PBAR"
             elif kind in ("REDUCE", "FOREACH") and self.type(opening + 1) in ("LPAR", "LPAT"):
-                for k in range(opening + 2, self.match[opening + 1]):
+                for k in checked(range(opening + 2, self.match[opening + 1])):
                     if types[k] == "BAR" and self.parent[k] == opening + 1:
                         types[k] = "PBAR"
                         break
-        for i, kind in enumerate(types):
+        for i, kind in enumerate(checked(types)):
             if kind == "BAR":
                 types[i] = "LOR"
             elif kind == "PBAR":
@@ -357,7 +366,7 @@ def retag(tokens: list[Token]) -> list[Token]:
 
 def _check_brackets(tokens: list[Token]) -> None:
     stack: list[Token] = []
-    for token in tokens:
+    for token in checked(tokens):
         if token.type in _OPENING:
             stack.append(token)
         elif token.type in _CLOSING:

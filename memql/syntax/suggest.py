@@ -5,8 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
+from memoradb.core.cancellation import check_cancelled
+
 _CANDIDATES_MAX: Final = 2_000
 """Maximum number of names to compare; bounds the time spent on very large, generated schemas."""
+
+_NAME_MAX: Final = 100
+"""Maximum characters of a name that gets a suggestion; comparing two names takes up to cubic time."""
 
 
 def closest(name: str, candidates: Iterable[str]) -> str | None:
@@ -15,6 +20,8 @@ def closest(name: str, candidates: Iterable[str]) -> str | None:
     >>> closest("freind", ["friend", "person"])
     'friend'
     """
+    if len(name) > _NAME_MAX:
+        return None
     folded = name.lower()
     near = max(2, len(folded) // 3)
     by_folded: dict[str, str] = {}
@@ -28,8 +35,13 @@ def closest(name: str, candidates: Iterable[str]) -> str | None:
     import difflib
 
     # Short words need a stricter cutoff, or "foo" would match "floor".
-    found = difflib.get_close_matches(folded, by_folded, n=1, cutoff=0.7 if len(folded) > 3 else 0.8)
+    found = difflib.get_close_matches(folded, map(_after_check, by_folded), n=1, cutoff=0.7 if len(folded) > 3 else 0.8)
     return by_folded[found[0]] if found else None
+
+
+def _after_check(candidate: str) -> str:
+    check_cancelled()
+    return candidate
 
 
 def did_you_mean(name: str, candidates: Iterable[str]) -> str | None:

@@ -9,6 +9,7 @@ import re
 import unicodedata
 from typing import Final
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import MemQLSyntaxError, QueryTooComplex
 from memoradb.core.limits import QUERY_TEXT_MAX, TOKENS_MAX
 from memoradb.core.spans import Span, shortened
@@ -57,16 +58,18 @@ OPERATORS: Final = {
     "$": "DOLLAR",
 }
 
+_CHECK_CHARACTERS: Final = 1_024
+"""Characters between cancellation checks."""
+
 _TOKEN: Final = re.compile(
     r"""
-    (?P<SKIP>(?:\s+|//[^\n]*|/\*(?s:.*?)\*/)+)
-  | (?P<STRING>'(?:[^'\\]|\\(?s:.))*'|"(?:[^"\\]|\\(?s:.))*")
+    (?P<SKIP>\s+|//[^\n]*|/\*(?s:.*?)\*/)
+  | (?P<STRING>'[^'\\]*+(?:\\(?s:.)[^'\\]*+)*+'|"[^"\\]*+(?:\\(?s:.)[^"\\]*+)*+")
   | (?P<DOTDOT>\.\.)
-  | (?P<NUMBER>(?:0[xX][0-9a-zA-Z_]+|0[oO]?[0-9][0-9a-zA-Z_]*(?![.\w])|\d[\d_]*\.\d[\d_]*(?:[eE][+-]?\d+)?
-        |\.\d[\d_]*(?:[eE][+-]?\d+)?
-        |\d[\d_]*[eE][+-]?\d+|\d[\d_]*)[^\W\d]*\w*)
-  | (?P<PARAM>\$(?:`(?:[^`]|``)*`|\w+))
-  | (?P<IDENT>[^\W\d]\w*|`(?:[^`]|``)*`)
+  | (?P<NUMBER>(?:0[xX][0-9a-zA-Z_]+|0[oO]?[0-9][0-9a-zA-Z_]*+(?![.\w])|\.\d[\d_]*(?:[eE][+-]?\d+)?
+        |\d[\d_]*(?:\.\d[\d_]*)?(?:[eE][+-]?\d+)?)\w*)
+  | (?P<PARAM>\$(?:(?:`[^`]*+`)+|\w+))
+  | (?P<IDENT>[^\W\d]\w*|(?:`[^`]*+`)+)
   | (?P<OP>::|\+=|=~|<>|<=|>=|\|\||/(?!\*)|[()\[\]{},:.=<>+\-*%^!&|;$])
     """,
     re.VERBOSE,
@@ -128,8 +131,13 @@ def tokenize(text: str) -> list[Token]:
         )
     tokens: list[Token] = []
     append, match = tokens.append, _TOKEN.match
-    position, end = 0, len(text)
+    position, end, check_at = 0, len(text), _CHECK_CHARACTERS
     while position < end:
+        if position > check_at:
+            check_cancelled()
+            check_at = position + _CHECK_CHARACTERS
+            if len(tokens) > TOKENS_MAX:
+                break
         found = match(text, position)
         if found is None:
             raise _unreadable(text, position)
@@ -149,7 +157,7 @@ def tokenize(text: str) -> list[Token]:
         position = stop
     if len(tokens) > TOKENS_MAX:
         raise QueryTooComplex(
-            f"A statement has at most {TOKENS_MAX} tokens; this one has {len(tokens)}.",
+            f"A statement has at most {TOKENS_MAX} tokens; this one has more.",
             limit="TOKENS_MAX",
             value=TOKENS_MAX,
             hint="Pass data as parameters.",
@@ -157,8 +165,8 @@ def tokenize(text: str) -> list[Token]:
     return tokens
 
 
-_INTEGER: Final = re.compile(r"0[xX][0-9a-fA-F]+(?:_[0-9a-fA-F]+)*|0[oO][0-7]+(?:_[0-7]+)*|\d+(?:_\d+)*")
-_FLOAT: Final = re.compile(r"(?:\d[\d_]*)?\.\d[\d_]*(?:[eE][+-]?\d+)?|\d[\d_]*[eE][+-]?\d+")
+_INTEGER: Final = re.compile(r"(?>0[xX][0-9a-fA-F]+(?:_[0-9a-fA-F]+)*|0[oO][0-7]+(?:_[0-7]+)*|\d+(?:_\d+)*)")
+_FLOAT: Final = re.compile(r"(?:\d[\d_]*+)?\.\d[\d_]*+(?:[eE][+-]?\d++)?|\d[\d_]*+[eE][+-]?\d++")
 
 
 def _number(value: str, start: int, stop: int) -> Token:

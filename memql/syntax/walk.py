@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any, Final
 
+from memoradb.core.cancellation import check_cancelled
+
 from . import ast_expr as e
 from . import ast_pattern as p
 
@@ -34,6 +36,7 @@ def walk(node: e.Syntax, stop: tuple[type, ...] = ()) -> Iterator[Any]:
     """Yield ``node`` and its descendants. Nodes of the classes in ``stop`` are yielded but not entered."""
     waiting = [node]
     while waiting:
+        check_cancelled()
         at = waiting.pop()
         yield at
         kind = type(at)
@@ -46,6 +49,7 @@ def deepest(node: e.Syntax) -> e.Syntax:
     found, most = node, 0
     waiting = [(node, 0)]
     while waiting:
+        check_cancelled()
         at, depth = waiting.pop()
         if depth > most:
             found, most = at, depth

@@ -7,10 +7,12 @@ planner chooses among them.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
+from typing import Final
 
 from msgspec import Struct
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import checked
 from memoradb.storage.view import Element, IndexDefinition
 
 from ...cost.cardinality import label_rows
@@ -25,6 +27,9 @@ from ...plan.expr import Call, Expr, Property, Variable, free_variables
 from ...plan.pattern import PatternNode, PatternRelationship
 from ..catalog import PlanningCatalog
 from .index_conditions import Question, questions
+
+LOOKUPS_MAX: Final = 6
+"""The number of competing lookups that are costed; each takes a pass over all predicates."""
 
 
 class AccessPath(Struct, frozen=True):
@@ -89,7 +94,7 @@ def access_paths(
     indexes = [i for i in catalog.indexes() if _applies(i, node.labels)]
     paths.extend(_searches(node.variable, node.labels, predicates, catalog, total, selectivity.together))
     bounds: dict[str, list[tuple[Expr, str, Expr]]] = {}
-    for predicate in predicates:
+    for predicate in checked(predicates):
         match predicate:
             case Call("=", (left, right)):
                 for subject, value in ((left, right), (right, left)):
@@ -126,7 +131,17 @@ def access_paths(
     for key, found in bounds.items():
         for index in _with_key(indexes, key):
             paths.append(_range(node, index, found, total, selectivity, costs))
-    return paths
+    return [paths[0], *_cheapest(paths[1:])]
+
+
+def _cheapest(lookups: list[AccessPath]) -> list[AccessPath]:
+    """Keep the ``LOOKUPS_MAX`` cheapest lookups among those that need the same variables."""
+    if len(lookups) <= LOOKUPS_MAX:
+        return lookups
+    by_needs: dict[frozenset[str], list[AccessPath]] = {}
+    for path in sorted(lookups, key=lambda path: path.cost):
+        by_needs.setdefault(path.needs, []).append(path)
+    return [path for paths in by_needs.values() for path in paths[:LOOKUPS_MAX]]
 
 
 def _applies(index: IndexDefinition, labels: Collection[str]) -> bool:
@@ -240,7 +255,7 @@ def relationship_paths(
     total = float(catalog.statistics.relationships(relationship.types[0]))
     types = {relationship.variable: relationship.types}
     share = Selectivity(catalog.statistics, {}, types, catalog.parameters, catalog.corrections).together
-    return _searches(relationship.variable, relationship.types, predicates, catalog, total, share, True)
+    return _cheapest(_searches(relationship.variable, relationship.types, predicates, catalog, total, share, True))
 
 
 def _searches(

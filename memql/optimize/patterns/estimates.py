@@ -17,6 +17,9 @@ from .subgraphs import bits
 RARE_SHARE: Final = 1e-4
 """Below this selectivity, the relationship sample is too small to show a correlation with node degree."""
 
+TERMS_MAX: Final = 12
+"""Only this many of the most selective terms on the same variables count; back-off leaves the rest almost no weight."""
+
 
 class Estimates:
     """Estimates degrees and selectivities in one pattern, conditioned on the steps of a partial plan."""
@@ -41,6 +44,14 @@ class Estimates:
         self._known_degrees: dict[tuple[object, ...], float] = {}
         self._known_shares: dict[tuple[object, ...], float] = {}
         self._known_means: dict[tuple[int, bool, int, int], tuple[float, float]] = {}
+        self._counted = 0
+        """The bitset of the predicates that estimates consider."""
+        for alike in pattern.alike.values():
+            if alike.bit_count() <= TERMS_MAX:
+                self._counted |= alike
+            else:
+                ranked = sorted(bits(alike), key=lambda n: pattern.selectivity.of(pattern.graph.predicates[n]))
+                self._counted |= sum(1 << number for number in ranked[:TERMS_MAX])
 
     def degrees(self, state: State, step: Follow) -> tuple[float, float]:
         """Estimate the fan-out of ``step`` per row, before and after checking the target's labels."""
@@ -92,6 +103,7 @@ class Estimates:
 
     def _tested_share(self, variable: str, predicates: int, met_by: Follows | None) -> float:
         """Estimate the selectivity of a bitset of predicates on a node reached through ``met_by``."""
+        predicates &= self._counted
         key = (variable, predicates, met_by)
         found = self._known_shares.get(key)
         if found is None:
@@ -131,7 +143,9 @@ class Estimates:
 
     def share_kept(self, number: int, state: State) -> float:
         """Estimate the selectivity of predicate ``number``, given those already applied to the same variables."""
-        same = self._pattern.alike[self._pattern.reads[number]] & (state.done | state.tested)
+        if not self._counted >> number & 1:
+            return 1.0
+        same = self._pattern.alike[self._pattern.reads[number]] & self._counted & (state.done | state.tested)
         subject = self._pattern.subject[number]
         if subject is not None:
             met_by = self._met_by(state, subject)

@@ -9,6 +9,7 @@ import heapq
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from memoradb.core.cancellation import check_cancelled, checked
 from memoradb.storage.view import Direction
 
 from ...cost.cardinality import label_rows, trail_rows
@@ -82,6 +83,7 @@ class Extensions:
         ``fresh`` names the newly bound nodes; None checks all. Variable-length and shortest paths can be expensive, so
         if unbound nodes remain, a second returned state postpones them.
         """
+        check_cancelled()
         if self._pattern.is_small:
             fresh = None
         state = self.tested(state, False, fresh)
@@ -246,11 +248,11 @@ class Extensions:
             if subqueries or not self._pattern.has_subquery[number]:
                 ready.append(number)
         if whole and fresh is not None:
-            again = [n for n in bits(state.tested & ~state.done) if n not in ready]
+            again = sorted(set(bits(state.tested & ~state.done)).difference(ready))
             ready.extend(n for n in again if subqueries or not self._pattern.has_subquery[n])
         # Cheap terms first; a subquery only on the rows that the others keep.
         ready.sort(key=self._pattern.rank.__getitem__)
-        for number in ready:
+        for number in checked(ready):
             predicate, bit = self._pattern.graph.predicates[number], 1 << number
             lenient = not whole and not cannot_fail(predicate)
             work = self._costs.operator_ns + state.rows * self._costs.filter_row_ns

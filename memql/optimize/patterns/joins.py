@@ -7,6 +7,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import check_cancelled
+
 from ...plan.expr import Call, Expr, free_variables
 from ...plan.failure import cannot_fail, is_safe
 from ...plan.pattern import PatternRelationship
@@ -65,6 +67,7 @@ class Joins:
 
     def joined(self, left: State, right: State, correlated: bool, bound: float) -> Iterator[Sequence[State]]:
         """Yield hash joins in which one side expands to nodes of the other; prune those that cannot beat ``bound``."""
+        check_cancelled()
         mine, its = left.bound & self._pattern.all_nodes, right.bound & self._pattern.all_nodes & ~self._pattern.input
         solved = left.solved | right.solved
         edges = [
