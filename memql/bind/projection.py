@@ -268,14 +268,14 @@ class _Projected(Scope):
 
     def __init__(self, outer: Scope, items: list[tuple[e.Expression, BoundVariable]]) -> None:
         super().__init__(outer)
-        self._placeholders: dict[e.Expression, list[tuple[e.Expression, str]]] = {}
+        self._placeholders: dict[int, list[tuple[e.Expression, str]]] = {}
         for i, (expression, variable) in enumerate(checked(items)):
             self.add(name := f" substitute {i}", variable)
-            self._placeholders.setdefault(expression, []).append((expression, name))
+            self._placeholders.setdefault(_hash(expression), []).append((expression, name))
 
     def placeholder(self, expression: e.Expression) -> str | None:
         """Return the placeholder of ``expression``; ``repr`` distinguishes 1, 1.0 and true, which are equal."""
-        equal = self._placeholders.get(expression, ())
+        equal = self._placeholders.get(_hash(expression), ())
         return next((name for item, name in equal if repr(item) == repr(expression)), None)
 
     def substitute(self, expression: e.Expression) -> e.Expression:
@@ -293,6 +293,13 @@ class _Projected(Scope):
 
         changes = {name: inside(getattr(expression, name)) for name in expression.__struct_fields__ if name != "span"}
         return replace(expression, **changes) if changes else expression
+
+
+def _hash(expression: e.Expression) -> int:
+    try:
+        return hash(expression)
+    except RecursionError:  # a long chain of AND or OR
+        return 0
 
 
 def plan_narrowed(plan: LogicalNode, columns: tuple[str, ...]) -> LogicalNode:

@@ -9,11 +9,13 @@ from collections.abc import Mapping
 
 from msgspec import Struct, field
 
+from memoradb.core.cancellation import check_cancelled, checked
 from memoradb.storage.view import Follows
 
 from ..plan import nodes
 from ..plan.expr import Expr, Variable, map_children
 from ..plan.nodes import LogicalNode
+from ..plan.properties import is_small
 from ..plan.transform import children
 
 
@@ -34,6 +36,7 @@ class Scope(Struct, frozen=True):
 
     def with_(self, other: Scope) -> Scope:
         """Merge two scopes; a node that is in both gets the labels from both."""
+        check_cancelled()
         labels = dict(self.labels)
         for name, more in other.labels.items():
             labels[name] = tuple(dict.fromkeys((*labels.get(name, ()), *more)))
@@ -46,7 +49,8 @@ class Scope(Struct, frozen=True):
         if not keep:
             labels, types, meanings = {}, {}, {}
         met_by = dict(self.met_by)
-        for name, expr in items:
+        computes = False
+        for name, expr in checked(items):
             source = self.resolved(expr)
             labels.pop(name, None)
             types.pop(name, None)
@@ -58,10 +62,13 @@ class Scope(Struct, frozen=True):
             elif isinstance(source, Variable) and source.name in self.types:
                 types[name] = self.types[source.name]
             else:
-                # Keep the labels of dropped variables: they select the statistics for the computed column.
-                meanings[name] = source
-                labels |= {v: x for v, x in self.labels.items() if v not in labels}
-                types |= {v: x for v, x in self.types.items() if v not in types}
+                computes = True
+                # Definitions in terms of definitions could double in size with each clause.
+                if source is expr or type(expr) is Variable or is_small(source):
+                    meanings[name] = source
+        if computes:
+            # Keep the labels of dropped variables: they select the statistics for the computed columns.
+            labels, types = {**self.labels, **labels}, {**self.types, **types}
         return Scope(labels, types, meanings, met_by)
 
 

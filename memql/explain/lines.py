@@ -6,6 +6,8 @@ from collections.abc import Callable
 
 from msgspec import Struct
 
+from memoradb.core.cancellation import check_cancelled
+
 from ..exec.runtime.operator import Alternative, Operator
 from ..exec.runtime.profile import Measured
 from ..plan import expr as e
@@ -92,6 +94,7 @@ def physical_lines(root: Operator, measured: Callable[[Operator], Measured | Non
 
 
 def _line(operator: Operator, depth: int, measured: Measured | None) -> PlanLine:
+    check_cancelled()
     estimate, switches = operator.estimate, operator.switches
     if estimate is None:
         return PlanLine(depth, operator.name, operator.describe(), None, measured, None, operator.adjacency, switches)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from math import isfinite
 from typing import Final
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.values import Value
 
 from .lines import PlanLine
@@ -35,6 +36,7 @@ def tree_of(report: Report) -> dict[str, Value]:
 
 
 def _operator(number: int, line: PlanLine, report: Report) -> dict[str, Value]:
+    check_cancelled()
     item: dict[str, Value] = {"operator": line.name, "details": clean(line.details), "depth": line.depth}
     if number:
         item["id"] = number

@@ -8,6 +8,7 @@ import unicodedata
 from collections.abc import Sequence
 from typing import Any, Final
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.storage.view import Direction, Element, EndsLabelled, Fact, Follows, LoopFree, NeverNull
 
 from ..optimize.statistics_trace import Asked
@@ -51,11 +52,13 @@ def width_of(text: str) -> int:
 
 def padded(text: str, width: int) -> str:
     """Pad ``text`` with spaces to ``width`` terminal columns."""
+    check_cancelled()
     return text + " " * (width - width_of(text))
 
 
 def wrapped(text: str, width: int, indent: str = "") -> list[str]:
     """Wrap ``text`` to ``width`` columns, preferably at spaces. Continuation lines start with ``indent``."""
+    check_cancelled()
     lines: list[str] = []
     while width_of(text) > width:
         columns, cut, space = 0, 0, 0

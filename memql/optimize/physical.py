@@ -15,6 +15,8 @@ from typing import Any, ClassVar, TypeVar
 from msgspec import Struct
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import check_cancelled
+
 from ..cost.cardinality import group_rows, list_rows
 from ..cost.scope import EMPTY, Scope, scope_of
 from ..exec.rows import aggregate, distinct, eager, limit, procedure, project, sort, union, unwind
@@ -82,6 +84,7 @@ class PhysicalPlanner:
 
     def plan(self, node: LogicalNode, required: frozenset[str], context: PlanContext) -> Operator:
         """Return the physical plan of ``node``; its output has at least the columns ``required``."""
+        check_cancelled()
         operator = self.METHODS[type(node)](self, node, required, context)
         if operator.estimate is not None:
             return operator
@@ -319,6 +322,7 @@ class PhysicalPlanner:
 
     def _expression(self, expr: Expr, context: PlanContext) -> Expr:
         """Return ``expr`` with physical plans in its subqueries."""
+        check_cancelled()
         if isinstance(expr, Subquery):
             return self._subquery(expr, context)
         return map_children(expr, partial(self._expression, context=context))

@@ -313,7 +313,7 @@ def subqueries_in(value: object) -> list[Subquery]:
     if isinstance(value, EXPRESSION_CLASSES):
         return [s for child in checked(children(value)) for s in subqueries_in(child)]  # pyright: ignore[reportArgumentType]
     if isinstance(value, tuple):
-        return [s for item in value for s in subqueries_in(item)]
+        return [s for item in checked(value) for s in subqueries_in(item)]
     if isinstance(value, Struct) and type(value).__module__ == __name__.replace(".expr", ".nodes"):
         return [s for name in field_names(type(value)) for s in subqueries_in(getattr(value, name))]
     return []

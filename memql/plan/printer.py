@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec import Struct
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.values import Value
 from memoradb.storage.view import Direction
 
@@ -40,11 +41,13 @@ _INFIX = frozenset(
 
 def show_variable(name: str) -> str:
     """Format a variable for display; the leading space of a generated name becomes an underscore."""
+    check_cancelled()
     return f"_{name[1:]}" if name.startswith(" ") else name
 
 
 def show(expr: e.Expr) -> str:
     """Format an expression as short, readable text."""
+    check_cancelled()
     match expr:
         case e.Literal(value):
             return _literal(value)
@@ -117,6 +120,7 @@ def _literal(value: Value) -> str:
 
 
 def _test(test: e.LabelTest) -> str:
+    check_cancelled()
     match test.operator:
         case e.LabelOperator.NAME:
             return test.name

@@ -11,6 +11,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import check_cancelled, checked
+
 from ..plan import expr as e
 from ..plan.nodes import LogicalNode
 from ..plan.properties import expressions_of
@@ -127,6 +129,7 @@ class _Rewriting:
             for rule in self._rules:
                 if rule.on.isdisjoint(kinds):
                     continue
+                check_cancelled()
                 after = rule.apply(node, self._catalog)
                 if after is not node:
                     self.fired.append(rule.__name__)
@@ -150,7 +153,7 @@ class _Rewriting:
 def _kinds(node: LogicalNode) -> set[type]:
     """Return the class of ``node`` and the classes of all its expressions and subexpressions."""
     kinds: set[type] = {type(node)}
-    for expr in expressions_of(node):
+    for expr in checked(expressions_of(node)):
         _note_kinds(expr, kinds)
     return kinds
 

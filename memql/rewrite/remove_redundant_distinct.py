@@ -52,7 +52,8 @@ def _differ(node: LogicalNode, shown: list[Expr], catalog: RuleCatalog) -> bool:
             return _differ(input, shown, catalog)
         case Projection(input, items, _):
             # DISTINCT evaluates every item; removing it must not hide an error.
-            lowered = [below(expr, dict(items)) for expr in shown]
+            made = dict(items)
+            lowered = [below(expr, made) for expr in shown]
             safe = all(is_safe(e) for _, e in items)
             return safe and _differ(input, [x for x in lowered if x is not None], catalog)
         case Match(Argument(), graph) if len(graph.nodes) == 1 and not graph.relationships:

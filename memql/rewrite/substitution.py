@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 
+from memoradb.core.cancellation import check_cancelled
+
 from ..plan.expr import (
     Expr,
     Literal,
@@ -52,6 +54,7 @@ def below(expr: Expr, made: Mapping[str, Expr]) -> Expr | None:
 
     Subqueries and paths refer to columns by name, so the result is also None if they use a replaced column.
     """
+    check_cancelled()
     changed = {name: x for name in free_variables(expr) if (x := made.get(name, Variable(name))) != Variable(name)}
     if not changed:
         return expr
