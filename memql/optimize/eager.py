@@ -12,6 +12,8 @@ from collections.abc import Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import check_cancelled
+
 from ..plan import nodes
 from ..plan.expr import (
     AllProperties,
@@ -27,7 +29,7 @@ from ..plan.expr import (
 )
 from ..plan.expr import children as children_of
 from ..plan.nodes import LogicalNode, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
-from ..plan.properties import Effects, expression_effects, own_effects, update_expressions, update_writes
+from ..plan.properties import Effects, combined, expression_effects, own_effects, update_expressions, update_writes
 from ..plan.transform import children, map_children
 
 
@@ -44,7 +46,7 @@ def _placed(node: LogicalNode) -> tuple[LogicalNode, Effects]:
             parts = [_placed(i) for i in inputs]
             merged = tuple(p for p, _ in parts)
             same = all(a is b for a, b in zip(merged, inputs, strict=True))
-            return node if same else replace(node, inputs=merged), _joined([e for _, e in parts])
+            return node if same else replace(node, inputs=merged), combined(Effects(), [e for _, e in parts])
         case nodes.Apply(outer, inner, _, _):
             return _over(replace(node, inner=place_barriers(inner)), "outer", outer)
         case nodes.Foreach(input, _, _, inner):
@@ -75,13 +77,6 @@ def _over(node: LogicalNode, side: str, input: LogicalNode) -> tuple[LogicalNode
 
 _RETURNED = Effects(frozenset(("label:*", "key:*", "type:*", "node")))
 """The reads for returning elements: labels and properties are fetched when a row leaves the plan."""
-
-
-def _joined(parts: Sequence[Effects]) -> Effects:
-    total = Effects()
-    for part in parts:
-        total = total | part
-    return total
 
 
 class SelfConflict(Struct, frozen=True):
@@ -121,6 +116,7 @@ def update_conflict(items: Sequence[UpdateItem]) -> SelfConflict:
 
 def _conflict(expr: Expr, writes: Effects) -> SelfConflict:
     """Return the condition under which ``expr`` reads something in ``writes``."""
+    check_cancelled()
     match expr:
         case Property(Variable(name), key):
             read = Effects(frozenset((f"key:{key}",)))
@@ -130,7 +126,7 @@ def _conflict(expr: Expr, writes: Effects) -> SelfConflict:
             return SelfConflict(subjects=frozenset((name,))) if writes.conflicts_with(read) else SelfConflict()
         case _:
             inner = children_of(expr)
-            below = _joined([expression_effects(c) for c in inner])
+            below = combined(Effects(), [expression_effects(c) for c in inner])
             whole = expression_effects(expr)
             own = Effects(whole.reads - below.reads)
             if isinstance(expr, Subquery) or writes.conflicts_with(own):
@@ -152,10 +148,7 @@ def _brought_by(expr: Expr) -> frozenset[str]:
 
 
 def _joined_conflicts(parts: Sequence[SelfConflict]) -> SelfConflict:
-    total = SelfConflict()
-    for part in parts:
-        total = total | part
-    return total
+    return SelfConflict(any(p.always for p in parts), frozenset[str]().union(*[p.subjects for p in parts]))
 
 
 def merge_conflict(node: nodes.Merge) -> SelfConflict:

@@ -144,10 +144,11 @@ def expression_effects(expr: e.Expr) -> Effects:
             own = effects(plan)  # pyright: ignore[reportArgumentType]
         case _:
             own = Effects()
-    return _combined(own, [expression_effects(child) for child in checked(e.children(expr))])
+    return combined(own, [expression_effects(child) for child in checked(e.children(expr))])
 
 
-def _combined(first: Effects, others: Sequence[Effects]) -> Effects:
+def combined(first: Effects, others: Sequence[Effects]) -> Effects:
+    """Return the union of several effects, in linear time."""
     if not others:
         return first
     return Effects(first.reads.union(*[x.reads for x in others]), first.writes.union(*[x.writes for x in others]))
@@ -193,7 +194,7 @@ def own_effects(node: LogicalNode) -> Effects:
             own = Effects(frozenset(), frozenset(("schema",)))
         case _:
             pass
-    return _combined(own, [expression_effects(expr) for expr in checked(expressions_of(node))])
+    return combined(own, [expression_effects(expr) for expr in checked(expressions_of(node))])
 
 
 def update_writes(items: Sequence[nodes.UpdateItem]) -> frozenset[str]:
@@ -327,7 +328,7 @@ def plan_is_volatile(node: LogicalNode) -> bool:
 
 def effects(node: LogicalNode) -> Effects:
     """Return the read and write sets of a whole plan."""
-    return _combined(own_effects(node), [effects(child) for child in _inputs(node)])
+    return combined(own_effects(node), [effects(child) for child in _inputs(node)])
 
 
 def _inputs(node: LogicalNode) -> list[LogicalNode]:

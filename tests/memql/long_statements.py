@@ -27,7 +27,9 @@ WIDE = {
     "exists": _many(_WHERE, "(x)-->({i: #})", " AND ", " RETURN x"),
     "items": _many("MATCH (x:X) RETURN ", "x.i + # AS a#", ",", " ORDER BY a0 LIMIT 1"),
     "aggregates": _many("MATCH (x:X) RETURN ", "x.i + # AS k#, sum(x.i + #) + 1 AS a#", ","),
-    "order": lambda n: _many("MATCH (x:X) RETURN DISTINCT ", "x.i + #", ",")(n) + _many(" ORDER BY ", "x.i + #", ",")(n),
+    "order": lambda n: (
+        _many("MATCH (x:X) RETURN DISTINCT ", "x.i + #", ",")(n) + _many(" ORDER BY ", "x.i + #", ",")(n)
+    ),
     "variables": _many("WITH ", "# AS a#", ",", " WITH * MATCH (x:X) RETURN *"),
     "unions": _many("", "RETURN # AS a", " UNION "),
     "create": _many("CREATE ", "(a#:X {i: #})", ","),
@@ -57,7 +59,7 @@ DEEP = {
     "merges": _many("", "MERGE (a#:X {i: #})", " "),
     "path": _many("MATCH (x:X)", "-[:R]->(a#)", "", " RETURN x"),
     "subqueries": lambda n: _many("MATCH (a0) ", "WHERE EXISTS { MATCH (a#)-->(a@)", " ")(n) + "}" * n + " RETURN 1",
-    "collects": lambda n: "RETURN " + "COLLECT { UNWIND [1] AS u RETURN " * n + "1" + " AS c }" * n,
+    "collects": lambda n: _many("RETURN ", "COLLECT { UNWIND [1] AS u# RETURN ", "")(n) + "1" + " AS c }" * n,
     "comprehensions": lambda n: _many("MATCH (a0) RETURN ", "size([(a#)-->(a@) | ", "")(n) + "1" + "])" * n,
     "foreach": lambda n: _many("", "FOREACH (a# IN [1] | ", "")(n) + "CREATE ()" + ")" * n,
     "writing calls": lambda n: "MATCH (x) " + "CALL (x) { SET x.i = x.i + 1 WITH x " * n + "SET x.j = 1" + " }" * n,
