@@ -158,7 +158,13 @@ FRAME_BYTES_MAX: Final = 64 << 20
 """Maximum payload bytes in a frame of the wire protocol."""
 
 CONNECTIONS_MAX: Final = 4_096
-"""Maximum open connections per server."""
+"""Maximum open connections of a serving process, over all protocols."""
+
+IN_FLIGHT_BYTES_MAX: Final = 512 << 20
+"""Bytes of other clients' requests and unsent results at which a message of more than 64 KiB is refused."""
+
+STALL_SECONDS: Final = 30
+"""Seconds in which a request or result must end or advance by 256 KiB. Otherwise its connection is closed."""
 
 QUERY_TIMEOUT_MS: Final = 120_000
 """Default timeout, in milliseconds, of a statement run through a server."""

@@ -17,10 +17,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .calendar import DAY_MAX, DAY_MIN, DAY_NS, OFFSET_MAX, SECOND_NS
+from .cancellation import check_cancelled
 from .codec import read_varint, unzigzag, write_varint, zigzag
 from .columns import Column, ConstantColumn, Kind, ListColumn, TypedColumn, lift
 from .errors import ArgumentError, ArithmeticOverflow, CorruptionError, LimitError, TypeMismatch
-from .limits import VALUE_DEPTH_MAX
+from .limits import VALUE_DEPTH_MAX, VECTOR_DIMENSIONS_MAX
 from .spatial import CRS_NAMES, Point
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from .temporal_columns import DTYPES, KINDS, ZONED, TemporalColumn, TemporalKind
@@ -233,12 +234,21 @@ class _Reader:
                 return Point(srid, struct.unpack(f"<{size}d", self.raw(size * 8)))
             case 23:
                 size = self.count(4)
+                if size > VECTOR_DIMENSIONS_MAX:
+                    raise CorruptionError(f"An encoded vector is none: it has {size:,} dimensions.")
                 try:
                     return Vector(struct.unpack(f"<{size}f", self.raw(size * 4)))
                 except ArgumentError as error:
                     raise CorruptionError(f"An encoded vector is none: {error.message}") from None
             case _:
                 raise CorruptionError(f"Unknown value tag {tag} in encoded data.")
+
+
+class _CancellableReader(_Reader):
+    def value(self, depth: int = 0) -> Value:
+        if depth:
+            check_cancelled()
+        return _Reader.value(self, depth)
 
 
 def decode_from(data: bytes | memoryview, position: int) -> tuple[Value, int]:
@@ -248,14 +258,15 @@ def decode_from(data: bytes | memoryview, position: int) -> tuple[Value, int]:
     return value, reader.position
 
 
-def decode(data: bytes | memoryview) -> Value:
+def decode(data: bytes | memoryview, *, cancellable: bool = False) -> Value:
     """Decode ``data``, which must contain exactly one value.
 
     >>> decode(encode({"a": [1, 2.5, None], "b": "x"}))
     {'a': [1, 2.5, None], 'b': 'x'}
     """
-    value, end = decode_from(data, 0)
-    if end != len(data):
+    reader = (_CancellableReader if cancellable else _Reader)(data, 0)
+    value = reader.value()
+    if reader.position != len(data):
         raise CorruptionError("There is more after an encoded value.")
     return value
 

@@ -4,6 +4,7 @@ Start with ``app``, which starts and stops the listeners according to ``config``
 ``wire/`` and ``mcp/``, and run statements through ``session``. ``client/`` implements ``memoradb.connect``.
 
 - ``transactions`` tracks the explicit transactions of HTTP clients.
+- ``transport/`` bounds connections and bytes in flight, and decodes and encodes large messages in pieces.
 - ``items`` implements the simple node, edge and vector API.
 - ``changes``, ``summary`` and ``retried`` provide the change feed, statement summaries and results of retried writes.
 - ``proxy`` serves the ports when another process has the database open.

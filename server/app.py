@@ -13,7 +13,6 @@ from collections.abc import Coroutine, Iterator, Sequence
 from importlib import import_module
 from typing import Any, Final
 
-from tornado.httpserver import HTTPServer
 from tornado.web import Application
 
 from memoradb.core.errors import ConfigurationError, RemoteProtocolError
@@ -21,7 +20,8 @@ from memoradb.database import Database
 
 from .config import ServerConfig
 from .http.admin import HealthHandler, MetricsHandler, SnapshotHandler
-from .http.base import DISCARD_BYTES_MAX, Handler
+from .http.base import Handler
+from .http.body import DISCARD_BYTES_MAX
 from .http.changes import ChangesHandler
 from .http.items import (
     BatchHandler,
@@ -33,6 +33,7 @@ from .http.items import (
     SimilarHandler,
     VectorsHandler,
 )
+from .http.listener import HttpListener
 from .http.memory import MemoryHandler
 from .http.query import QueryHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
@@ -136,7 +137,7 @@ class Server:
         config.check()
         self.config = config
         self.core = SessionCore(database, config)
-        self._http: HTTPServer | None = None
+        self._http: HttpListener | None = None
         self._wire: asyncio.Server | None = None
         self._connections: set[WireConnection] = set()
         self._mcp_stopped = asyncio.Event()
@@ -164,7 +165,7 @@ class Server:
         loop = asyncio.get_running_loop()
         if config.http_port:
             # The handlers enforce the body limit and report an error. Tornado would just close the connection.
-            http = self._http = HTTPServer(make_application(self.core), max_body_size=4 * DISCARD_BYTES_MAX)
+            http = self._http = HttpListener(make_application(self.core), max_body_size=4 * DISCARD_BYTES_MAX)
             http.add_socket(next(sockets))
         if config.wire_port:
             self._wire = await loop.create_server(

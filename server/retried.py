@@ -20,7 +20,7 @@ KEPT_ROWS_MAX: Final = 1_000
 
 def kept_answer(result: StatementResult) -> bytes:
     """Encode a result for storage with its transaction. Return empty bytes if it has too many rows."""
-    return msgpack_result(result) if result.row_count <= KEPT_ROWS_MAX else b""
+    return msgpack_result(result).take() if result.row_count <= KEPT_ROWS_MAX else b""
 
 
 def kept_result(found: Answered, query: str) -> StatementResult:

@@ -2,37 +2,35 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from http import HTTPStatus
-from typing import Any, Final
-from urllib.parse import urlsplit
+from typing import Any, Final, TypeVar
 
-import msgspec
-from tornado.web import HTTPError, RequestHandler, stream_request_body
+from tornado.web import HTTPError
 
-from memoradb.core.errors import ArgumentError, AuthenticationError, LimitError, MemoraDBError, RemoteProtocolError
+from memoradb.core.errors import ArgumentError, AuthenticationError, MemoraDBError, RemoteProtocolError
 
-from ..config import is_loopback
 from ..session import SessionCore
+from ..transport.browsers import check_local
+from .body import BodyHandler
 from .errors import problem, status_of, title_of
-from .values import JSON, json_bytes
 
-DISCARD_BYTES_MAX: Final = 1 << 30
-"""Bytes of an oversized body that are drained so the client can read the error. Beyond this, we disconnect."""
+T = TypeVar("T")
 
 DIGITS_MAX: Final = 19
 """Digits of the largest 64-bit integer."""
 
 
-@stream_request_body
-class Handler(RequestHandler):
+class Handler(BodyHandler):
     """A handler of JSON requests."""
 
     core: SessionCore
 
     def initialize(self, core: SessionCore) -> None:
         self.core = core
-        self._pieces: list[bytes] = []
-        self._body_bytes = 0
+
+    async def off_loop(self, work: Callable[[], T]) -> T:
+        return await self.core.call(work)
 
     # --- access control
 
@@ -43,9 +41,7 @@ class Handler(RequestHandler):
         except MemoraDBError as error:
             self.fail(error, 403 if isinstance(error, RemoteProtocolError) else None)
             return
-        length = self.request.headers.get("Content-Length", "0")
-        if length.isdigit() and int(length) > DISCARD_BYTES_MAX:
-            self.fail(self._too_long())
+        self.expect_body(self.core.config.body_bytes_max)
 
     @property
     def token(self) -> str | None:
@@ -60,66 +56,9 @@ class Handler(RequestHandler):
             raise AuthenticationError("A valid token is needed.", hint="Send it as `Authorization: Bearer ...`.")
 
     def check_origin(self) -> None:
-        """If no token is configured, reject non-loopback ``Host`` and ``Origin`` headers to keep web pages out."""
-        if self.core.config.token is not None:
-            return
-        names = [urlsplit(f"//{self.request.host}").hostname or ""]
-        origin = self.request.headers.get("Origin")
-        if origin is not None:
-            names.append(urlsplit(origin).hostname or "")
-        for name in names:
-            if not is_loopback(name):
-                raise RemoteProtocolError(
-                    f"Without a token the server answers only to requests for this machine, not for `{name}`.",
-                    hint="Set a token (MEMORADB_TOKEN or --token-file), or use http://127.0.0.1.",
-                    code="Neo.ClientError.Security.Forbidden",
-                )
-
-    # --- bodies
-
-    def data_received(self, chunk: bytes) -> None:
-        self._body_bytes += len(chunk)
-        if self._body_bytes <= self.core.config.body_bytes_max:
-            self._pieces.append(chunk)
-        else:
-            self._pieces.clear()
-            if self._body_bytes > DISCARD_BYTES_MAX and not self._finished:
-                self.fail(self._too_long())
-
-    def _too_long(self) -> LimitError:
-        limit = self.core.config.body_bytes_max
-        return LimitError(
-            f"The body is longer than {limit:,} bytes.",
-            limit="HTTP_BODY_BYTES_MAX",
-            value=limit,
-            hint="Send it in parts, for example as several UNWIND statements.",
-        )
-
-    def body_bytes(self) -> bytes:
-        """Return the request body.
-
-        Raises:
-            LimitError: the body is too long.
-        """
-        if self._body_bytes > self.core.config.body_bytes_max:
-            raise self._too_long()
-        return b"".join(self._pieces)
-
-    def body(self) -> dict[str, Any]:
-        """Parse the request body as a JSON object.
-
-        Raises:
-            RemoteProtocolError: the body is not a JSON object.
-        """
-        raw = self.body_bytes()
-        try:
-            # orjson is no faster here, and silently converts integers beyond 64 bits to floats.
-            found = msgspec.json.decode(raw)
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
-            raise RemoteProtocolError(f"The body is not JSON: {error}.") from error
-        if not isinstance(found, dict):
-            raise RemoteProtocolError("The body must be a JSON object.")
-        return found
+        """If no token is configured, reject foreign ``Host`` and ``Origin`` headers to keep web pages out."""
+        if self.core.config.token is None:
+            check_local(self.request.host, self.request.headers.get("Origin"))
 
     def count(self, name: str, default: int) -> int:
         """Return a non-negative integer from the query string, or raise ``ArgumentError``."""
@@ -129,16 +68,6 @@ class Handler(RequestHandler):
         return int(text)
 
     # --- responses
-
-    def answer(self, value: Any, status: int = 200) -> None:
-        """Send JSON."""
-        self.send_bytes(json_bytes(value), JSON, status)
-
-    def send_bytes(self, body: bytes, media_type: str, status: int = 200) -> None:
-        """Send an already encoded body."""
-        self.set_status(status)
-        self.set_header("Content-Type", media_type)
-        self.finish(body)
 
     def fail(self, error: MemoraDBError, status: int | None = None) -> None:
         """Send a problem document."""

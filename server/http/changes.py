@@ -29,7 +29,7 @@ class ChangesHandler(Handler):
             raise ArgumentError(f"`limit` must be between 1 and {COMMITS_MAX}.")
         await wait_for_changes(storage, after, wait_ms, lambda: self._is_gone)
         if not self._is_gone:
-            self.answer(await self.core.call(lambda: _shown(page(storage, after, limit))))
+            await self.send_json(await self.core.call(lambda: _shown(page(storage, after, limit))))
 
     def on_connection_close(self) -> None:
         super().on_connection_close()

@@ -32,11 +32,13 @@ _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
     (errors.ConsensusError, 503),
 )
 
+_LIMIT_STATUS: Final = {"HTTP_BODY_BYTES_MAX": 413, "STALL_SECONDS": 408, "CONNECTIONS_MAX": 503}
+
 
 def status_of(error: errors.MemoraDBError) -> int:
     """Return the HTTP status for an error."""
-    if isinstance(error, errors.LimitError) and error.limit == "HTTP_BODY_BYTES_MAX":
-        return 413
+    if isinstance(error, errors.LimitError) and error.limit in _LIMIT_STATUS:
+        return _LIMIT_STATUS[error.limit]
     for kind, status in _STATUS:
         if isinstance(error, kind):
             return status
@@ -56,3 +58,11 @@ def problem(error: errors.MemoraDBError, status: int) -> bytes:
     # ``type`` must be a URI, so the class name goes in ``error``.
     name = fields.pop("type")
     return json_bytes({**fields, **body, "error": name, "reason": reason, "text": str(error)})
+
+
+def refusal(error: errors.MemoraDBError) -> bytes:
+    """Encode a whole response, for a connection that is closed before it reaches a handler."""
+    status = status_of(error)
+    body = problem(error, status)
+    headers = f"Content-Type: application/problem+json\r\nContent-Length: {len(body)}\r\nConnection: close"
+    return f"HTTP/1.1 {status} {title_of(status)}\r\n{headers}\r\n\r\n".encode() + body

@@ -32,15 +32,15 @@ class NodesHandler(ItemHandler):
     """POST /api/v1/nodes."""
 
     async def post(self) -> None:
-        body = self.body()
-        self.answer(await self.core.call(lambda: self.items.insert_node(body)), 201)
+        body = await self.body()
+        await self.send_json(await self.core.call(lambda: self.items.insert_node(body)), 201)
 
 
 class NodeHandler(ItemHandler):
     """GET /api/v1/nodes/:id."""
 
     async def get(self, identity: str) -> None:
-        self.answer(await self.core.call(lambda: self.items.node(identity_of(identity))))
+        await self.send_json(await self.core.call(lambda: self.items.node(identity_of(identity))))
 
 
 class RelatedHandler(ItemHandler):
@@ -48,23 +48,23 @@ class RelatedHandler(ItemHandler):
 
     async def get(self, identity: str) -> None:
         depth = self.count("depth", 1)
-        self.answer(await self.core.call(lambda: self.items.query_related(identity_of(identity), depth)))
+        await self.send_json(await self.core.call(lambda: self.items.query_related(identity_of(identity), depth)))
 
 
 class EdgesHandler(ItemHandler):
     """POST /api/v1/edges."""
 
     async def post(self) -> None:
-        body = self.body()
-        self.answer(await self.core.call(lambda: self.items.insert_edge(body)), 201)
+        body = await self.body()
+        await self.send_json(await self.core.call(lambda: self.items.insert_edge(body)), 201)
 
 
 class VectorsHandler(ItemHandler):
     """POST /api/v1/vectors."""
 
     async def post(self) -> None:
-        body = self.body()
-        self.answer(await self.core.call(lambda: self.items.insert_vector(body)), 201)
+        body = await self.body()
+        await self.send_json(await self.core.call(lambda: self.items.insert_vector(body)), 201)
 
 
 class SimilarHandler(ItemHandler):
@@ -72,24 +72,24 @@ class SimilarHandler(ItemHandler):
 
     async def get(self, identity: str) -> None:
         top_k = self.count("top_k", 10)
-        self.answer(await self.core.call(lambda: self.items.query_similar(identity_of(identity), top_k)))
+        await self.send_json(await self.core.call(lambda: self.items.query_similar(identity_of(identity), top_k)))
 
 
 class BatchHandler(ItemHandler):
     """POST /api/v1/batch."""
 
     async def post(self) -> None:
-        body = self.body()
-        self.answer(await self.core.call(lambda: self.items.batch(body)), 201)
+        body = await self.body()
+        await self.send_json(await self.core.call(lambda: self.items.batch(body)), 201)
 
 
 class HybridHandler(ItemHandler):
     """POST /api/v1/query/hybrid."""
 
     async def post(self) -> None:
-        body = self.body()
+        body = await self.body()
         identity = body.get("node_id")
         if type(identity) is not int:
             raise ArgumentError("`node_id` must be a whole number.")
         depth, top_k = body.get("depth", 2), body.get("top_k", 5)
-        self.answer(await self.core.call(lambda: self.items.query_hybrid(identity, depth, top_k)))
+        await self.send_json(await self.core.call(lambda: self.items.query_hybrid(identity, depth, top_k)))

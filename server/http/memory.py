@@ -27,8 +27,8 @@ class MemoryHandler(Handler):
         def present(result: StatementResult) -> dict[str, object]:
             return operation.json(json_rows(result), result.summary.transaction)
 
-        parameters = operation.statement_parameters(self.body())
+        parameters = operation.statement_parameters(await self.body())
         options = Options(origin=Origin(self.request.headers.get("User-Agent", "http")[:ORIGIN_TEXT_MAX]))
-        self.answer(
+        await self.send_json(
             await self.core.run(operation.statement, parameters, protocol="http", present=present, options=options)
         )

@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import nullcontext
-from typing import Any
 
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import RemoteProtocolError
-from memoradb.memql.result import StatementResult
 
-from ..wire.messages import decode_value
 from .base import Handler
 from .values import JSON, MSGPACK, json_result, msgpack_result
 
@@ -25,7 +21,7 @@ class QueryHandler(Handler):
     _cancellation: Cancellation | None = None
 
     async def post(self) -> None:
-        body = self._request()
+        body = await self.body(msgpack=self.request.headers.get("Content-Type", "").startswith(MSGPACK))
         query, parameters = body.get("query"), body.get("parameters")
         if not isinstance(query, str):
             raise RemoteProtocolError("`query` must be a string.", hint='Send {"query": "RETURN 1"}.')
@@ -40,7 +36,7 @@ class QueryHandler(Handler):
         if name is not None and not isinstance(name, str):
             raise RemoteProtocolError("`transaction` must be a string.")
         typed = MSGPACK in self.request.headers.get("Accept", "")
-        present: Callable[[StatementResult], bytes] = msgpack_result if typed else json_result
+        present = msgpack_result if typed else json_result
         self._cancellation = self.core.cancellation(timeout)
         inside = nullcontext() if name is None else self.core.transactions.use(name, self.token)
         with inside as transaction:
@@ -53,15 +49,7 @@ class QueryHandler(Handler):
                 read_only=read_only,
                 transaction=transaction,
             )
-        self.send_bytes(answer, MSGPACK if typed else JSON)
-
-    def _request(self) -> dict[str, Any]:
-        if not self.request.headers.get("Content-Type", "").startswith(MSGPACK):
-            return self.body()
-        found = decode_value(self.body_bytes())
-        if not isinstance(found, dict):
-            raise RemoteProtocolError("The body must be a map.")
-        return found
+        await self.send(answer, MSGPACK if typed else JSON)
 
     def on_connection_close(self) -> None:
         # The client has disconnected, so cancel its statement.

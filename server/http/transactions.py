@@ -14,7 +14,7 @@ class BeginHandler(Handler):
     """POST /api/v1/transactions."""
 
     async def post(self) -> None:
-        body = self.body() if self.body_bytes() else {}
+        body = await self.body() if self.received_bytes else {}
         isolation = body.get("isolation", "serializable")
         if not isinstance(isolation, str):
             raise RemoteProtocolError("`isolation` must be a string.")

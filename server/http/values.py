@@ -18,16 +18,22 @@ a lone surrogate in a string        U+FFFD
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator
+from itertools import chain
 from typing import Any, Final
 
 import orjson
+from msgspec import structs
 
-from memoradb.core.values import Value
+from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.memql.result import StatementResult
 from memoradb.result import plain, plain_scalar
 
 from ..summary import summary_value
-from ..wire.messages import encode_columns, encode_value
+from ..transport.runs import encoded, is_light, map_runs, runs, slices
+from ..transport.traffic import Payload
+from ..wire.messages import encode_value
+from ..wire.results import column_pieces
 
 JSON: Final = "application/json"
 MSGPACK: Final = "application/vnd.memoradb+msgpack"
@@ -83,20 +89,55 @@ def json_rows(result: StatementResult) -> list[dict[str, Any]]:
     return [dict(zip(result.columns, row, strict=True)) for row in zip(*columns, strict=True)]
 
 
-def json_result(result: StatementResult) -> bytes:
+def json_pieces(value: Any) -> Iterator[bytes]:
+    """Encode a value of any size as JSON."""
+    match value:
+        case _ if is_light(value):
+            yield json_bytes(json_value(value))
+        case str() | bytes():
+            yield b'"'
+            yield from (json_bytes(plain_scalar(part))[1:-1] for part in slices(value))
+            yield b'"'
+        case Node() | Relationship():
+            yield from json_pieces(json_value(structs.replace(value, properties={})) | {"properties": value.properties})
+        case Path():
+            yield from json_pieces({"nodes": value.nodes, "relationships": value.relationships})
+        case dict():
+            for number, ((keys, values), light) in enumerate(map_runs(value)):
+                yield b"," if number else b"{"
+                if light:
+                    yield json_bytes(dict(zip(keys, _json_column(values), strict=True)))[1:-1]
+                else:
+                    yield from chain(json_pieces(keys[0]), (b":",), json_pieces(values[0]))
+            yield b"}"
+        case list() | tuple():
+            for number, ((run,), light) in enumerate(runs([value])):
+                yield b"," if number else b"["
+                yield from (json_bytes(_json_column(run))[1:-1],) if light else json_pieces(run[0])
+            yield b"]"
+        case _:
+            yield json_bytes(json_value(value))
+
+
+def json_result(result: StatementResult) -> Payload:
     """Encode a result as ``{"columns": [...], "rows": [[...]], "summary": {...}}``."""
-    columns = [_json_column(values) for values in result.values]
-    rows = list(zip(*columns, strict=True)) if result.columns else []
-    return json_bytes({"columns": list(result.columns), "rows": rows, "summary": summary_value(result)})
+
+    def pieces() -> Iterator[bytes]:
+        yield b'{"columns":%b,"rows":[' % json_bytes(result.columns)
+        for number, (run, light) in enumerate(runs(result.values)):
+            if number:
+                yield b","
+            if light:
+                yield json_bytes(list(zip(*map(_json_column, run), strict=True)))[1:-1]
+            else:
+                yield from json_pieces([values[0] for values in run])
+        yield b'],"summary":%b}' % json_bytes(summary_value(result))
+
+    return encoded(pieces(), result)
 
 
-def msgpack_result(result: StatementResult) -> bytes:
-    """Encode a result as MessagePack: column names, row count, columns in wire format, and summary."""
-    return encode_value(
-        {
-            "columns": list(result.columns),
-            "count": result.row_count if result.columns else 0,
-            "values": encode_columns(result.values),
-            "summary": summary_value(result),
-        }
-    )
+def msgpack_result(result: StatementResult) -> Payload:
+    """Encode a result as MessagePack: column names, row count, summary, and columns in wire format."""
+    count = result.row_count if result.columns else 0
+    head = encode_value({"columns": result.columns, "count": count, "summary": summary_value(result), "values": None})
+    return encoded(chain((head[:-1],), column_pieces(result.values)), result)  # the columns replace the final nil

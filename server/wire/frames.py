@@ -12,12 +12,15 @@ Sans-IO: bytes in, frames out.
 from __future__ import annotations
 
 import struct
+from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import IntEnum
 
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import LimitError, RemoteProtocolError
 from memoradb.core.limits import FRAME_BYTES_MAX
+
+from ..transport.traffic import Payload
 
 VERSION = 1
 _HEADER = struct.Struct(">IIBB")
@@ -49,55 +52,97 @@ class Frame:
     payload: bytes
 
 
-def encode_frame(frame: Frame) -> bytes:
-    """Serialise a frame with its header and checksum.
+@dataclass(frozen=True, slots=True)
+class Arrival:
+    """A frame whose bytes have all arrived. They count as in flight for as long as this is kept."""
 
-    Raises:
-        LimitError: the payload exceeds ``FRAME_BYTES_MAX``.
-    """
-    if len(frame.payload) > FRAME_BYTES_MAX:
+    type: FrameType
+    crc: int
+    payload: Payload
+
+    def frame(self) -> Frame:
+        """Take the frame out, or raise ``RemoteProtocolError`` if it fails its checksum."""
+        payload = self.payload.take()
+        if _checksum(self.type, (payload,)) != self.crc:
+            raise RemoteProtocolError("A frame fails its checksum.")
+        return Frame(self.type, payload)
+
+
+def _checksum(kind: FrameType, pieces: Sequence[bytes]) -> int:
+    crc = crc32c(bytes((kind,)))
+    for piece in pieces:
+        crc = crc32c(piece, crc)
+    return crc
+
+
+def check_length(kind: FrameType, size: int) -> None:
+    """Raise ``LimitError`` if a payload of ``size`` bytes exceeds ``FRAME_BYTES_MAX``."""
+    if size > FRAME_BYTES_MAX:
         raise LimitError(
-            f"A {frame.type.name} message of {len(frame.payload):,} bytes is longer than a frame may be.",
+            f"A {kind.name} message of {size:,} bytes is longer than a frame may be.",
             limit="FRAME_BYTES_MAX",
             value=FRAME_BYTES_MAX,
             hint="Send or return less at once: fewer rows, or smaller values.",
         )
-    crc = crc32c(frame.payload, crc32c(bytes((frame.type,))))
-    return _HEADER.pack(len(frame.payload), crc, VERSION, frame.type) + frame.payload
+
+
+def frame_header(kind: FrameType, pieces: Sequence[bytes]) -> bytes:
+    """Return the header for a payload made of ``pieces``; see ``check_length``."""
+    check_length(kind, size := sum(map(len, pieces)))
+    return _HEADER.pack(size, _checksum(kind, pieces), VERSION, kind)
+
+
+def encode_frame(frame: Frame) -> bytes:
+    """Serialise a frame with its header and checksum; see ``check_length``."""
+    return frame_header(frame.type, (frame.payload,)) + frame.payload
 
 
 class FrameDecoder:
-    """Splits a byte stream into frames."""
+    """Splits a byte stream into frames. A server's decoder ``is_bounded`` by the limit on bytes in flight."""
 
-    def __init__(self) -> None:
-        self._buffer = bytearray()
+    def __init__(self, *, is_bounded: bool = False) -> None:
+        self._is_owed = not is_bounded
+        self._header = b""
+        self.partial = Payload(is_owed=self._is_owed)
+        """The payload of the incomplete frame."""
+
+    @property
+    def is_inside_frame(self) -> bool:
+        """Whether a frame is incomplete."""
+        return bool(self._header)
 
     def receive(self, data: bytes) -> list[Frame]:
-        """Buffer ``data`` and return the frames it completes.
+        """Buffer ``data`` and return the frames it completes, with their checksums verified."""
+        return [arrival.frame() for arrival in self.split(data)]
+
+    def split(self, data: bytes) -> list[Arrival]:
+        """Buffer ``data`` and return the frames it completes, in time proportional to ``data`` alone.
 
         Raises:
-            RemoteProtocolError: a frame has an unsupported version or type, is too long, or fails its checksum.
+            RemoteProtocolError: a frame has an unsupported version or type, or is too long.
+            QueryMemoryExceeded: too many bytes are in flight.
         """
-        self._buffer += data
-        frames = []
-        while len(self._buffer) >= HEADER_BYTES:
-            length, crc, version, kind = _HEADER.unpack_from(self._buffer)
+        arrivals, at = [], 0
+        while at < len(data):
+            start = at + HEADER_BYTES - len(self._header)
+            self._header += data[at:start]
+            if len(self._header) < HEADER_BYTES:
+                break
+            length, crc, version, kind = _HEADER.unpack(self._header)
             if version != VERSION:
                 raise RemoteProtocolError(f"The peer speaks version {version} of the wire protocol, not {VERSION}.")
             if length > FRAME_BYTES_MAX:
                 raise RemoteProtocolError(f"A frame of {length} bytes is longer than {FRAME_BYTES_MAX}.")
             if kind not in FrameType._value2member_map_:
                 raise RemoteProtocolError(f"Unknown frame type {kind}.")
-            if len(self._buffer) < HEADER_BYTES + length:
-                break
-            payload = bytes(self._buffer[HEADER_BYTES : HEADER_BYTES + length])
-            if crc32c(payload, crc32c(bytes((kind,)))) != crc:
-                raise RemoteProtocolError("A frame fails its checksum.")
-            del self._buffer[: HEADER_BYTES + length]
-            frames.append(Frame(FrameType(kind), payload))
-        return frames
+            at = start + length - self.partial.size
+            self.partial.add(data[start:at])
+            if self.partial.size == length:
+                arrivals.append(Arrival(FrameType(kind), crc, self.partial))
+                self._header, self.partial = b"", Payload(is_owed=self._is_owed)
+        return arrivals
 
     def end(self) -> None:
         """Signal the end of the stream. Raise ``RemoteProtocolError`` if a frame is incomplete."""
-        if self._buffer:
+        if self.is_inside_frame:
             raise RemoteProtocolError("The connection ended inside a frame.")

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Iterator
+from collections.abc import Callable
+from itertools import chain
 from socket import socket
-from typing import Final, cast
+from typing import Final, TypeVar, cast
 
 from msgspec import structs
 
@@ -18,18 +19,17 @@ from memoradb.core.errors import (
     RemoteProtocolError,
     TransactionClosed,
 )
-from memoradb.core.limits import CONNECTIONS_MAX
-from memoradb.core.values import Value
 from memoradb.core.version import __version__
-from memoradb.memql.result import StatementResult
 from memoradb.memql.session import Options
 from memoradb.storage.transactions.transaction import Isolation, Transaction
 
 from ..changes import page, wait_for_changes
 from ..retried import kept_answer
 from ..session import SessionCore
-from ..summary import summary_value
-from .frames import FrameDecoder, encode_frame
+from ..transport.runs import checked
+from ..transport.traffic import Payload
+from .connection import FrameConnection
+from .frames import encode_frame
 from .messages import (
     Begin,
     Cancel,
@@ -42,19 +42,13 @@ from .messages import (
     Outcome,
     Request,
     Rollback,
-    Rows,
     Run,
     Welcome,
-    encode_columns,
-    from_frame,
     to_frame,
 )
+from .results import answer_frames, row_frames
 
-ROWS_A_FRAME: Final = 8_192
-"""Maximum rows per frame. Large rows are split over more frames."""
-
-ONE_WRITE_BYTES_MAX: Final = 64 << 10
-"""Responses of up to this many bytes are sent in a single write, to save system calls and packets."""
+T = TypeVar("T")
 
 PIPELINED_MAX: Final = 1_000
 """Maximum queued requests per connection."""
@@ -71,30 +65,6 @@ _NO_COUNTERS: Final = {"query_type": "", "counters": {}, "rows": 0, "time_ms": 0
 _log = logging.getLogger("memoradb.wire")
 
 
-def row_frames(number: int, columns: list[list[Value]], start: int, stop: int) -> Iterator[bytes]:
-    """Encode rows ``start`` to ``stop`` of request ``number``, halving the range until each frame fits."""
-    part = [values[start:stop] for values in columns]
-    try:
-        frame = encode_frame(to_frame(Rows(number, stop - start, encode_columns(part))))
-    except LimitError:
-        if stop - start == 1:
-            raise
-        middle = (start + stop) // 2
-        yield from row_frames(number, columns, start, middle)
-        yield from row_frames(number, columns, middle, stop)
-    else:
-        yield frame
-
-
-def answer_frames(number: int, result: StatementResult) -> list[bytes]:
-    """Encode a complete response: the rows, then the summary."""
-    frames: list[bytes] = []
-    for start in range(0, result.row_count if result.columns else 0, ROWS_A_FRAME):
-        frames.extend(row_frames(number, result.values, start, min(result.row_count, start + ROWS_A_FRAME)))
-    frames.append(encode_frame(to_frame(Done(number, list(result.columns), summary_value(result)))))
-    return frames
-
-
 async def serve(core: SessionCore, connection: socket) -> None:
     """Serve the client on a connected socket until it disconnects."""
     loop = asyncio.get_running_loop()
@@ -106,17 +76,13 @@ async def serve(core: SessionCore, connection: socket) -> None:
         await client.ended.wait()
 
 
-class WireConnection(asyncio.Protocol):
+class WireConnection(FrameConnection):
     """One client connection. Requests run one at a time in order, except that CANCEL takes effect immediately."""
 
     def __init__(self, core: SessionCore, connections: set[WireConnection]) -> None:
+        super().__init__()
         self._core = core
         self._connections = connections
-        self._decoder = FrameDecoder()
-        self._transport: asyncio.Transport | None = None
-        self._writable = asyncio.Event()
-        self._writable.set()
-        self._welcomed = False
         self.ended = asyncio.Event()
         """Set when the connection is gone."""
         self._queue: asyncio.Queue[Request] = asyncio.Queue(PIPELINED_MAX)
@@ -127,47 +93,23 @@ class WireConnection(asyncio.Protocol):
     # --- asyncio callbacks
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._transport = cast("asyncio.Transport", transport)
-        if len(self._connections) >= CONNECTIONS_MAX:
-            self._refuse(
-                LimitError(
-                    f"The server has {CONNECTIONS_MAX} connections already.",
-                    limit="CONNECTIONS_MAX",
-                    value=CONNECTIONS_MAX,
-                )
-            )
-            return
+        super().connection_made(transport)
         self._connections.add(self)
         self._worker = asyncio.get_running_loop().create_task(self._work())
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.ended.set()
         self._connections.discard(self)
-        self._writable.set()
+        super().connection_lost(exc)
+        while not self._queue.empty():
+            self._queue.get_nowait()
         for cancellation in self._running.values():
             cancellation.cancel()
         if self._worker is not None:
             self._worker.cancel()
 
-    def eof_received(self) -> bool:
-        try:
-            self._decoder.end()
-        except RemoteProtocolError as error:
-            self._refuse(error)
-        return False
-
-    def pause_writing(self) -> None:
-        self._writable.clear()
-
-    def resume_writing(self) -> None:
-        self._writable.set()
-
-    def data_received(self, data: bytes) -> None:
-        try:
-            for frame in self._decoder.receive(data):
-                self._received(from_frame(frame))
-        except MemoraDBError as error:
-            self._refuse(error)
+    async def _off_loop(self, work: Callable[[], T]) -> T:
+        return await self._core.call(work)
 
     # --- messages
 
@@ -216,6 +158,8 @@ class WireConnection(asyncio.Protocol):
                     self._send(Failure(message.id, MemoraDBError("The server failed; its log says why.").to_dict()))
                 finally:
                     self._running.pop(message.id, None)
+                    self._answered()
+                    del message  # an idle connection must not keep its last parameters
         finally:
             for transaction in self._transactions.values():
                 transaction.rollback()
@@ -264,15 +208,14 @@ class WireConnection(asyncio.Protocol):
         storage = self._core.database.storage
         await wait_for_changes(storage, message.after, message.wait_ms, self.ended.is_set)
 
-        def frames() -> list[bytes]:
+        def frames() -> Payload:
             found = page(storage, message.after, message.limit)
             rows = [[getattr(commit, name) for name in COMMITTED] for commit in found.commits]
             for row in rows:
                 row[-1] = [change.to_dict() for change in row[-1]]
             columns = [list(column) for column in zip(*rows, strict=True)]
-            shown = row_frames(message.id, columns, 0, len(rows)) if rows else ()
             done = Done(message.id, list(COMMITTED), {"position": found.next})
-            return [*shown, encode_frame(to_frame(done))]
+            return checked(chain(row_frames(message.id, columns), (encode_frame(to_frame(done)),)), is_owed=False)
 
         await self._stream(await self._core.call(frames))
 
@@ -290,35 +233,3 @@ class WireConnection(asyncio.Protocol):
             options=Options(as_of=message.as_of, origin=origin, answer=kept_answer if is_kept else None),
         )
         await self._stream(frames)
-
-    async def _stream(self, frames: list[bytes]) -> None:
-        if sum(map(len, frames)) <= ONE_WRITE_BYTES_MAX:
-            frames = [b"".join(frames)]
-        for frame in frames:
-            await self._writable.wait()
-            self._write(frame)
-
-    # --- sending
-
-    def _write(self, frame: bytes) -> None:
-        if self._transport is not None and not self._transport.is_closing():
-            self._transport.write(frame)
-
-    def _send(self, message: Message) -> None:
-        self._write(encode_frame(to_frame(message)))
-
-    def _refuse(self, error: MemoraDBError) -> None:
-        """Send a connection-level error and close the connection."""
-        if self._transport is not None and not self._transport.is_closing():
-            self._send(Failure(-1, error.to_dict()))
-            self._transport.close()
-
-    def close(self) -> None:
-        """Close the connection after flushing buffered data."""
-        if self._transport is not None:
-            self._transport.close()
-
-    def abort(self) -> None:
-        """Close the connection immediately."""
-        if self._transport is not None:
-            self._transport.abort()

@@ -18,6 +18,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.serde import decode, encode
 from memoradb.core.values import Node, Path, Relationship, Value
 
+from ..transport.decoding import MALFORMED, decode_msgpack
 from .frames import Frame, FrameType
 
 
@@ -164,6 +165,8 @@ def to_wire(value: Value, *, any_text: bool = False) -> Any:
     if kind in _PLAIN:
         return value
     if kind is list or kind is tuple:
+        if not any_text and _PLAIN.issuperset(map(type, value)):
+            return value
         return [to_wire(v, any_text=any_text) for v in value]
     if isinstance(value, dict):
         if any_text and not all(map(_is_unicode, value)):
@@ -194,8 +197,8 @@ def _is_unicode(text: str) -> bool:
 def _decode_other(code: int, data: memoryview) -> Any:
     try:
         if code == 4:
-            return decode(bytes(data))
-        fields = _decoder.decode(bytes(data))
+            return decode(data, cancellable=True)
+        fields = decode_msgpack(data, _decoder)
         if code == 1:
             return Node(fields[0], tuple(fields[1]), fields[2], fields[3])
         if code == 2:
@@ -203,8 +206,8 @@ def _decode_other(code: int, data: memoryview) -> Any:
         if code == 3:
             return Path(tuple(fields[0]), tuple(fields[1]))
         if code == 5:
-            return dict(fields)
-    except (CorruptionError, IndexError, TypeError, ValueError, RecursionError) as error:
+            return dict(pair for pair in fields)  # the generator lets other threads run
+    except (CorruptionError, LookupError, TypeError, ValueError, RecursionError) as error:
         raise RemoteProtocolError(f"A value cannot be read: {error}.") from error
     raise RemoteProtocolError(f"Unknown extension {code}.")
 
@@ -238,7 +241,19 @@ def from_frame(frame: Frame) -> Message:
     """Decode the message in a frame, or raise ``RemoteProtocolError``."""
     try:
         return _message_decoders[_CLASSES[frame.type]].decode(frame.payload)
-    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
+    except MALFORMED as error:
+        raise RemoteProtocolError(f"A {frame.type.name} message cannot be read: {error}.") from error
+
+
+def from_large_frame(frame: Frame) -> Message:
+    """Decode like ``from_frame``, but in pieces."""
+    kind: Any = _CLASSES[frame.type]
+    try:
+        found = decode_msgpack(frame.payload, _decoder)
+        if isinstance(found, dict):
+            found = {name: found[name] for name in ("type", *kind.__struct_fields__) if name in found}
+        return msgspec.convert(found, kind, builtin_types=(bytes,))
+    except MALFORMED as error:
         raise RemoteProtocolError(f"A {frame.type.name} message cannot be read: {error}.") from error
 
 
@@ -281,9 +296,9 @@ def encode_value(value: Any) -> bytes:
     return _encoder.encode(value)
 
 
-def decode_value(data: bytes) -> Any:
+def decode_value(data: bytes, *, in_pieces: bool = False) -> Any:
     """Decode the output of ``encode_value``, or raise ``RemoteProtocolError``."""
     try:
-        return _decoder.decode(data)
-    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
+        return decode_msgpack(data, _decoder) if in_pieces else _decoder.decode(data)
+    except MALFORMED as error:
         raise RemoteProtocolError(f"The data is no MessagePack of ours: {error}.") from error

@@ -76,7 +76,7 @@ def test_without_a_token_no_web_page_comes_in_through_a_browser(served: Served) 
         assert answer.status == 403
         assert answer.json()["code"] == "Neo.ClientError.Security.Forbidden"
     assert served.query("MATCH (n:Planted) RETURN count(n)").json()["rows"] == [[0]]
-    for headers in ({"Origin": "http://localhost:3000"}, {"Host": "localhost"}, {"Host": "[::1]:8080"}):
+    for headers in ({"Origin": served.http_url}, {"Host": "localhost"}, {"Host": "[::1]:8080"}):
         assert served.request("POST", "/query", {"query": "RETURN 1"}, headers).status == 200
 
 

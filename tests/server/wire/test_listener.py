@@ -10,7 +10,8 @@ import memoradb
 from memoradb.core.errors import RemoteProtocolError
 from memoradb.core.origin import Origin
 from memoradb.server.client.answers import decode_result
-from memoradb.server.wire import listener
+from memoradb.server.transport import traffic
+from memoradb.server.wire import listener, results
 from memoradb.server.wire.frames import FrameDecoder, encode_frame
 from memoradb.server.wire.messages import (
     Begin,
@@ -70,7 +71,7 @@ class Talk:
 
 
 def test_rows_come_in_column_batches(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(listener, "ROWS_A_FRAME", 10)
+    monkeypatch.setattr(results, "ROWS_A_FRAME", 10)
     with Talk(served) as talk:
         talk.send(Run(1, "UNWIND range(1, 25) AS x RETURN x, toString(x) AS t"))
         sizes, numbers, texts = [], [], []
@@ -231,7 +232,8 @@ def test_a_wrong_token_is_refused() -> None:
 
 
 def test_there_is_a_limit_of_connections(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(listener, "CONNECTIONS_MAX", 2)
+    eventually(lambda: not traffic.connections)
+    monkeypatch.setattr(traffic, "CONNECTIONS_MAX", 2)
     with serve() as served, Talk(served), Talk(served), Talk(served, hello=False) as third:
         assert third.refusal().error["limit"] == "CONNECTIONS_MAX"
 

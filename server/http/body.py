@@ -1,0 +1,184 @@
+"""Receive request bodies and send responses within the bounds of ``transport.traffic``."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Any, Final, TypeVar, cast
+
+from tornado.http1connection import HTTP1Connection
+from tornado.web import RequestHandler, stream_request_body
+
+from memoradb.core.errors import Cancelled, LimitError, MemoraDBError, RemoteProtocolError
+
+from ..transport.decoding import MALFORMED, ON_LOOP_BYTES, decode_json
+from ..transport.runs import checked, is_light
+from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, no_room, stalled
+from ..wire.messages import decode_value
+from .values import JSON, json_bytes, json_pieces
+
+T = TypeVar("T")
+
+DISCARD_BYTES_MAX: Final = 1 << 30
+"""Bytes of an oversized body that are drained so the client can read the error. Beyond this, we disconnect."""
+
+
+@stream_request_body
+class BodyHandler(RequestHandler):
+    """The part of a handler that moves bytes."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        self.received_bytes = 0
+        self._bytes_max = 0
+        self._upload = Payload()
+        self._watchdog = Watchdog()
+        self._awaited: asyncio.Future[Any] | None = None
+        self._is_gone = False
+        super().__init__(*args, **kwargs)
+
+    def fail(self, error: MemoraDBError, status: int | None = None) -> None:
+        """Send a problem document."""
+        raise NotImplementedError
+
+    async def off_loop(self, work: Callable[[], T]) -> T:
+        """Run cancellable work in a worker."""
+        raise NotImplementedError
+
+    # --- requests
+
+    def expect_body(self, bytes_max: int) -> None:
+        """Begin to receive a body of up to ``bytes_max`` bytes."""
+        self._bytes_max = bytes_max
+        length = self.request.headers.get("Content-Length", "0")
+        if length.isdecimal() and float(length) > DISCARD_BYTES_MAX:
+            self.fail(self._too_long())
+        else:
+            self._watchdog.watch(self._give_up)
+
+    def data_received(self, chunk: bytes) -> None:
+        if self._finished:
+            return
+        is_intact = self._upload.size == self.received_bytes
+        self.received_bytes += len(chunk)
+        self._watchdog.watch(self._give_up, len(chunk))
+        if self.received_bytes > self._bytes_max:
+            self._upload.abandon()
+            if self.received_bytes > DISCARD_BYTES_MAX:
+                self.fail(self._too_long())
+        elif is_intact:
+            try:
+                self._upload.add(chunk)
+            except (LimitError, MemoryError):
+                self._upload.abandon()  # ``body`` reports it, once the client listens
+
+    def _give_up(self) -> None:
+        if not self.request._body_future.done():
+            self._upload.abandon()
+            self.fail(stalled())
+
+    def _too_long(self) -> LimitError:
+        return LimitError(
+            f"The body is longer than {self._bytes_max:,} bytes.",
+            limit="HTTP_BODY_BYTES_MAX",
+            value=self._bytes_max,
+            hint="Send it in parts, for example as several UNWIND statements.",
+        )
+
+    async def body(self, *, msgpack: bool = False) -> dict[str, Any]:
+        """Take the request body and decode it as a JSON object or a MessagePack map.
+
+        Raises:
+            LimitError: the body is too long, or there was no room for it.
+            RemoteProtocolError: the body is something else.
+        """
+        if self.received_bytes > self._bytes_max:
+            raise self._too_long()
+        if self._upload.size < self.received_bytes:
+            raise no_room()
+
+        def decode() -> Any:
+            try:
+                return (
+                    decode_value(self._upload.take(), in_pieces=True) if msgpack else decode_json(self._upload.take())
+                )
+            except MALFORMED as error:
+                raise RemoteProtocolError(f"The body is not JSON: {error}.") from None
+
+        found = decode() if self.received_bytes <= ON_LOOP_BYTES else await self._while_connected(self.off_loop(decode))
+        if not isinstance(found, dict):
+            raise RemoteProtocolError(f"The body must be a {'map' if msgpack else 'JSON object'}.")
+        return found
+
+    # --- responses
+
+    def answer(self, value: Any, status: int = 200) -> None:
+        """Send a short value as JSON."""
+        self.send_bytes(json_bytes(value), JSON, status)
+
+    async def send_json(self, value: Any, status: int = 200) -> None:
+        """Send a value of any size as JSON."""
+        if is_light(value):
+            body = Payload((json_bytes(value),), is_owed=True)
+        else:
+            is_owed = self.request.method == "POST"
+            body = await self._while_connected(self.off_loop(lambda: checked(json_pieces(value), is_owed=is_owed)))
+        await self.send(body, JSON, status)
+
+    async def send(self, body: Payload, media_type: str, status: int = 200) -> None:
+        """Send an encoded body as fast as the client reads it."""
+        if body.size <= SMALL_BYTES:
+            self.send_bytes(body.take(), media_type, status)
+            return
+        self.set_status(status)
+        self.set_header("Content-Type", media_type)
+        self.set_header("Content-Length", body.size)
+        self._watchdog.stop()
+        try:
+            for step in body.steps():
+                self._watchdog.watch(self._stream.close, len(step))
+                self.write(step)
+                await self._while_connected(self.flush())
+        except (Cancelled, OSError):
+            self._finished = True  # the client is gone
+        finally:
+            body.close()
+            self._release()
+
+    def send_bytes(self, body: bytes, media_type: str, status: int = 200) -> None:
+        """Send a short encoded body."""
+        self.set_status(status)
+        self.set_header("Content-Type", media_type)
+        self.finish(body)
+
+    # --- the connection
+
+    @property
+    def _stream(self) -> Any:
+        return cast(HTTP1Connection, self.request.connection).stream
+
+    async def _while_connected(self, work: Any) -> Any:
+        """Await ``work``, but cancel it and raise ``Cancelled`` if the client disconnects."""
+        self._awaited = asyncio.ensure_future(work)
+        try:
+            return await self._awaited
+        except asyncio.CancelledError:
+            if self._is_gone:
+                raise Cancelled("The client has disconnected.") from None
+            raise
+        finally:
+            self._awaited = None
+
+    def on_connection_close(self) -> None:
+        super().on_connection_close()
+        self._is_gone = True
+        self._release()
+        if self._awaited is not None:
+            self._awaited.cancel()
+
+    def on_finish(self) -> None:
+        self._release()
+
+    def _release(self) -> None:
+        # Handlers are in reference cycles, and the garbage collector does not know how much they hold.
+        self._watchdog.stop()
+        self._upload.abandon()

@@ -1,0 +1,56 @@
+"""Tornado's HTTP server, with connections counted and half-sent headers timed out."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tornado.httpserver import HTTPServer
+from tornado.httputil import HTTPConnection, HTTPMessageDelegate
+from tornado.iostream import IOStream
+
+from memoradb.core.errors import LimitError
+
+from ..transport.traffic import Watchdog, admit, connections
+from .errors import refusal
+
+
+class HttpListener(HTTPServer):
+    """Accepts the connections of the HTTP API."""
+
+    def initialize(self, *args: Any, **kwargs: Any) -> None:
+        super().initialize(*args, **kwargs)
+        self._watchdogs: dict[IOStream, Watchdog] = {}
+        self._half_sent: set[IOStream] = set()
+
+    def handle_stream(self, stream: IOStream, address: tuple[Any, ...]) -> None:
+        try:
+            admit(stream)
+        except LimitError as error:
+            stream.write(refusal(error))
+            stream.close()
+            return
+        self._watchdogs[stream] = Watchdog()
+        self._inspect(stream)
+        super().handle_stream(stream, address)
+
+    def _inspect(self, stream: IOStream) -> None:
+        """Close a connection found twice inside the same headers. Tornado's own timeout also ends idle connections."""
+        if not (stream.reading() and stream._read_buffer_size):
+            self._half_sent.discard(stream)
+        elif stream in self._half_sent:
+            stream.close()
+            return
+        else:
+            self._half_sent.add(stream)
+        self._watchdogs[stream].stop()
+        self._watchdogs[stream].watch(lambda: self._inspect(stream))
+
+    def start_request(self, server_conn: Any, request_conn: HTTPConnection) -> HTTPMessageDelegate:
+        self._half_sent.discard(server_conn.stream)
+        return super().start_request(server_conn, request_conn)
+
+    def on_close(self, server_conn: Any) -> None:
+        connections.discard(server_conn.stream)
+        self._half_sent.discard(server_conn.stream)
+        self._watchdogs.pop(server_conn.stream).stop()
+        super().on_close(server_conn)

@@ -1,0 +1,6 @@
+"""What all protocols need to move large messages without holding up other clients.
+
+- ``traffic`` bounds connections and bytes in flight, and gives up on stalled transfers.
+- ``decoding`` reads JSON and MessagePack in pieces; ``runs`` splits results into pieces for encoding.
+- ``browsers`` checks ``Host`` and ``Origin`` headers.
+"""

@@ -1,0 +1,31 @@
+"""Keep web pages away from a server without a token."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from memoradb.core.errors import RemoteProtocolError
+
+from ..config import is_loopback
+
+_AUTHORITY: Final = re.compile(r"(?:\[([0-9a-f:.]+)\]|([0-9a-z.]+))(?::[0-9]{0,5})?")
+
+
+def check_local(host: str, origin: str | None) -> None:
+    """Raise ``RemoteProtocolError`` unless ``host`` is this machine and ``origin``, if any, is the server itself.
+
+    Another local port is another program, whose pages may run scripts from anywhere.
+    """
+    found = _AUTHORITY.fullmatch(host.lower())
+    if found is None or not is_loopback(found[1] or found[2]):
+        refused = f"only to requests for this machine, not for `{host}`"
+    elif origin is not None and origin.lower() != f"http://{found[0]}":
+        refused = f"to no web page from `{origin}`"
+    else:
+        return
+    raise RemoteProtocolError(
+        f"Without a token the server answers {refused}.",
+        hint="Set a token (MEMORADB_TOKEN or --token-file), or use http://127.0.0.1 without an Origin header.",
+        code="Neo.ClientError.Security.Forbidden",
+    )

@@ -1,0 +1,242 @@
+"""Decode JSON and MessagePack in pieces, so that other threads run in between and the work can be cancelled.
+
+msgspec decodes each run of neighbouring elements that fits a window. An element that does not fit is entered and split
+in the same way. The result equals that of a single call of msgspec.
+"""
+
+from __future__ import annotations
+
+import codecs
+import gc
+import re
+from collections.abc import Callable
+from typing import Any, Final
+
+import msgspec
+import numpy as np
+
+from memoradb.core.cancellation import check_cancelled
+
+from .traffic import SMALL_BYTES, no_room
+
+ON_LOOP_BYTES: Final = 16 << 10
+"""Messages of up to this many bytes are decoded on the event loop, and longer ones in a worker."""
+
+WINDOW_BYTES: Final = SMALL_BYTES
+"""Maximum bytes per call of msgspec: about 2 ms for the densest input."""
+
+FROZEN_BYTES_MIN: Final = 1 << 20
+"""Bytes from which a message can hold so many containers that a garbage collection would hold up other threads."""
+
+MALFORMED: Final = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
+"""What decoding raises for bad input."""
+
+
+def decode_json(data: bytes) -> Any:
+    """Decode JSON. Unlike orjson, this does not turn integers beyond 64 bits into floats."""
+    return msgspec.json.decode(data) if len(data) <= WINDOW_BYTES else _Json(data).whole()
+
+
+def decode_msgpack(data: bytes | memoryview, decoder: msgspec.msgpack.Decoder[Any]) -> Any:
+    """Decode MessagePack like ``decoder``, which must be untyped and have an ``ext_hook``."""
+    return decoder.decode(data) if len(data) <= WINDOW_BYTES else _MessagePack(data, decoder).whole()
+
+
+class _Reader:
+    value: Callable[..., Any]
+
+    def __init__(self, data: bytes | memoryview) -> None:
+        self._data = memoryview(data)
+        self._at = 0
+        self._freezes = len(data) >= FROZEN_BYTES_MIN
+
+    def whole(self) -> Any:
+        try:
+            found = self.value()
+        except MemoryError:
+            raise no_room() from None
+        finally:
+            if self._freezes:
+                gc.unfreeze()
+        if self._at < len(self._data):
+            raise self._malformed("trailing characters")
+        return found
+
+    def _pause(self) -> None:
+        if self._freezes:
+            gc.freeze()  # in constant time; disabling the collector would only postpone one long scan
+        check_cancelled()
+
+    def _take(self, size: int) -> memoryview:
+        self._at += size
+        if self._at > len(self._data):
+            raise msgspec.DecodeError("Input data was truncated")
+        return self._data[self._at - size : self._at]
+
+    def _malformed(self, why: str) -> msgspec.DecodeError:
+        return msgspec.DecodeError(f"{why} (byte {self._at})")
+
+
+_SPACE: Final = re.compile(rb"[ \t\r\n]{1,65536}")
+_SCALAR: Final = re.compile(rb"[-+.\w]{1,65536}")
+# Ends neither inside a character, nor inside an escape, nor between the halves of a surrogate pair.
+_TEXT: Final = re.compile(rb'(?:[^"\\]{1,64}[\x80-\xbf]{0,3}|\\u[dD][89abAB]..\\u....|\\u....|\\.){1,2048}')
+_NESTING: Final = bytes(1 if byte in b"[{" else 255 if byte in b"]}" else 0 for byte in range(256))
+
+
+def _whole_elements(window: bytes) -> int:
+    """Return the bytes taken by the complete elements at the start of ``window``, which is inside a JSON container."""
+    if b"\\" in window:
+        window = window.replace(b"\\\\", b"__").replace(b'\\"', b"__")
+    codes = np.frombuffer(window, np.uint8)
+    outside = ~np.logical_xor.accumulate(codes == ord('"'))
+    depth = (np.frombuffer(window.translate(_NESTING), np.int8) * outside).cumsum(dtype=np.int32)
+    if (closed := (depth < 0).tobytes().find(1)) >= 0:
+        return closed
+    return max(0, ((codes == ord(",")) & outside & (depth == 0)).tobytes().rfind(1))
+
+
+class _Json(_Reader):
+    def value(self) -> Any:
+        if self._skip(b"["):
+            found = self._container([], b"[", b"]")
+        elif self._skip(b"{"):
+            found = self._container({}, b"{", b"}")
+        elif self._skip(b'"'):
+            found = self._text()
+        elif scalar := self._match(_SCALAR):
+            found = msgspec.json.decode(scalar)
+        else:
+            raise self._malformed("expected a value")
+        self._skip_space()
+        return found
+
+    def _container(self, found: Any, opening: bytes, closing: bytes) -> Any:
+        if self._skip(closing):
+            return found
+        window = 64  # starts small, or deep nesting would scan the same bytes once per level
+        while True:
+            self._pause()
+            self._skip_space()
+            window = min(4 * window, WINDOW_BYTES)
+            if size := _whole_elements(bytes(self._data[self._at : self._at + window])):
+                run = msgspec.json.decode(opening + self._take(size) + closing)
+            elif opening == b"[":
+                run = [self.value()]
+            else:
+                self._expect(b'"')
+                key = self._text()
+                self._expect(b":")
+                run = {key: self.value()}
+            (found.extend if opening == b"[" else found.update)(run)
+            if self._skip(closing):
+                return found
+            self._expect(b",")
+
+    def _text(self) -> str:
+        parts = []
+        while part := self._match(_TEXT):
+            parts.append(msgspec.json.decode(b'"%b"' % part))
+        self._expect(b'"')
+        return "".join(parts)
+
+    def _match(self, pattern: re.Pattern[bytes]) -> memoryview | None:
+        check_cancelled()
+        found = pattern.match(self._data, self._at)
+        return None if found is None else self._take(found.end() - self._at)
+
+    def _skip_space(self) -> None:
+        while self._match(_SPACE):
+            pass
+
+    def _skip(self, mark: bytes) -> bool:
+        self._skip_space()
+        is_there = self._data[self._at : self._at + 1] == mark
+        self._at += is_there
+        return is_there
+
+    def _expect(self, mark: bytes) -> None:
+        if not self._skip(mark):
+            raise self._malformed(f"expected '{mark.decode()}'")
+
+
+_skipper: Final = msgspec.msgpack.Decoder(msgspec.Raw)
+_TRAILING: Final = re.compile(r"trailing characters \(byte (\d+)\)")
+_SIZED: Final = {
+    first + step: (kind, width)
+    for kind, first, widths in (
+        ("bytes", 0xC4, (1, 2, 4)),
+        ("extension", 0xC7, (1, 2, 4)),
+        ("text", 0xD9, (1, 2, 4)),
+        ("list", 0xDC, (2, 4)),
+        ("map", 0xDE, (2, 4)),
+    )
+    for step, width in enumerate(widths)
+}
+"""The kind of value and the bytes of its length, by MessagePack's first byte."""
+
+
+def _first_value(data: bytes) -> int:
+    """Return the bytes of the first MessagePack value, or 0 if it is incomplete or malformed."""
+    try:
+        return len(_skipper.decode(data))
+    except msgspec.DecodeError as error:
+        # msgspec has no streaming interface, and tells where a value ends only here.
+        found = _TRAILING.search(str(error))
+        return int(found[1]) if found else 0
+
+
+class _MessagePack(_Reader):
+    def __init__(self, data: bytes | memoryview, decoder: msgspec.msgpack.Decoder[Any]) -> None:
+        super().__init__(data)
+        self._decoder: Any = decoder
+
+    def value(self) -> Any:
+        if (run := self._run(b"\x91")) is not None:
+            return run[0]
+        first = self._take(1)[0]
+        if 0x80 <= first < 0xA0:
+            return self._container(first & 15, is_map=first < 0x90)
+        if first not in _SIZED:
+            raise self._malformed("invalid or truncated value")
+        kind, width = _SIZED[first]
+        size = int.from_bytes(self._take(width))
+        if kind == "extension":
+            return self._decoder.ext_hook(self._take(1)[0], self._take(size))
+        if kind in ("list", "map"):
+            return self._container(size, is_map=kind == "map")
+        parts = (self._part(min(left, WINDOW_BYTES)) for left in range(size, 0, -WINDOW_BYTES))
+        return b"".join(parts) if kind == "bytes" else "".join(codecs.iterdecode(parts, "utf-8"))
+
+    def _part(self, size: int) -> bytes:
+        check_cancelled()
+        return bytes(self._take(size))
+
+    def _run(self, header: bytes) -> Any:
+        """Decode the next elements as the container that ``header`` begins. Return None if they exceed the window."""
+        self._pause()
+        window = header + self._data[self._at : self._at + WINDOW_BYTES]
+        if not (size := _first_value(window)):
+            return None
+        self._at += size - len(header)
+        return self._decoder.decode(window[:size])
+
+    def _container(self, left: int, *, is_map: bool) -> Any:
+        found: Any = {} if is_map else []
+        count = 1
+        while left:
+            count, start = min(count, left), self._at
+            run = self._run((b"\xdf" if is_map else b"\xdd") + count.to_bytes(4))
+            if run is None and count > 1:
+                count //= 2
+                continue
+            if run is None:
+                try:
+                    run = {self.value(): self.value()} if is_map else [self.value()]
+                except TypeError:
+                    raise self._malformed("invalid key") from None
+            (found.update if is_map else found.extend)(run)
+            left -= count
+            if 2 * (self._at - start) < WINDOW_BYTES:
+                count *= 2
+        return found

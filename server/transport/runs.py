@@ -1,0 +1,106 @@
+"""Split results into runs of values that can each be encoded in a few milliseconds."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, islice
+from typing import Any, Final
+
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.errors import Cancelled, DeadlineExceeded
+from memoradb.core.values import Node, Path, Relationship
+from memoradb.core.vectors import Vector
+from memoradb.memql.result import StatementResult
+
+from .traffic import Payload
+
+RUN_WEIGHT: Final = 16_384
+"""Maximum weight of a run. A number weighs 1, as do ``CHARACTERS`` of a string."""
+
+CHARACTERS: Final = 32
+OBJECT_WEIGHT: Final = 8
+"""Additional weight of a value that Python code converts, such as a map or a date."""
+
+_NUMBERS: Final = frozenset((type(None), bool, int, float))
+
+
+def _weight(values: Sequence[Any], limit: int) -> int:
+    """Return the weight of the values, or stop early with any number above ``limit``."""
+    total = 0
+    while values and (total := total + len(values)) <= limit:
+        kinds = set(map(type, values))
+        inner: list[Iterable[Any]] = []
+        for kind in kinds - _NUMBERS:
+            same = values if len(kinds) == 1 else [value for value in values if type(value) is kind]
+            if kind is str or kind is bytes:
+                total += sum(map(len, same)) // CHARACTERS
+                continue
+            if (total := total + OBJECT_WEIGHT * len(same)) > limit:
+                return total
+            if issubclass(kind, (list, tuple, Vector)):
+                inner += same
+            elif issubclass(kind, dict):
+                inner += (*same, *map(dict.values, same))
+            elif kind is Node or kind is Relationship:
+                inner.append([element.properties for element in same])
+            elif kind is Path:
+                if (total := total + OBJECT_WEIGHT * sum(map(len, same))) > limit:
+                    return total
+                inner += [path.nodes + path.relationships for path in same]
+        values = list(islice(chain.from_iterable(inner), limit)) if inner else ()
+    return total
+
+
+def is_light(value: Any) -> bool:
+    """Return whether a value can be encoded in one call."""
+    return _weight((value,), RUN_WEIGHT) <= RUN_WEIGHT
+
+
+def runs(columns: Sequence[Sequence[Any]], rows_max: int = RUN_WEIGHT) -> Iterator[tuple[list[Any], bool]]:
+    """Yield slices of equally long columns, and whether each is light. One that is not has a single row."""
+    start, count = 0, min(rows_max, 256)
+    while columns and start < len(columns[0]):
+        run = [values[start : start + count] for values in columns]
+        count, left = len(run[0]), RUN_WEIGHT
+        for values in run:
+            left -= _weight(values, left)
+        if left < 0 and count > 1:
+            count //= 2
+            continue
+        yield run, left >= 0
+        start += count
+        if 2 * left > RUN_WEIGHT:
+            count = min(2 * count, rows_max)
+
+
+def map_runs(entries: dict[str, Any]) -> Iterator[tuple[list[Any], bool]]:
+    """Yield the ``runs`` of a map's keys and values."""
+    keys, values = iter(entries), iter(entries.values())
+    while some := list(islice(keys, RUN_WEIGHT)):
+        yield from runs([some, list(islice(values, RUN_WEIGHT))])
+
+
+def slices(text: str | bytes) -> Iterator[Any]:
+    """Yield a long string in light parts."""
+    size = RUN_WEIGHT * CHARACTERS
+    return (text[start : start + size] for start in range(0, len(text), size))
+
+
+def encoded(pieces: Iterable[bytes], result: StatementResult) -> Payload:
+    """Collect the encoding of a result. A read can be cancelled meanwhile; a write has happened and gets its answer."""
+    return checked(pieces, is_owed=result.summary.query_type != "r")
+
+
+def checked(pieces: Iterable[bytes], *, is_owed: bool) -> Payload:
+    """Collect pieces, checking for cancellation between them. What ``is_owed`` may be paused, but is not stopped."""
+
+    def each() -> Iterator[bytes]:
+        for piece in pieces:
+            try:
+                check_cancelled()
+            except (Cancelled, DeadlineExceeded):
+                if not is_owed:
+                    raise
+            yield piece
+
+    return Payload(each(), is_owed=is_owed)
