@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Generator, Iterable, Sequence
+from contextlib import contextmanager
 from contextvars import ContextVar
 from itertools import chain, islice
 from typing import Final, TypeVar
@@ -67,3 +68,13 @@ def _checked_runs(items: Sequence[_T]) -> Iterable[Iterable[_T]]:
     for _ in range(0, len(items), CHECKED_ITEMS):
         check_cancelled()
         yield islice(rest, CHECKED_ITEMS)
+
+
+@contextmanager
+def uninterrupted() -> Generator[None]:
+    """Suspend ``check_cancelled`` for a block that holds a shared lock or must not stop half-way."""
+    previous = CURRENT.set(None)
+    try:
+        yield
+    finally:
+        CURRENT.reset(previous)

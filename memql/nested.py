@@ -23,10 +23,11 @@ from typing import TYPE_CHECKING
 from msgspec import structs
 
 from memoradb.core.cancellation import Cancellation
-from memoradb.core.errors import MemQLError, TransactionClosed
+from memoradb.core.errors import MemQLError, TransactionClosed, WriteConflict
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 
+from .activity import PREEMPTIBLE_ATTEMPTS
 from .exec.runtime.context import Context
 from .options import PLAIN_OPTIONS, Options
 from .procedures.registry import UNDECLARED, Procedure
@@ -61,11 +62,17 @@ def limited(options: Options, caller: Context) -> Options:
     )
 
 
-def check_import(caller: Context) -> None:
+def check_import(engine: QueryEngine, caller: Context) -> None:
     """Reject a bulk import started by a procedure in a read-only context."""
     assert caller.procedure is not None
     if limited(PLAIN_OPTIONS, caller).read_only:
         raise _refused(caller.procedure, "import")
+    # An import commits by itself, so the statement must not run again after it.
+    statement = engine.activity.current()
+    if statement is not None:
+        own, statement.attempt = statement.own, PREEMPTIBLE_ATTEMPTS + 1
+        if own is not None and own.is_open and not own.keep_lock():
+            raise WriteConflict("Another writer took the lock before the import began.")
 
 
 def _refused(procedure: Procedure, what: str) -> MemQLError:
@@ -85,7 +92,7 @@ def run(
     assert procedure is not None
     view, overlay = caller.view, caller.overlay
     if caller.own is not None:
-        view = overlay = caller.own.overlay
+        view, overlay = caller.own.view, caller.own.overlay
     elif overlay is None and procedure.mode == UNDECLARED:
         view = engine.storage.snapshot()
     past = view is caller.view and caller.is_past
@@ -98,8 +105,11 @@ def run(
         raise _refused(procedure, "statement")
     if overlay is None:
         assert caller.options is not None
-        caller.own = engine.storage.begin(exclusive=True, origin=caller.options.origin)
-        view = overlay = caller.own.overlay
+        if (statement := engine.activity.current()) is None:
+            caller.own = engine.storage.begin(exclusive=True, origin=caller.options.origin)
+        else:
+            caller.own = statement.begin(engine.storage, caller.options.origin, has_side_effects=True)
+        view, overlay = caller.own.view, caller.own.overlay
         prepared = engine.preparation.prepare(text, overlay, options.disabled_rules, given=given)
     with overlay.nested():
         if options.origin is not None:

@@ -17,14 +17,17 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
-from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.cancellation import CURRENT
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ArgumentError,
+    Cancelled,
     MemoraDBError,
     MemQLError,
     ParameterMissing,
     SemanticError,
+    SnapshotTooOld,
+    WriteConflict,
 )
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random, SystemRandom
@@ -35,9 +38,10 @@ from memoradb.storage.transactions.transaction import check_begin
 from memoradb.storage.view import Counters, GraphView, GraphWriter
 
 from . import nested
+from .activity import Activity, Statement
 from .as_of import is_timed
 from .cost.constants import DEFAULT_COSTS, Costs
-from .exec.runtime.calls import Committed, OwnTransaction, Running
+from .exec.runtime.calls import Active, Committed, OwnTransaction, Running
 from .exec.runtime.context import Context, batch_bytes, writer_of
 from .exec.runtime.materialise import shown
 from .exec.runtime.operator import Frame
@@ -84,10 +88,12 @@ class QueryEngine:
     preparation: Preparation = field(init=False)
     running: Running = field(default_factory=Running, init=False)
     """The statement that the current thread is running; detects procedures that call back into the database."""
+    activity: Activity = field(init=False)
     _moments: Moments = field(init=False)
 
     def __post_init__(self) -> None:
         self.preparation = Preparation(self.functions, self.procedures, self.costs)
+        self.activity = Activity(self.storage)
         self._moments = Moments(self.storage, self.clock)
 
     def prepare(
@@ -108,6 +114,10 @@ class QueryEngine:
     def metrics(self) -> dict[str, int | float]:
         """Return the plan cache counters, for monitoring."""
         return self.preparation.metrics()
+
+    def transactions(self) -> Mapping[str, Active]:
+        """Return the transactions that the calling statement may see, by id."""
+        return self.activity.visible()
 
     def begin(
         self, isolation: Isolation = "serializable", timeout_ms: int | None = None, origin: Origin | None = None
@@ -139,69 +149,110 @@ class QueryEngine:
             MemoraDBError: any error from ``core.errors``.
         """
         options = options or PLAIN_OPTIONS
-        if options.cancellation is None:
-            if options.timeout_ms is None:
-                return self._execute(text, parameters, transaction, options, caller)
-            options = structs.replace(options, cancellation=self._cancellation(options))
-        previous = CURRENT.set(options.cancellation)
-        try:
-            return self._execute(text, parameters, transaction, options, caller)
-        finally:
-            CURRENT.reset(previous)
-
-    def _execute(
-        self,
-        text: str,
-        parameters: Mapping[str, Value] | None,
-        transaction: Transaction | NestedTransaction | None,
-        options: Options,
-        caller: Context | None,
-    ) -> StatementResult:
         if type(text) is not str:
             text = statement_text(text)
         started = self.clock.monotonic_ns()
-        given = normalise_parameters(parameters) if parameters else {}
-        prepared: Prepared | None = None
-        if isinstance(transaction, NestedTransaction):
+        if transaction is None:
+            caller = caller or self.running.context
+        elif isinstance(transaction, NestedTransaction):
             caller, options = transaction.within(options)
             transaction = None
-        elif transaction is None:
-            caller = caller or self.running.context
-        if caller is not None:
-            options = nested.limited(options, caller)
-        if options.as_of is not None or is_timed(text):
-            result, compiled = self._in_the_past(text, given, transaction, options)
-        elif caller is not None:
-            result, compiled = nested.run(self, caller, text, given, options)
-        elif transaction is not None:
-            transaction.begin_statement()
-            try:
-                # Plan on the overlay, so that the planner's reads stay out of the transaction's read set.
-                prepared = self.preparation.prepare(text, transaction.overlay, options.disabled_rules, given=given)
-                compiled = self.clock.monotonic_ns()
-                result = self._in_transaction(text, prepared, given, transaction, options)
-            finally:
-                transaction.end_statement()
-        else:
-            snapshot = self.storage.snapshot()
-            prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
-            compiled = self.clock.monotonic_ns()
-            if prepared.plan.logical.read_only or prepared.plan.logical.mode is StatementMode.EXPLAIN:
-                result = self.run(text, prepared, given, snapshot, options)
+        is_past = options.as_of is not None or is_timed(text)
+        prepared = statement = previous = None
+        try:
+            if caller is not None:
+                options = nested.limited(options, caller)
+                previous = CURRENT.set(options.cancellation)
+            elif is_past or transaction or options.cancellation or options.timeout_ms is not None:
+                statement, options = self._register(text, transaction, options, started)
+                previous = CURRENT.set(statement)
+            given = normalise_parameters(parameters) if parameters else {}
+            if is_past:
+                result, compiled = self._in_the_past(text, given, transaction, options)
+            elif caller is not None:
+                result, compiled = nested.run(self, caller, text, given, options)
+            elif transaction is not None:
+                transaction.begin_statement()
+                try:
+                    # Plan on the overlay, so that the planner's reads stay out of the transaction's read set.
+                    prepared = self.preparation.prepare(text, transaction.overlay, options.disabled_rules, given=given)
+                    compiled = self.clock.monotonic_ns()
+                    result = self._in_transaction(text, prepared, given, transaction, options)
+                finally:
+                    transaction.end_statement()
             else:
-                with self.storage.begin(exclusive=True, origin=options.origin) as own:
-                    overlay = own.overlay
-                    if overlay.base.schema_version != snapshot.schema_version:
-                        # An index may have been dropped between planning and acquiring the writer lock.
-                        prepared = self.preparation.prepare(text, overlay, options.disabled_rules, given=given)
-                    result = self.run(text, prepared, given, overlay, options, overlay)
-                    _commit(own, result, options)
+                snapshot = self.storage.snapshot()
+                prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
+                compiled = self.clock.monotonic_ns()
+                if statement is None and prepared.plan.line is None:  # point statements are too short to register
+                    statement, options = self._register(text, None, options, started)
+                    previous = CURRENT.set(statement)
+                result = self._auto_commit(text, prepared, given, snapshot, options, statement)
+        finally:
+            if previous is not None:
+                CURRENT.reset(previous)
+            if statement is not None:
+                statement.own = None
+                del self.activity.statements[statement]
         summary = result.summary
         summary.compile_ns = compiled - started
         summary.time_ns = self.clock.monotonic_ns() - started
         if summary.time_ns > SLOW_NS and prepared is not None:
             self.preparation.feedback.took(prepared.plan, summary.time_ns - summary.compile_ns)
         return result
+
+    def _register(
+        self, text: str, transaction: Transaction | None, options: Options, started: int
+    ) -> tuple[Statement, Options]:
+        """Register a statement. Return its token, which combines all its limits, and the options that carry it."""
+        given, outer = options.cancellation, CURRENT.get()
+        others = () if given is None else (given,)
+        if outer is not None and outer is not given:
+            others = (*others, outer)
+        number = (transaction and transaction.number) or next(self.storage.numbers)
+        statement = Statement(self.clock, others, number, text, options, started)
+        if options.timeout_ms is not None:
+            statement.end_by(started + options.timeout_ms * 1_000_000)
+        if transaction is not None:
+            transaction.principal = transaction.principal or statement.principal
+            if transaction.deadline_ns is not None:
+                statement.end_by(transaction.deadline_ns)
+        self.activity.statements[statement] = None
+        return statement, structs.replace(options, cancellation=statement)
+
+    def _auto_commit(
+        self,
+        text: str,
+        prepared: Prepared,
+        given: Mapping[str, Value],
+        snapshot: GraphView,
+        options: Options,
+        statement: Statement | None,
+    ) -> StatementResult:
+        """Run a statement in its own transaction, and again if it conflicts after losing the writer lock."""
+        while True:
+            logical = prepared.plan.logical
+            try:
+                if logical.read_only or options.read_only or logical.mode is StatementMode.EXPLAIN:
+                    return self.run(text, prepared, given, snapshot, options)
+                if statement is None or prepared.plan.line is not None:
+                    own = self.storage.begin(exclusive=True, origin=options.origin)
+                else:
+                    may_call_out = self.procedures.has_user_defined and "CALL" in text.upper()
+                    own = statement.begin(self.storage, options.origin, may_call_out)
+                with own:
+                    overlay = own.overlay
+                    if overlay.base.schema_version != snapshot.schema_version:
+                        # An index may have been dropped between planning and acquiring the writer lock.
+                        prepared = self.preparation.prepare(text, overlay, options.disabled_rules, given=given)
+                    result = self.run(text, prepared, given, own.view, options, overlay)
+                    _commit(own, result, options)
+                    return result
+            except (Cancelled, WriteConflict, SnapshotTooOld):
+                if statement is None or not statement.retry():
+                    raise
+            snapshot = self.storage.snapshot()
+            prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
 
     def _in_transaction(
         self,
@@ -212,8 +263,6 @@ class QueryEngine:
         options: Options,
     ) -> StatementResult:
         view, overlay = transaction.view, transaction.overlay
-        if transaction.deadline_ns is not None:
-            options = self._until(transaction.deadline_ns, options)
         if not prepared.plan.logical.writes(options.read_only):
             return self.run(text, prepared, given, view, options, overlay)
         savepoint = overlay.savepoint()
@@ -238,8 +287,6 @@ class QueryEngine:
             return self._as_of(text, given, options)
         transaction.begin_statement()
         try:
-            if transaction.deadline_ns is not None:
-                options = self._until(transaction.deadline_ns, options)
             return self._as_of(text, given, options)
         finally:
             transaction.end_statement()
@@ -283,12 +330,6 @@ class QueryEngine:
             error.span = error.span or timed.span
             raise error.located(text) from None
 
-    def _until(self, deadline_ns: int, options: Options) -> Options:
-        """Return ``options`` with a deadline no later than ``deadline_ns``."""
-        cancellation = self._cancellation(options) or Cancellation(self.clock)
-        cancellation.end_by(deadline_ns)
-        return structs.replace(options, cancellation=cancellation)
-
     def run(
         self,
         text: str,
@@ -316,8 +357,8 @@ class QueryEngine:
         if not logical.parameters <= parameters.keys():
             raise _missing(text, min(logical.parameters - parameters.keys()), given)
         if physical.line is not None and logical.mode is StatementMode.EXECUTE and options.memory_bytes_max is None:
-            if (cancellation := self._cancellation(options)) is not None:
-                cancellation.check()
+            if options.cancellation is not None:
+                options.cancellation.check()
             values, counters = self._straight(text, physical, view, parameters)
             if values is not None:
                 notifications = prepared.current(overlay or view)
@@ -390,12 +431,6 @@ class QueryEngine:
                 pieces.append([shown(column, context.view) for column in batch.columns.values()])
         return pieces, count
 
-    def _cancellation(self, options: Options) -> Cancellation | None:
-        """Return the caller's cancellation token, a new one for the timeout, or None if there is neither."""
-        if options.cancellation is not None or options.timeout_ms is None:
-            return options.cancellation
-        return Cancellation(self.clock, self.clock.monotonic_ns() + options.timeout_ms * 1_000_000)
-
     def _context(
         self,
         view: GraphView,
@@ -416,7 +451,7 @@ class QueryEngine:
             self.storage,
             position,
             options.batch_rows,
-            self._cancellation(options),
+            options.cancellation,
             options.memory_bytes_max,
             profile,
             options.kernels,

@@ -18,7 +18,11 @@ import threading
 import uuid as uuids
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from itertools import count
+from typing import TypeVar
+from weakref import ref
 
+from memoradb.core.cancellation import CURRENT, check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     DatabaseClosed,
@@ -49,11 +53,14 @@ from .store.replay import Replay
 from .store.snapshot import Snapshot
 from .transactions.disk_space import DiskSpace
 from .transactions.gil_handoff import GilHandoff
+from .transactions.preemptible import PreemptibleTransaction
 from .transactions.sequencer import LocalSequencer, MemorySequencer, Sequencer
 from .transactions.transaction import Committed, ExplicitTransaction, Isolation, Transaction, check_begin
 from .transactions.validation import check_commit
 from .transactions.writer_lock import WriterLock
 from .view import Statistics
+
+_T = TypeVar("_T", bound=Transaction)
 
 
 class Engine:
@@ -99,8 +106,11 @@ class Engine:
         self._vfs = vfs
         self._lock = lock
         self._clock = clock or SystemClock()
-        self._write_lock = WriterLock()
+        self.writer_lock = WriterLock()
         self._publish_lock = threading.Lock()
+        self.numbers = count(1)
+        """Numbers the transactions as they begin, for operators. The log numbers commits separately."""
+        self._explicit: set[ref[ExplicitTransaction]] = set()
         self._timed: set[ExplicitTransaction] = set()
         """Open transactions with a timeout, tracked so that abandoned ones release their snapshots."""
         self._timing = threading.Lock()
@@ -141,14 +151,14 @@ class Engine:
                 vfs,
                 path,
                 log,
-                self._write_lock,
+                self.writer_lock,
                 self._publish,
                 clock or SystemClock(),
                 retention,
                 checkpointed,
                 members=members,
             )
-            log.expect(self._write_lock.present)
+            log.expect(self.writer_lock.present)
             self._idle = IdleWatch(log, self._clock)
 
     # --- opening
@@ -206,7 +216,7 @@ class Engine:
                 history_cache=history_cache,
             )
             if background:
-                engine.store.builder = IndexBuilder(engine.store, engine._write_lock)
+                engine.store.builder = IndexBuilder(engine.store, engine.writer_lock)
                 engine._gil_handoff = GilHandoff(engine._clock)
             return engine
         path = path.rstrip("/") or "/"
@@ -233,7 +243,7 @@ class Engine:
             lock.release()
             raise
         if background and engine._idle is not None and engine.checkpointer is not None:
-            store.builder = IndexBuilder(store, engine._write_lock)
+            store.builder = IndexBuilder(store, engine.writer_lock)
             engine._idle.start()
             engine.checkpointer.start()
             engine._gil_handoff = GilHandoff(engine._clock) if writer.is_relaxed else None
@@ -317,30 +327,47 @@ class Engine:
         Raises:
             ConfigurationError: the isolation level or timeout is invalid.
         """
-        transaction = self._begin(exclusive, isolation, timeout_ms)
+        transaction = self._begin_locked(Transaction) if exclusive else self._begin_explicit(isolation, timeout_ms)
         if origin is not None:
             transaction.origin = origin
         return transaction
 
-    def _begin(self, exclusive: bool, isolation: Isolation, timeout_ms: int | None) -> Transaction:
+    def begin_preemptible(self, origin: Origin | None = None) -> PreemptibleTransaction:
+        """Begin a transaction that is exclusive until it keeps other writers waiting."""
+        transaction = self._begin_locked(PreemptibleTransaction)
+        if origin is not None:
+            transaction.origin = origin
+        return transaction
+
+    def _begin_locked(self, kind: type[_T]) -> _T:
         if self._closed:
             raise DatabaseClosed("The database is closed.")
-        if exclusive:
-            self._write_lock.acquire()
-            try:
-                return Transaction(self, self.store.head())
-            except BaseException:
-                self._write_lock.release()
-                raise
+        check_cancelled()
+        self.writer_lock.acquire(check_cancelled)
+        try:
+            return kind(self, self.store.head())
+        except BaseException:
+            if self.writer_lock.keep():
+                self.writer_lock.release()
+            raise
+
+    def _begin_explicit(self, isolation: Isolation, timeout_ms: int | None) -> Transaction:
+        snapshot = self.snapshot()
         check_begin(isolation, timeout_ms)
         if timeout_ms is None:
-            return ExplicitTransaction(self, self.store.snapshot(), isolation, None, None)
-        now = self._clock.monotonic_ns()
-        self.expire(now)
-        deadline = now + timeout_ms * 1_000_000
-        transaction = ExplicitTransaction(self, self.store.snapshot(), isolation, timeout_ms, deadline)
-        self._timed.add(transaction)
+            transaction = ExplicitTransaction(self, snapshot, isolation, None, None)
+        else:
+            now = self._clock.monotonic_ns()
+            self.expire(now)
+            transaction = ExplicitTransaction(self, snapshot, isolation, timeout_ms, now + timeout_ms * 1_000_000)
+            self._timed.add(transaction)
+        self._explicit.add(ref(transaction, self._explicit.discard))
         return transaction
+
+    def open_transactions(self) -> list[ExplicitTransaction]:
+        """Return the explicit transactions that are open."""
+        self.expire(self._clock.monotonic_ns())
+        return [found for held in self._explicit.copy() if (found := held()) is not None and found.is_open]
 
     def answered(self, request: str, since_us: int) -> Answered | None:
         """Return the transaction committed for a request id at or after ``since_us``, or None.
@@ -395,21 +422,30 @@ class Engine:
             # Even without changes, the result depends on the state that was read, so wait for that to commit.
             position = overlay.base.position
             if not changeset.is_empty:
-                if transaction.is_exclusive:
-                    position, number = self._write(transaction, overlay, changeset)
-                else:
-                    with self._write_lock:
-                        position, number = self._write(transaction, overlay, changeset)
+                payload = b"" if isinstance(self._sequencer, MemorySequencer) else encode(changeset)
+                must_lock = not transaction.keep_lock()
+                if must_lock:
+                    self.writer_lock.acquire(transaction.check_waiting)
+                previous = CURRENT.set(None)  # ``uninterrupted``, inlined for small commits
+                try:
+                    if must_lock:
+                        transaction.check_committable()
+                    position, number = self._write(transaction, overlay, changeset, payload)
+                finally:
+                    CURRENT.reset(previous)
+                    if must_lock:
+                        self.writer_lock.release()
         finally:
             transaction.end()
         return Committed(position, number, overlay.counters)
 
-    def _write(self, transaction: Transaction, overlay: Overlay, changeset: Changeset) -> tuple[int, int]:
+    def _write(
+        self, transaction: Transaction, overlay: Overlay, changeset: Changeset, payload: bytes
+    ) -> tuple[int, int]:
         """Validate, log and apply under the writer lock. Return (log position, transaction number)."""
         self._check_writable()
         check_commit(self.store, transaction, changeset)
         past, sequencer = self._past, self._sequencer
-        payload = b"" if isinstance(sequencer, MemorySequencer) else encode(changeset)
         if self.space is not None:
             self.space.admit(changeset, len(payload))
         with self._timing:
@@ -478,7 +514,7 @@ class Engine:
         Raises:
             CorruptionError: a changeset cannot be decoded. The database refuses writes until it is reopened.
         """
-        with self._write_lock:
+        with self.writer_lock:
             self._check_writable()
             replay, size = Replay(self.store, keep_undo=True), 0
             if self._log_records is not None:
@@ -497,22 +533,25 @@ class Engine:
 
     def _measure_memory(self) -> None:
         """Handle memory pressure: re-measure the graph and request a checkpoint to move data into files."""
-        with self._write_lock:
+        self.writer_lock.acquire(check_cancelled)
+        try:
             self.memory.measure(self.store)
+        finally:
+            self.writer_lock.release()
         if self.checkpointer is not None:
             self.checkpointer.hurry()
 
-    def release_writer(self) -> None:
-        """Release the writer lock at the end of an exclusive transaction."""
-        self._write_lock.release()
-
     def settle(self) -> None:
         """Merge adjacency deltas into their bases and seal the indexes. Call this after a bulk load."""
-        with self._write_lock:
-            self._check_writable()
-            self.store.fold()
-            for index in self.store.indexes.values():
-                index.seal()
+        with uninterrupted():
+            self.writer_lock.acquire(check_cancelled)
+            try:
+                self._check_writable()
+                self.store.fold()
+            finally:
+                self.writer_lock.release()
+        for index in self.store.indexes.values():
+            index.seal()
 
     # --- checkpoints
 
@@ -570,7 +609,7 @@ class Engine:
             if not self._closed and self.failure is None:
                 self.checkpoint()
         finally:
-            with self._write_lock:
+            with self.writer_lock:
                 closed, self._closed = self._closed, True
                 if not closed:
                     self.history.published()  # wake threads that are waiting for commits

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import SchemaError, SemanticError
 
@@ -18,6 +18,13 @@ from .scope import BoundVariable, Scope
 
 if TYPE_CHECKING:
     from .statement import StatementBuilder
+
+_PROCEDURES: Final = {
+    ("SHOW", "PROCEDURES"): "dbms.procedures",
+    ("SHOW", "FUNCTIONS"): "dbms.functions",
+    ("SHOW", "TRANSACTIONS"): "dbms.listTransactions",
+    ("TERMINATE", "TRANSACTIONS"): "dbms.killTransactions",
+}
 
 
 def build_schema(command: a.SchemaCommand, builder: StatementBuilder) -> tuple[LogicalNode, tuple[str, ...], bool]:
@@ -73,11 +80,12 @@ def _show(command: a.Show, builder: StatementBuilder) -> tuple[LogicalNode, tupl
         columns = tuple((f, builder.names.user(f)) for f in fields)
         plan = nodes.ShowIndexes(columns, constraints)
     else:
-        procedure = "dbms.procedures" if command.what == "PROCEDURES" else "dbms.functions"
+        procedure = _PROCEDURES[command.verb, command.what]
+        ids = (builder.expressions.bind(e.ListLiteral(command.ids), scope)[0],) if command.ids else ()
         found = builder.catalog.procedure(procedure)
         assert found is not None
         columns = tuple((o.name, builder.names.user(o.name)) for o in found.outputs)
-        plan = nodes.ProcedureCall(nodes.Argument(), procedure, (), columns)
+        plan = nodes.ProcedureCall(nodes.Argument(), procedure, ids, columns)
     for field, column in columns:
         scope.add(field, BoundVariable(column))
     hidden = HIDDEN_COLUMNS if command.yields is None else frozenset[str]()

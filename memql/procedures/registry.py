@@ -214,6 +214,7 @@ class ProcedureRegistry:
         self._known: dict[str, Procedure] | None = None
         self.further: dict[str, Callable[[], Iterable[Procedure]]] = {}
         """Loaders for the procedures of higher layers, keyed by namespace and called on first use."""
+        self.has_user_defined = False
         self._reading = threading.Lock()
         self.checkpoint: Callable[[], None] | None = None
         """The callback that implements ``db.checkpoint``."""
@@ -250,6 +251,7 @@ class ProcedureRegistry:
             raise ConfigurationError(
                 f"There is no mode {mode!r}.", hint='The mode of a procedure is "READ" or "WRITE".'
             )
+        self.has_user_defined = True
         self._procedures[name.lower()] = make_procedure(name, inputs, outputs, function, mode, description)
 
     def _make_further(self, prefix: str) -> None:

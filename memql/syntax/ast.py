@@ -365,6 +365,10 @@ class Show(Syntax, frozen=True):
     where: Expression | None = None
     order: OrderAndPage | None = None
     returns: Return | None = None
+    ids: tuple[Expression, ...] = ()
+    """The ids after TRANSACTIONS."""
+    verb: str = "SHOW"
+    """SHOW, or TERMINATE, which has the same form."""
 
 
 SchemaCommand: TypeAlias = CreateIndex | DropIndex | CreateConstraint | DropConstraint | Show

@@ -86,6 +86,9 @@ def tag_schema(row: Retagger) -> None:
     types = row.types
     start = row.start()
     first, second = row.word(start), row.word(start + 1)
+    if first in ("SHOW", "TERMINATE") and second in ("TRANSACTION", "TRANSACTIONS"):
+        types[start], types[start + 1] = first, "TRANSACTIONS"
+        return
     if first == "SHOW":
         types[start] = "SHOW"
         for i in range(start + 1, min(start + 3, len(types))):
@@ -347,7 +350,7 @@ _TAGS: Final = {
 
 CONTEXTUAL: Final = frozenset(
     "EXPLAIN PROFILE VERBOSE CYPHER SHOW DROP INDEX CONSTRAINT IF FOR OPTIONS REQUIRE SCORE CSV HEADERS FROM "
-    "FIELDTERMINATOR "
+    "FIELDTERMINATOR TERMINATE "
     "CONCURRENT TRANSACTION OF ROWS ROW ERROR CONTINUE BREAK FAIL REPORT STATUS TYPED LABELED GROUPS GROUP PATH PATHS "
     "NONE SINGLE REDUCE EXISTS COUNT COLLECT SHORTESTPATH ALLSHORTESTPATHS RELATIONSHIPS ELEMENTS "
     "VECTOR FULLTEXT RANGE TEXT POINT LOOKUP".split()

@@ -32,7 +32,7 @@ _CLAUSES: Final = frozenset(
     "MATCH OPTIONAL UNWIND WITH RETURN CREATE INSERT MERGE SET REMOVE DELETE DETACH FOREACH CALL LOAD LET FILTER FOR "
     "FINISH".split()
 )
-_STATEMENTS: Final = frozenset("SHOW DROP".split())
+_STATEMENTS: Final = frozenset("SHOW DROP TERMINATE".split())
 _PAGE: Final = frozenset("ORDER SKIP OFFSET LIMIT".split())
 _PATH: Final = frozenset("ANY ALL SHORTEST WALK TRAIL ACYCLIC SIMPLE DIFFERENT REPEATABLE SHORTESTPATH".split())
 _SYMBOLS: Final = {kind: f"`{text}`" for text, kind in OPERATORS.items()}

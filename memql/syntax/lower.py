@@ -318,8 +318,15 @@ class Lower(LowerExpressions):
     def constraint_typed(self, c: list[Any]) -> tuple[a.ConstraintKind, str]:
         return a.ConstraintKind.TYPED, " | ".join(x[0] for x in c if isinstance(x, tuple))
 
-    def show(self, c: list[Any]) -> a.Show:
-        _, kind, what, yields, where, order, skip, limit, returns = c
+    def transaction_ids(self, c: list[Any]) -> tuple[e.Expression, ...]:
+        return tuple(c[::2])
+
+    def show_transactions(self, c: list[Any]) -> a.Show:
+        verb, what, ids, *rest = c
+        return self.show([verb, None, what, *rest], ids or ())
+
+    def show(self, c: list[Any], ids: tuple[e.Expression, ...] = ()) -> a.Show:
+        verb, kind, what, yields, where, order, skip, limit, returns = c
         page = a.OrderAndPage(order or (), skip, limit) if order or skip or limit else None
         star, items, yield_where = yields if yields is not None else (False, None, None)
         return a.Show(
@@ -330,6 +337,8 @@ class Lower(LowerExpressions):
             where if where is not None else yield_where,
             page,
             returns,
+            ids,
+            verb.type,
             span=span_of(c[:3]),
         )
 

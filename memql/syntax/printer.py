@@ -291,7 +291,9 @@ def _key(key: e.Expression) -> str:
 
 def _show(command: a.Show) -> str:
     kind = "" if command.kind is None else f"{command.kind} "
-    text = f"SHOW {kind}{command.what}{_yield(command.yields, command.yield_star)}{_where(command.where)}"
+    ids = ",".join(f" {print_expression(id)}" for id in command.ids)
+    text = f"{command.verb} {kind}{command.what}{ids}"
+    text += _yield(command.yields, command.yield_star) + _where(command.where)
     if command.order is not None:
         text += _order_and_page(command.order.order_by, command.order.skip, command.order.limit)
     return text if command.returns is None else f"{text} {print_clause(command.returns)}"

@@ -352,7 +352,7 @@ class Database(Imports, Exports, HasMemory):
     def _check_import(self) -> None:
         self._check_open()
         if (caller := self.query_engine.running.context) is not None:
-            check_import(caller)
+            check_import(self.query_engine, caller)
 
     def _check_open(self) -> None:
         if self._closed:

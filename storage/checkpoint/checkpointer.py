@@ -21,6 +21,7 @@ from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core import limits
+from memoradb.core.cancellation import uninterrupted
 from memoradb.core.clock import Clock
 from memoradb.core.errors import SnapshotTooOld, StorageError
 from memoradb.core.heap import give_back_freed_memory
@@ -199,7 +200,7 @@ class Checkpointer:
             ReadOnlyDatabase: the log writer has stopped.
             SnapshotTooOld: concurrent writes exceeded the undo limit.
         """
-        with self._working:
+        with uninterrupted(), self._working:
             is_short, self._is_urgent = self._is_urgent, False
             self._writer.check_in_place()
             if self._checkpointed == self._store.position and not is_short:

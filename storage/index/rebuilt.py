@@ -6,6 +6,7 @@ import threading
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from memoradb.core.cancellation import uninterrupted
 from memoradb.core.columns import Column, IntArray
 
 from ..disk.section import Section
@@ -75,7 +76,7 @@ class RebuiltIndex:
         """Run the deferred build, if any. The writer calls this before changing the indexed data."""
         if self._fill is None:
             return
-        with self._filling:
+        with uninterrupted(), self._filling:
             if self._fill is not None:
                 self.add(*self._fill(), 0)
                 self._fill = None

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
+from memoradb.core.cancellation import uninterrupted
 from memoradb.core.columns import Column, FloatArray, IntArray
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.growth import grown
@@ -211,7 +212,7 @@ class FulltextIndex:
         """Load the checkpoint section or rebuild the index. The writer calls this before changing indexed data."""
         if self.is_settled:
             return
-        with self._settling:
+        with uninterrupted(), self._settling:
             kept, fill = self._pending, self._fill
             if kept is not None and (fill is None or kept.metadata.get("words") == origin_of_words(self._analyzer)):
                 self._read(kept.arrays)

@@ -1,6 +1,6 @@
 """Transactions: an overlay on a snapshot, validated and logged at commit.
 
-An auto-commit statement holds the writer lock from the start, so it never conflicts. An explicit transaction is
+An exclusive transaction holds the writer lock from the start, so it never conflicts. An explicit transaction is
 optimistic and locks only to commit. It fails if a concurrent commit changed data that it wrote or, when serializable,
 read (see ``validation``). Read-only transactions need no validation: they serialize at their snapshot.
 
@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
 
-from memoradb.core.errors import ConfigurationError, DeadlineExceeded, TransactionClosed, TransactionError
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.errors import Cancelled, ConfigurationError, DeadlineExceeded, TransactionClosed, TransactionError
 from memoradb.core.origin import Origin
 
 from ..overlay import Overlay
@@ -56,8 +57,10 @@ class Transaction:
 
     reads: ReadSet | None = None
     """The read set, or None if reads are not validated."""
-    is_exclusive = True
-    """Whether the transaction holds the writer lock."""
+    number = 0
+    """The number of an explicit transaction; see ``Engine.numbers``."""
+    principal: str | None = None
+    """The name of the client that the transaction belongs to."""
 
     def __init__(self, engine: Engine, snapshot: Snapshot) -> None:
         self._engine = engine
@@ -85,6 +88,20 @@ class Transaction:
     @origin.setter
     def origin(self, origin: Origin | None) -> None:
         self.overlay.changes.origin = origin
+        if origin is not None and self.principal is None:
+            self.principal = origin.principal
+
+    def keep_lock(self) -> bool:
+        """Return whether the transaction holds the writer lock. If so, it keeps the lock until it ends."""
+        return True
+
+    def check_committable(self) -> None:
+        """Raise a TransactionError if the transaction can no longer commit."""
+
+    def check_waiting(self) -> None:
+        """Raise if the commit should stop waiting for the writer lock."""
+        check_cancelled()
+        self.check_committable()
 
     @property
     def is_ended(self) -> bool:
@@ -120,7 +137,7 @@ class Transaction:
         """Close the transaction and release the writer lock. Idempotent."""
         if self.is_open:
             self.is_open = False
-            self._engine.release_writer()
+            self._engine.writer_lock.release()
 
     def begin_statement(self) -> None:
         """Mark the start of a statement."""
@@ -144,8 +161,6 @@ class Transaction:
 class ExplicitTransaction(Transaction):
     """An optimistic multi-statement transaction. Another thread may expire it."""
 
-    is_exclusive = False
-
     def __init__(
         self, engine: Engine, snapshot: Snapshot, isolation: Isolation, timeout_ms: int | None, deadline_ns: int | None
     ) -> None:
@@ -157,7 +172,19 @@ class ExplicitTransaction(Transaction):
         self._guard = threading.Lock()
         """Protects state transitions. It is never held while a statement runs."""
         self._is_running = False
-        self._is_late = False
+        self._is_aborted = False
+        self._is_terminated = False
+        self.number = next(engine.numbers)
+        self.began_ns = engine.monotonic_ns()
+
+    def keep_lock(self) -> bool:
+        return False
+
+    def check_committable(self) -> None:
+        if self._deadline_ns is not None:
+            self.expire_if_due(self._engine.monotonic_ns())
+        if self._is_aborted:
+            raise self._closed()
 
     @property
     def view(self) -> GraphWriter:
@@ -169,7 +196,7 @@ class ExplicitTransaction(Transaction):
 
     @property
     def is_ended(self) -> bool:
-        return not self.is_open and not self._is_late
+        return not self.is_open and not self._is_aborted
 
     def begin_statement(self) -> None:
         """Mark the start of a statement. Its view stays valid until ``end_statement``.
@@ -202,7 +229,9 @@ class ExplicitTransaction(Transaction):
         raise self._closed()
 
     def _closed(self) -> TransactionError:
-        if self._is_late:
+        if self._is_terminated:
+            return Cancelled("The transaction was terminated, and was rolled back.")
+        if self._is_aborted:
             return DeadlineExceeded(
                 f"The transaction was open longer than its {self._timeout_ms} ms, and was rolled back.",
                 hint="Run it again, with a larger timeout_ms where it needs more.",
@@ -211,12 +240,18 @@ class ExplicitTransaction(Transaction):
 
     def expire_if_due(self, now_ns: int) -> None:
         """Roll back if the deadline has passed. Thread-safe; a running statement keeps its view."""
-        if self._deadline_ns is None or now_ns <= self._deadline_ns:
-            return
+        if self._deadline_ns is not None and now_ns > self._deadline_ns:
+            self._abort(is_terminated=False)
+
+    def terminate(self) -> None:
+        """Roll back from any thread. The owner's next statement or commit raises Cancelled."""
+        self._abort(is_terminated=True)
+
+    def _abort(self, is_terminated: bool) -> None:
         with self._guard:
             if not self.is_open:
                 return
-            self.is_open, self._is_late = False, True
+            self._is_terminated, self._is_aborted, self.is_open = is_terminated, True, False
             if not self._is_running:
                 self._let_go()
         self._engine.forget(self)

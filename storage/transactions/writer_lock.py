@@ -1,43 +1,96 @@
 """The lock that serializes writers.
 
 Its holder and waiters are about to append to the log, so ``log.group_commit`` uses their count to size a group.
+
+A holder that only reads a snapshot can *offer* the lock. A waiter takes an offered lock without the holder's help, so
+the wait is bounded even if the holder is paused or blocked in a procedure.
 """
 
 from __future__ import annotations
 
 import threading
+from collections.abc import Callable
+from threading import get_ident
+from typing import Final
+
+SLICE_SECONDS: Final = 0.02
+"""Interval between a waiter's cancellation checks, and the minimum age of an offer that it takes."""
+
+PATIENCE_SLICES: Final = 3
+"""Number of slices after which a waiter takes an offered lock."""
 
 
 class WriterLock:
-    """A reentrant lock that counts its waiters."""
+    """A reentrant lock that knows its waiters."""
 
     def __init__(self) -> None:
-        self._lock = threading.RLock()
-        self._counting = threading.Lock()
-        self._waiting = 0
+        self._lock = threading.Lock()
+        self.waiting: set[int] = set()
+        """The ids of the waiting threads."""
+        self._owner: int | None = None
+        """The holder's thread id; None while the lock is free or offered."""
         self._depth = 0
         """The recursion depth. Only the holder modifies it."""
+        self._offer: dict[int, object] = {}
+        """The offering thread and a mark unique to its offer. The thread that pops the entry owns the lock."""
 
     def present(self) -> int:
         """Return the number of threads that hold or are waiting for the lock."""
-        return self._waiting + (self._depth > 0)
+        return len(self.waiting) + (self._depth > 0)
 
-    def acquire(self) -> None:
-        """Acquire the lock; reentrant."""
-        if not self._lock.acquire(blocking=False):
-            with self._counting:
-                self._waiting += 1
-            try:
+    def is_mine(self) -> bool:
+        """Return whether the calling thread holds the lock, offered or not."""
+        me = get_ident()
+        return self._owner == me or me in self._offer
+
+    def acquire(self, check: Callable[[], None] | None = None) -> None:
+        """Acquire the lock; reentrant, which withdraws an offer.
+
+        ``check`` may raise to end the wait. Maintenance passes none: it waits indefinitely and takes no offer.
+        """
+        if not self._lock.acquire(False):
+            if self.keep():
+                self._depth += 1
+                return
+            self._wait(check)
+        self._owner, self._depth = get_ident(), 1
+
+    def _wait(self, check: Callable[[], None] | None) -> None:
+        self.waiting.add(get_ident())
+        try:
+            if check is None:
                 self._lock.acquire()
-            finally:
-                with self._counting:
-                    self._waiting -= 1
-        self._depth += 1
+                return
+            slices, seen = 0, None
+            while not self._lock.acquire(timeout=SLICE_SECONDS):
+                check()
+                slices += 1
+                offer = self._offer.copy()
+                if slices >= PATIENCE_SLICES and offer == seen and any(self._offer.pop(t, None) for t in offer):
+                    return
+                seen = offer
+        finally:
+            self.waiting.discard(get_ident())
+
+    def offer(self) -> None:
+        """Let waiters take the lock, unless it is held recursively. Call ``keep`` before relying on it again."""
+        if self._depth == 1:
+            self._owner = None
+            self._offer[get_ident()] = object()
+
+    def keep(self) -> bool:
+        """Withdraw the calling thread's offer, if any. Return whether it holds the lock."""
+        me = get_ident()
+        if self._offer.pop(me, None):
+            self._owner = me
+        return self._owner == me
 
     def release(self) -> None:
         """Release the lock. The holder must call this once per ``acquire``."""
         self._depth -= 1
-        self._lock.release()
+        if not self._depth:
+            self._owner = None
+            self._lock.release()
 
     def __enter__(self) -> None:
         self.acquire()

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
 from memoradb.core.origin import Origin
@@ -22,10 +23,25 @@ class Running(threading.local):
     """The context of the innermost statement that is calling a procedure."""
 
 
+@dataclass(slots=True)
+class Active:
+    """An open transaction or a running auto-commit statement. Times are on the monotonic clock."""
+
+    principal: str | None
+    began_ns: int
+    stops: list[Callable[[], None]]
+    """The calls that terminate it."""
+    query: str = ""
+    query_began_ns: int | None = None
+    status: str = "Running"
+
+
 class Engine(Protocol):
     """Executes statements. For a nested statement, ``caller`` is the context that called the procedure."""
 
     running: Running
+
+    def transactions(self) -> Mapping[str, Active]: ...
 
     def execute(
         self, text: str, parameters: Mapping[str, Value] | None = None, *, caller: Context | None = None
@@ -52,5 +68,7 @@ class OwnTransaction(Protocol):
     def origin(self, origin: Origin | None) -> None: ...
     @property
     def overlay(self) -> GraphWriter: ...
+    @property
+    def view(self) -> GraphWriter: ...
     def commit(self) -> Committed: ...
     def rollback(self) -> None: ...

@@ -1,0 +1,121 @@
+"""The running statements and open transactions of one database, for SHOW and TERMINATE TRANSACTIONS."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from threading import get_ident
+from typing import TYPE_CHECKING, Final
+
+from memoradb.core.cancellation import Cancellation
+from memoradb.core.clock import Clock
+from memoradb.core.errors import Cancelled
+
+from .exec.runtime.calls import Active
+
+if TYPE_CHECKING:
+    from memoradb.core.origin import Origin
+    from memoradb.storage.engine import Engine
+    from memoradb.storage.transactions.preemptible import PreemptibleTransaction
+    from memoradb.storage.transactions.transaction import Transaction
+
+    from .options import Options
+
+PREEMPTIBLE_ATTEMPTS: Final = 3
+"""Runs of an auto-commit write that other writers may overtake. The next run keeps the lock, so it cannot starve."""
+
+
+class Statement(Cancellation):
+    """A running top-level statement, and its cancellation token."""
+
+    attempt = 1
+    own: PreemptibleTransaction | None = None
+    """The auto-commit transaction of this attempt."""
+
+    def __init__(
+        self,
+        clock: Clock,
+        others: Sequence[Cancellation],
+        number: int,
+        text: str,
+        options: Options,
+        began_ns: int,
+    ) -> None:
+        Cancellation.__init__(self, clock, None, others)
+        self.number = number
+        """The number of its transaction; see ``Engine.numbers``."""
+        self.text = text
+        self.options = options
+        self.began_ns = began_ns
+        self.thread = get_ident()
+
+    @property
+    def principal(self) -> str | None:
+        """The name of the client that sent the statement."""
+        return None if self.options.origin is None else self.options.origin.principal
+
+    @property
+    def is_terminated(self) -> bool:
+        """Whether the statement was told to stop."""
+        return self._cancelled
+
+    def check(self) -> None:
+        if self._cancelled:
+            raise Cancelled("The transaction was terminated.")
+        if self._others or self._deadline_ns is not None:
+            Cancellation.check(self)
+        if self.own is not None and self.own.is_doomed:
+            raise Cancelled("Another writer committed first.")
+
+    def begin(self, storage: Engine, origin: Origin | None, has_side_effects: bool) -> Transaction:
+        """Begin the auto-commit transaction of this attempt.
+
+        Recording reads costs time and is rarely needed, so a first attempt that is harmless to repeat goes without.
+        """
+        if self.attempt > PREEMPTIBLE_ATTEMPTS:
+            return storage.begin(exclusive=True, origin=origin)
+        own = self.own = storage.begin_preemptible(origin)
+        if has_side_effects or self.attempt > 1:
+            own.record_reads()
+        return own
+
+    def retry(self) -> bool:
+        """After a conflict, move to the next attempt and return True if another writer had taken the lock."""
+        own, self.own = self.own, None
+        if own is None or not own.was_preempted:
+            return False
+        self.attempt += 1
+        self.check()
+        return True
+
+
+class Activity:
+    """The registry of running statements. It needs no lock: each access is one dictionary operation."""
+
+    def __init__(self, storage: Engine) -> None:
+        self._storage = storage
+        self.statements: dict[Statement, None] = {}
+
+    def current(self) -> Statement | None:
+        """Return the statement that the calling thread runs."""
+        me = get_ident()
+        return next((statement for statement in reversed(self.statements.copy()) if statement.thread == me), None)
+
+    def visible(self) -> dict[str, Active]:
+        """Return the transactions by id, oldest first. A read-only statement gets only those of its principal."""
+        found = {t.number: Active(t.principal, t.began_ns, [t.terminate]) for t in self._storage.open_transactions()}
+        for statement in self.statements.copy():
+            active = found.setdefault(statement.number, Active(statement.principal, statement.began_ns, []))
+            active.query, active.query_began_ns = statement.text, statement.began_ns
+            active.stops.append(statement.cancel)
+            if statement.is_terminated:
+                active.status = "Terminated"
+            elif statement.thread in self._storage.writer_lock.waiting:
+                active.status = "Blocked"
+        me = self.current()
+        if me is None:
+            return {}
+        return {
+            f"memoradb-transaction-{number}": found[number]
+            for number in sorted(found)
+            if not me.options.read_only or found[number].principal == found[me.number].principal
+        }

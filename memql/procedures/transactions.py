@@ -1,0 +1,90 @@
+"""The procedures behind SHOW TRANSACTIONS and TERMINATE TRANSACTIONS."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from memoradb.core.duration import Duration
+from memoradb.core.errors import TypeMismatch
+from memoradb.core.semantics import type_name
+from memoradb.core.values import Value
+
+from ..past import time_of
+from .registry import Rows, procedure
+
+if TYPE_CHECKING:
+    from ..exec.runtime.context import Context
+
+
+@procedure(
+    "dbms.listTransactions",
+    inputs=[("ids", "LIST?")],
+    outputs=[
+        ("database", "STRING"),
+        ("transactionId", "STRING"),
+        ("username", "STRING"),
+        ("principal", "STRING?"),
+        ("currentQuery", "STRING"),
+        ("startTime", "STRING"),
+        ("status", "STRING"),
+        ("elapsedTime", "DURATION"),
+        ("currentQueryElapsedTime", "DURATION?"),
+    ],
+    optional=1,
+)
+def _list(context: Context, ids: Value = None) -> Rows:
+    """List the open transactions and running statements, like SHOW TRANSACTIONS."""
+    assert context.engine is not None
+    visible = context.engine.transactions()
+    now, wall = context.clock.monotonic_ns(), context.clock.now_ns()
+    for id in visible if ids is None else filter(visible.__contains__, _ids(ids, context)):
+        active = visible[id]
+        began, elapsed = active.query_began_ns, now - active.began_ns
+        yield {
+            "database": "memoradb",
+            "transactionId": id,
+            "username": active.principal or "",
+            "principal": active.principal,
+            "currentQuery": active.query,
+            "startTime": str(time_of((wall - elapsed) // 1_000_000 * 1_000)),
+            "status": active.status,
+            "elapsedTime": _duration(elapsed),
+            "currentQueryElapsedTime": None if began is None else _duration(now - began),
+        }
+
+
+@procedure(
+    "dbms.killTransactions",
+    inputs=[("ids", "LIST")],
+    outputs=[("transactionId", "STRING"), ("username", "STRING?"), ("message", "STRING")],
+)
+def _terminate(context: Context, ids: Value) -> Rows:
+    """Stop transactions and roll them back, like TERMINATE TRANSACTIONS."""
+    assert context.engine is not None
+    visible = context.engine.transactions()
+    for id in _ids(ids, context):
+        context.check()
+        if (active := visible.get(id)) is None:
+            yield {"transactionId": id, "username": None, "message": "Transaction not found."}
+        else:
+            for stop in active.stops:
+                stop()
+            yield {"transactionId": id, "username": active.principal or "", "message": "Transaction terminated."}
+
+
+def _ids(given: list[Value], context: Context) -> list[str]:
+    """Return the distinct ids in a list of ids and lists of ids."""
+    ids: dict[str, None] = {}
+    for item in given:
+        for id in item if type(item) is list else (item,):
+            context.check()
+            if type(id) is not str:
+                raise TypeMismatch(
+                    f"A transaction id is a STRING, not {type_name(id)}.", hint="SHOW TRANSACTIONS lists them."
+                )
+            ids[id] = None
+    return list(ids)
+
+
+def _duration(ns: int) -> Duration:
+    return Duration(0, 0, *divmod(ns, 1_000_000_000))

@@ -1,0 +1,157 @@
+"""Listing and terminating transactions, and long writers beside other writers."""
+
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import pytest
+
+from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
+from memoradb.core.clock import ManualClock
+from memoradb.core.errors import Cancelled, DeadlineExceeded, TypeMismatch
+from memoradb.core.origin import Origin
+from memoradb.database import Database, open_here
+from memoradb.memql.activity import PREEMPTIBLE_ATTEMPTS
+from memoradb.memql.options import Options
+
+INCREMENT = "MATCH (c:Counter) SET c.n = c.n + 1"
+
+
+@pytest.fixture
+def db(monkeypatch: pytest.MonkeyPatch) -> Iterator[Database]:
+    monkeypatch.setattr("memoradb.storage.transactions.writer_lock.SLICE_SECONDS", 0.001)
+    with open_here(None, clock=ManualClock()) as database:
+        database.execute("CREATE (:Counter {n: 0})")
+        yield database
+
+
+def elsewhere(work: Callable[..., Any], *arguments: Any, **named: Any) -> Any:
+    pool = ThreadPoolExecutor(1)
+    try:
+        return pool.submit(work, *arguments, **named).result(30)
+    finally:
+        pool.shutdown(wait=False)
+
+
+def counter(db: Database) -> int:
+    return db.execute("MATCH (c:Counter) RETURN c.n").value()
+
+
+class Hook(Cancellation):
+    """Calls a function at every check."""
+
+    def __init__(self, function: Callable[[], object]) -> None:
+        super().__init__(ManualClock())
+        self._function = function
+
+    def check(self) -> None:
+        self._function()
+
+
+def test_an_open_transaction_is_listed_and_terminated(db: Database) -> None:
+    tx = db.begin(origin=Origin("ana"))
+    tx.execute(INCREMENT)
+    db.query_engine.clock.sleep(2 * 10**9)
+    idle, own = db.execute("SHOW TRANSACTIONS").to_dicts()
+    assert (idle["username"], idle["currentQuery"], idle["startTime"][:16]) == ("ana", "", "1970-01-01T00:00")
+    assert own["currentQuery"] == "SHOW TRANSACTIONS"
+    ids = {"ids": [idle["transactionId"]]}
+    assert db.execute("SHOW TRANSACTION $ids YIELD elapsedTime AS t RETURN t.seconds", ids).value() == 2
+    messages = [row["message"] for row in db.execute("TERMINATE TRANSACTIONS $ids, 'none'", ids)]
+    assert messages == ["Transaction terminated.", "Transaction not found."]
+    with pytest.raises(Cancelled, match="terminated"):
+        tx.commit()
+    assert counter(db) == 0 and not db.query_engine.activity.statements
+    with pytest.raises(TypeMismatch):
+        db.execute("TERMINATE TRANSACTION 7")
+
+
+def test_a_read_only_caller_sees_and_ends_only_its_own(db: Database) -> None:
+    ana, bo = db.begin(origin=Origin("ana")), db.begin(origin=Origin("bo"))
+    ids = [row["transactionId"] for row in db.execute("SHOW TRANSACTIONS WHERE currentQuery = ''")]
+    options = Options(read_only=True, origin=Origin("bo"))
+    assert {row["principal"] for row in db.execute("SHOW TRANSACTIONS", options=options)} == {"bo"}
+    db.execute("TERMINATE TRANSACTIONS $ids", {"ids": ids}, options=options)
+    assert ana.is_open and not bo.is_open
+
+
+def terminate_others(db: Database, status: str) -> None:
+    for row in db.execute("SHOW TRANSACTIONS WHERE NOT currentQuery STARTS WITH 'SHOW'"):
+        if row["status"] == status:
+            db.execute("TERMINATE TRANSACTION $id", {"id": row["transactionId"]})
+
+
+def test_a_running_statement_is_terminated(db: Database) -> None:
+    db.register_procedure("t.stop", [], [], lambda: elsewhere(terminate_others, db, "Running"))
+    with pytest.raises(Cancelled):
+        db.execute(f"{INCREMENT} WITH c CALL t.stop() RETURN 1")
+    assert counter(db) == 0
+
+
+def test_the_wait_for_the_writer_lock_can_end(db: Database) -> None:
+    tx = db.begin(timeout_ms=50)
+    tx.execute(INCREMENT)
+
+    def commit() -> None:
+        CURRENT.set(Hook(lambda: db.storage.writer_lock.waiting and db.query_engine.clock.sleep(10**8)))
+        tx.commit()
+
+    with db.storage.begin(exclusive=True):
+        hook = Hook(lambda: elsewhere(terminate_others, db, "Blocked"))
+        with pytest.raises(Cancelled):
+            elsewhere(db.execute, INCREMENT, options=Options(cancellation=hook))
+        with pytest.raises(DeadlineExceeded):
+            elsewhere(commit)
+    assert counter(db) == 0 and db.storage.writer_lock.present() == 0
+
+
+def test_the_deadline_of_a_transaction_reaches_code_without_a_context(db: Database) -> None:
+    def late() -> None:
+        db.query_engine.clock.sleep(10**9)
+        with pytest.raises(DeadlineExceeded):
+            check_cancelled()
+
+    db.register_procedure("t.late", [], [], late)
+    db.register_procedure("t.outer", [], [], lambda: db.execute("CALL t.late()", timeout_ms=10**6))
+    with pytest.raises(DeadlineExceeded):
+        db.begin(timeout_ms=5).execute("CALL t.outer()")
+
+
+@pytest.mark.parametrize(("other", "attempts", "total"), [("CREATE (:Other)", 2, 1), (INCREMENT, 3, 4)])
+def test_an_overtaken_statement_neither_fails_nor_starves(db: Database, other: str, attempts: int, total: int) -> None:
+    overtaken: set[object] = set()
+
+    def overtake() -> None:
+        statement = db.query_engine.activity.current()
+        if statement is not None and statement.own is not None and statement.own not in overtaken:
+            overtaken.add(statement.own)
+            elsewhere(db.execute, other)
+
+    db.execute(INCREMENT, options=Options(cancellation=Hook(overtake)))
+    assert len(overtaken) == attempts <= PREEMPTIBLE_ATTEMPTS and counter(db) == total
+
+
+@pytest.mark.parametrize("mode", ["WRITE", "DEFAULT"])
+@pytest.mark.parametrize(("other", "expected"), [("CREATE (:Other)", [0]), (INCREMENT, [0, 1])])
+def test_a_blocked_procedure_is_overtaken_and_repeated_only_on_conflict(
+    db: Database, mode: Any, other: str, expected: list[int]
+) -> None:
+    seen: list[int] = []
+
+    def copy() -> None:
+        seen.append(db.execute("MATCH (c:Counter) CREATE (:Copy {n: c.n}) RETURN c.n").value())
+        if len(seen) == 1:
+            elsewhere(db.execute, other)
+
+    db.register_procedure("t.copy", [], [], copy, mode=mode)
+    db.execute("CALL t.copy()")
+    assert seen == expected and db.execute("MATCH (c:Copy) RETURN collect(c.n)").value() == expected[-1:]
+
+
+def test_writers_that_keep_overtaking_each_other_lose_nothing(db: Database) -> None:
+    options = Options(cancellation=Hook(lambda: threading.Event().wait(0.0005)))
+    text = "MATCH (c:Counter) WITH max(c.n) AS n CREATE (:Counter {n: n + 1})"
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(lambda _: db.execute(text, options=options), range(60)))
+    assert db.execute("MATCH (c:Counter) RETURN max(c.n)").value() == 60
