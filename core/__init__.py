@@ -8,7 +8,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
 - Columnar data: ``columns`` and ``batch`` flow between operators; ``arrays`` and ``growth`` are numpy helpers.
 - Encoding: ``serde`` serialises values and columns, using the varints of ``codec``.
 - Errors: ``errors`` is the exception hierarchy, ``error_table`` has the status codes, ``spans`` points into the query
-  text, and ``limits`` lists the documented limits.
+  text, and ``limits`` lists the documented limits. ``printable`` escapes control characters.
 - Memory: ``cache``, ``footprint`` (size estimates), ``regions`` (arrays that files can be mapped over), ``heap`` and
   ``garbage`` (allocator and collector tuning), ``byte_sizes``.
 - Environment: ``clock`` and ``rng`` are injectable for tests; ``lock_file`` and ``forks`` lock a data directory.

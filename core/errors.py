@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import ClassVar, Self
 
 from .error_table import GQLSTATUS
+from .printable import printable
 from .spans import Position, Span, position_of, render_caret
 
 COMPILE_TIME = "compile time"
@@ -79,7 +80,7 @@ class MemoraDBError(Exception):
         if self.hint:
             lines.append(self.hint)
         lines[-1] += f"  [{self.code}, {self.gqlstatus}]"
-        return "\n".join(lines)
+        return printable("\n".join(lines))  # messages quote stored text, and end up on terminals and in logs
 
     def to_dict(self) -> dict[str, object]:
         """Return the fields that protocols send to clients: message, codes, hint and source location."""
@@ -440,6 +441,10 @@ class ProposalDropped(ConsensusError):
 
     gqlstatus = "51N02"
     retryable = True
+
+
+class PeerNotFound(ConsensusError):
+    """A Raft reply came from a peer that is not a member of the group."""
 
 
 class OutcomeUnknown(ConsensusError):

@@ -10,14 +10,15 @@ from memoradb.database import Database
 from memoradb.memql.syntax.print_expressions import print_map_key, print_name, print_property_key
 from memoradb.storage.view import Statistics
 
-from .replies import one_line
-
 ENDS_MAX: Final = 12
 """Maximum label pairs listed per relationship type."""
 
+NAME_MAX: Final = 300
+"""Characters shown of a name, so that one name cannot crowd out the rest."""
+
 
 def schema_lines(database: Database) -> Iterator[str]:
-    """Yield lines that describe the labels, relationship types and indexes. Line breaks in names are escaped."""
+    """Yield lines that describe the labels, relationship types and indexes."""
     view = database.snapshot()
     yield "# Nodes"
     properties: dict[str, list[str]] = {}
@@ -26,22 +27,29 @@ def schema_lines(database: Database) -> Iterator[str]:
         "WHERE propertyName IS NOT NULL RETURN nodeLabels[0], propertyName, propertyTypes"
     )
     for label, name, types in rows:
-        properties.setdefault(label, []).append(f"{one_line(print_property_key(name))}: {'|'.join(types)}")
-    labels = {label: one_line(print_map_key(label)) for label in view.labels()}
+        properties.setdefault(label, []).append(f"{_shown(print_property_key(name))}: {'|'.join(types)}")
+    labels = {label: _shown(print_map_key(label)) for label in view.labels()}
     for label, shown in labels.items():
         count = view.statistics.nodes_with_label(label)
         yield f"(:{shown}) {count} nodes {{{', '.join(properties.get(label, []))}}}"
     yield "\n# Relationships"
     for type in view.relationship_types():
-        shown = one_line(print_map_key(type))
+        shown = _shown(print_map_key(type))
         pairs = islice(_ends(view.statistics, type, list(labels)), ENDS_MAX)
         ends = (f"(:{labels[source]})-[:{shown}]->(:{labels[target]})" for source, target in pairs)
         yield f"[:{shown}] {view.statistics.relationships(type)}: {', '.join(ends)}"
     yield "\n# Indexes"
     for index in view.indexes():
-        of = "|".join(one_line(print_map_key(label)) for label in index.labels)
-        keys = ", ".join(one_line(print_property_key(key)) for key in index.keys)
-        yield f"{index.kind.value} {one_line(print_name(index.name))} on {of} ({keys})"
+        of = "|".join(_shown(print_map_key(label)) for label in index.labels)
+        keys = ", ".join(_shown(print_property_key(key)) for key in index.keys)
+        yield f"{index.kind.value} {_shown(print_name(index.name))} on {of} ({keys})"
+
+
+def _shown(name: str) -> str:
+    """Shorten a printed name and escape its invisible characters, so that it cannot forge or hide text."""
+    if len(name) > NAME_MAX:
+        name = f"`{name[1:NAME_MAX].rstrip('`')}...`" if name[0] == "`" else f"{name[:NAME_MAX]}..."
+    return "".join(c if c.isprintable() else f"\\u{ord(c):04x}" if c <= "\uffff" else f"\\U{ord(c):08x}" for c in name)
 
 
 def _ends(statistics: Statistics, type: str, labels: list[str]) -> Iterator[tuple[str, str]]:

@@ -13,6 +13,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
+from memoradb.core.printable import printable
 from memoradb.result import Result
 from memoradb.server.http.values import json_bytes, json_value
 from memoradb.storage.view import Counters
@@ -47,7 +48,7 @@ def show(result: Result, form: str = "table", hide_empty: bool = False) -> None:
     for notification in result.summary.notifications:
         place = notification.position
         where = "" if place is None else f" (line {place.line}, column {place.column})"
-        print(f"Note{where}: {notification.description}", file=sys.stderr)
+        print(printable(f"Note{where}: {notification.description}", keep=""), file=sys.stderr)
     if form == "table":
         _show_table(result, hide_empty)
         return
@@ -58,14 +59,15 @@ def show(result: Result, form: str = "table", hide_empty: bool = False) -> None:
         if plan is not None and not result.columns:
             sys.stdout.write(_plan_json(result))
         for row in result:
-            sys.stdout.write(json_bytes({k: json_value(v) for k, v in row.data().items()}).decode() + "\n")
+            sys.stdout.write(printable(json_bytes({k: json_value(v) for k, v in row.data().items()}).decode()) + "\n")
         return
     if plan is not None and not result.columns:
-        print(plan)
+        print(printable(plan))
     if result.columns:
         writer = csv.writer(sys.stdout, lineterminator="\n")
-        writer.writerow(result.columns)
-        writer.writerows(["" if v is None else text_of(v) for v in row] for row in result)
+        shown = printable if sys.stdout.isatty() else str  # CSV has no escapes, so a file gets the exact text
+        writer.writerow(map(shown, result.columns))
+        writer.writerows(["" if v is None else shown(text_of(v)) for v in row] for row in result)
 
 
 def write_plan(result: Result, path: str) -> None:
@@ -86,13 +88,13 @@ def write_plan(result: Result, path: str) -> None:
 
 
 def _plan_json(result: Result) -> str:
-    return orjson.dumps(result.summary.plan_tree, option=orjson.OPT_INDENT_2).decode() + "\n"
+    return printable(orjson.dumps(result.summary.plan_tree, option=orjson.OPT_INDENT_2).decode()) + "\n"
 
 
 def _show_table(result: Result, hide_empty: bool) -> None:
     console = Console(width=None if sys.stdout.isatty() else WIDTH_ELSEWHERE, highlight=False)
     if result.summary.plan is not None:
-        print(result.summary.plan)
+        print(printable(result.summary.plan))
     if result.columns:
         table = Table(header_style="bold")
         rows = result.rows[:TABLE_ROWS_MAX]
@@ -100,9 +102,9 @@ def _show_table(result: Result, hide_empty: bool) -> None:
             i for i in range(len(result.columns)) if not (hide_empty and all(r[i] in (None, [], {}) for r in rows))
         ]
         for place in places:
-            table.add_column(Text(result.columns[place]), overflow="fold")
+            table.add_column(Text(printable(result.columns[place])), overflow="fold")
         for row in rows:
-            table.add_row(*(Text(text_of(row[place])) for place in places))
+            table.add_row(*(Text(printable(text_of(row[place]))) for place in places))
         console.print(table)
         if len(result) > TABLE_ROWS_MAX:
             more = len(result) - TABLE_ROWS_MAX

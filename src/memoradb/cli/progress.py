@@ -9,6 +9,7 @@ from contextlib import contextmanager
 
 import click
 
+from memoradb.core.printable import printable
 from memoradb.database import Database
 
 
@@ -17,11 +18,14 @@ def progress(title: str) -> Iterator[Callable[[str, float], None]]:
     """Yield a progress callback that takes the current phase and the fraction complete."""
     if sys.stderr.isatty():
         from rich.console import Console
+        from rich.markup import escape
         from rich.progress import Progress
 
         with Progress(console=Console(stderr=True), transient=True) as bar:
             task = bar.add_task(title, total=1.0)
-            yield lambda what, share: bar.update(task, completed=share, description=f"{title}: {what}")
+            yield lambda what, share: bar.update(
+                task, completed=share, description=escape(printable(f"{title}: {what}", keep=""))
+            )
         return
     shown = -1
 
@@ -30,9 +34,23 @@ def progress(title: str) -> Iterator[Callable[[str, float], None]]:
         tenth = int(share * 10)
         while shown < tenth:
             shown += 1
-            click.echo(f"{title}: {shown * 10} % ({what})", err=True)
+            click.echo(printable(f"{title}: {shown * 10} % ({what})", keep=""), err=True)
 
     yield line
+
+
+def recovery_progress() -> Callable[[int, int], None]:
+    """Return a callback for the replay of the log that prints at most one line per ten percent."""
+    shown = -1
+
+    def line(done_bytes: int, total_bytes: int) -> None:
+        nonlocal shown
+        percent = 100 * done_bytes // total_bytes
+        if percent // 10 != shown:
+            shown = percent // 10
+            click.echo(f"Recovering: {percent} % of {total_bytes:,} bytes of log", err=True)
+
+    return line
 
 
 @contextmanager

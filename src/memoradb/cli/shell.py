@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.printable import printable
 from memoradb.memql.syntax.script import split_script
 
 from .output import show
@@ -86,7 +87,7 @@ class Shell:
             print(error, file=sys.stderr)
         except click.UsageError as error:
             self.failed = True
-            print(error.message, file=sys.stderr)
+            print(printable(error.message), file=sys.stderr)
         except KeyboardInterrupt:
             self.failed = True
             print("Cancelled.", file=sys.stderr)
@@ -104,7 +105,7 @@ class Shell:
                 self._parameters |= parse_parameters((f"{name}={value}",))
             case ":params", []:
                 for name, value in self._parameters.items():
-                    print(f"${name} = {value!r}")
+                    print(printable(f"${name} = {value!r}"))
             case ":clear", []:
                 self._parameters.clear()
             case ":begin", []:

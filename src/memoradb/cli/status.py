@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from memoradb.core.errors import StorageError
+from memoradb.core.printable import printable
 from memoradb.sharing.holder import Holder, holder_of
 
 
@@ -77,6 +78,6 @@ def show(directory: str, as_json: bool) -> None:
     if as_json:
         import json
 
-        sys.stdout.write(json.dumps(status, indent=2, ensure_ascii=False) + "\n")
+        sys.stdout.write(printable(json.dumps(status, indent=2, ensure_ascii=False)) + "\n")
     else:
-        print(text_of(status))
+        print(printable(text_of(status)))
