@@ -79,7 +79,7 @@ class Member:
         if isinstance(message, (InstallSnapshot, Ask, Piece)):
             self._transfer(message)
         else:
-            with suppress(ConsensusError):  # a forwarded proposal was dropped; its client will retry
+            with suppress(ConsensusError):  # a non-member's reply, or a dropped proposal that its client will retry
                 self.core.step(message)
         self.work()
 

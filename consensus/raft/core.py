@@ -20,6 +20,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+from memoradb.core.errors import PeerNotFound
+
 from . import election, heartbeat, proposal, read_index, replication, snapshot
 from .config import Config
 from .events import Event, Observer
@@ -295,7 +297,10 @@ class RaftCore:
 
         Raises:
             ConsensusError: the message is a forwarded proposal, and it was dropped.
+            PeerNotFound: see ``check_sender``.
         """
+        if message.sender != self.id:  # a removed member still completes its own writes
+            self.check_sender(message)
         term = message.term
         if term != self.term and term:
             if term < self.term:
@@ -304,6 +309,14 @@ class RaftCore:
             if not self._on_higher_term(message):
                 return
         _HANDLERS[type(message)](self, message)
+
+    def check_sender(self, message: Message) -> None:
+        """Raise ``PeerNotFound`` for a reply from a non-member, whose term could otherwise depose the leader.
+
+        Requests pass, since their sender may have joined in a change that this member has not applied yet.
+        """
+        if message.sender not in self.progress and isinstance(message, _REPLIES):
+            raise PeerNotFound(f"Member {self.id} cannot step as peer not found: {message.sender} is not a member.")
 
     def _on_higher_term(self, message: Message) -> bool:
         """Handle a message with a higher term; return whether it should still be dispatched."""
@@ -504,6 +517,8 @@ class RaftCore:
         proposal.configure(self, self.configuration.after(change), change.steps)
         return self.configuration
 
+
+_REPLIES: Final = (VoteReply, AppendReply, HeartbeatReply, ReadReply)
 
 _HANDLERS: Final[dict[type, Callable[[RaftCore, Any], None]]] = {
     RequestVote: election.on_request,

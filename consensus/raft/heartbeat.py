@@ -11,7 +11,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from . import read_index
-from .events import Event
 from .messages import FORMAT, AppendReply, Heartbeat, HeartbeatReply
 from .progress import Flow
 from .ready import Role
@@ -69,10 +68,7 @@ def on_reply(core: RaftCore, reply: HeartbeatReply) -> None:
     """Handle a heartbeat reply: resume replication if the follower is behind, and confirm pending reads."""
     if core.role is not Role.LEADER:
         return
-    progress = core.progress.get(reply.sender)
-    if progress is None:
-        core.emit(Event.UNKNOWN_MEMBER, reply.sender)
-        return
+    progress = core.progress[reply.sender]
     progress.is_active = True
     progress.is_paused = False
     progress.format = reply.format

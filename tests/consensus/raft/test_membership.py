@@ -11,9 +11,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.consensus.raft.membership import Change, Configuration, MemberStep, Refusal, Transition
-from memoradb.consensus.raft.messages import AppendEntries, AppendReply, RequestVote
+from memoradb.consensus.raft.messages import AppendEntries, AppendReply, HeartbeatReply, Message, RequestVote, VoteReply
 from memoradb.consensus.raft.quorum import Vote, joint_outcome
-from memoradb.core.errors import MembershipRefused
+from memoradb.core.errors import MembershipRefused, PeerNotFound
 from tests.consensus.cores import Group, learner, removed, voter
 
 EXPLICIT = Transition.EXPLICIT
@@ -247,3 +247,15 @@ def test_who_has_a_change_to_apply_does_not_campaign() -> None:
     group[2].core.log.applied = 1  # the state machine is slow
     group[2].core.campaign()
     assert not [message for message in group[2].say() if isinstance(message, RequestVote)]
+
+
+@pytest.mark.parametrize("reply", [AppendReply(3, 1, 9, 0), VoteReply(3, 1, 9, False, False), HeartbeatReply(3, 1, 9)])
+def test_a_reply_from_a_removed_member_is_refused_and_its_term_deposes_nobody(reply: Message) -> None:
+    group = Group()
+    group.elect(1)
+    group[1].change(removed(3))
+    group.settle()
+    with pytest.raises(PeerNotFound, match="cannot step as peer not found"):
+        group[1].core.step(reply)
+    assert group[1].hear(reply) == []
+    assert group[1].leads

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from memoradb.consensus.raft.messages import AppendReply
 from tests.consensus.raft.trace_cluster import TraceCluster
 from tests.consensus.raft.trace_files import Directive, directives
 from tests.consensus.raft.trace_pure import MembershipTrace, quorum_output
@@ -61,3 +62,12 @@ def test_membership_traces(path: Path) -> None:
 def test_quorum_traces(path: Path) -> None:
     for directive in directives(path):
         compare(path, directive, quorum_output(directive))
+
+
+def test_the_driver_reports_a_reply_from_a_non_member_as_etcd_does(tmp_path: Path) -> None:
+    (tmp_path / "trace").write_text("add-nodes 1 voters=(1) index=2\n----\n\ndeliver-msgs 1\n----\n")
+    add, deliver = directives(tmp_path / "trace")
+    cluster = TraceCluster()
+    cluster.run(add)
+    cluster.messages.append(AppendReply(2, 1, 1, 2))
+    assert cluster.run(deliver).splitlines()[1:] == ["raft: cannot step as peer not found"]

@@ -13,7 +13,7 @@ from memoradb.consensus.raft.log import RaftLog, limited
 from memoradb.consensus.raft.membership import Change, Configuration, MemberStep, Operation, Transition
 from memoradb.consensus.raft.messages import NOBODY, Entry, EntryKind, InstallSnapshot, Message, Snapshot
 from memoradb.consensus.raft.ready import HardState, Ready, Write
-from memoradb.core.errors import ConsensusError
+from memoradb.core.errors import ConsensusError, PeerNotFound
 from tests.consensus.raft import trace_wording as wording
 from tests.consensus.raft.trace_files import Directive
 
@@ -390,12 +390,15 @@ class TraceCluster:
             self.say(*lines)
             try:
                 self._step(self.nodes[id].core, message)
+            except PeerNotFound:
+                self.say("raft: cannot step as peer not found")
             except ConsensusError:
                 self.say(DROPPED)
         return len(taken)
 
     def _step(self, core: RaftCore, message: Message | Done) -> None:
         if not isinstance(message, Done):
+            core.check_sender(message)  # etcd also checks the replies that a storage thread sends to its own member
             core.step(message)
         elif isinstance(message.work, Write):
             core.written(message.work)
