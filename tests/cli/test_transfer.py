@@ -141,3 +141,18 @@ def test_help_and_the_program_start_without_what_only_imports_need():
         [sys.executable, "-c", code], capture_output=True, text=True, env={"PYTHONPATH": str(root / "src")}
     )
     assert found.stdout == "[]\n", found.stderr
+
+
+@pytest.mark.parametrize("name", ["g.jsonl", "g.graphml"])
+def test_an_export_says_that_it_replaces_a_file_and_touches_no_other(tmp_path: Path, name: str):
+    data, target, neighbour = tmp_path / "d", tmp_path / name, tmp_path / f"{name}.part"
+    memoradb("query", "--data", data, "CREATE (:Exported)")
+    for file in (target, neighbour):
+        file.touch(0o600)
+        file.write_text("mine")
+    assert "exists" in str(memoradb("export", "--data", data, "--no-replace", target).exception)
+    assert target.read_text() == "mine"
+    assert "Replaced the existing" in memoradb("export", "--data", data, target).stderr
+    assert "Exported" in target.read_text()
+    assert neighbour.read_text() == "mine"
+    assert target.stat().st_mode == neighbour.stat().st_mode

@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from memoradb.core.errors import ConfigurationError
+from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.values import Value
 
 if TYPE_CHECKING:
@@ -115,12 +115,16 @@ class Exports:
         parameters: Mapping[str, Any] | None = None,
         transaction: int | None = None,
         progress: Report = None,
+        replace: bool = True,
     ) -> Exported:
-        """Write the graph as JSON lines that ``import_jsonl`` reads; arguments as ``export_csv``, but one file."""
+        """Write the graph as JSON lines that ``import_jsonl`` reads; arguments as ``export_csv``, but one file.
+
+        An existing file is replaced once the export is complete. With ``replace=False`` it is an ``ArgumentError``.
+        """
         self._check_open()
         from .jsonl_export import export_jsonl
 
-        return export_jsonl(self._selection(query, parameters, transaction), self._outside(path), progress)
+        return export_jsonl(self._selection(query, parameters, transaction), self._outside(path, replace), progress)
 
     def export_graphml(
         self,
@@ -130,8 +134,9 @@ class Exports:
         parameters: Mapping[str, Any] | None = None,
         transaction: int | None = None,
         progress: Report = None,
+        replace: bool = True,
     ) -> Exported:
-        """Write the graph as GraphML that ``import_graphml`` reads; arguments as ``export_csv``, but one file.
+        """Write the graph as GraphML that ``import_graphml`` reads; arguments as ``export_jsonl``.
 
         Raises:
             ArgumentError: text with characters that XML cannot hold; and as ``export_csv``.
@@ -139,14 +144,16 @@ class Exports:
         self._check_open()
         from .graphml_export import export_graphml
 
-        return export_graphml(self._selection(query, parameters, transaction), self._outside(path), progress)
+        return export_graphml(self._selection(query, parameters, transaction), self._outside(path, replace), progress)
 
-    def _outside(self, target: PathLike) -> str:
-        """Return the target path after checking that it is outside the database directory."""
+    def _outside(self, target: PathLike, replace: bool = True) -> str:
+        """Return the target path after checking that it is outside the database directory and may be written."""
         from memoradb.storage.opening.directory import refuse_inside
 
         if self.storage.path is not None:
             refuse_inside(self.storage.path, os.fspath(target), named=self.path)
+        if not replace and os.path.lexists(target):
+            raise ArgumentError(f"{os.fspath(target)} exists.", hint="Choose another name, or delete it first.")
         return os.fspath(target)
 
     def _selection(self, query: str | None, parameters: Mapping[str, Any] | None, transaction: int | None) -> Selection:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
@@ -154,9 +155,13 @@ def writing(path: str) -> Iterator[IO[bytes]]:
     Raises:
         ArgumentError: the file cannot be written.
     """
-    partial = f"{path}.part"
+    if os.path.exists(path) and not (os.path.isfile(path) or os.path.islink(path)):
+        raise ArgumentError(f"{path} cannot be written: it is not a regular file.")
+    partial = os.path.join(os.path.dirname(path), f"export-{os.urandom(8).hex()}.part")
     try:
-        with open(partial, "wb") as file:
+        with open(partial, "xb") as file:
+            if os.path.isfile(path):
+                shutil.copymode(path, partial)  # a private file stays private
             yield file
         os.replace(partial, path)
     except BaseException as error:

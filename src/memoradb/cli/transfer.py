@@ -158,8 +158,15 @@ def import_command(
 @click.option("--query", metavar="TEXT", help="Only the nodes, relationships and paths that this statement returns.")
 @click.option("--param", "params", multiple=True, metavar="NAME=VALUE", help="Value of $NAME of the query, as JSON.")
 @click.option("--transaction", type=click.IntRange(min=0), help="Export the graph as of this transaction.")
+@click.option("--replace/--no-replace", default=True, help="Replace an existing file and say so (default), or fail.")
 def export_command(
-    target: str, data: str, form: str | None, query: str | None, params: tuple[str, ...], transaction: int | None
+    target: str,
+    data: str,
+    form: str | None,
+    query: str | None,
+    params: tuple[str, ...],
+    transaction: int | None,
+    replace: bool,
 ) -> None:
     """Write the graph to files.
 
@@ -182,6 +189,10 @@ def export_command(
     options: dict[str, Any] = {"query": query, "transaction": transaction}
     if query is not None:
         options["parameters"] = parse_parameters(params)
+    is_one_file = found in ("jsonl", "graphml")
+    if is_one_file:
+        options["replace"] = replace
+    replaces = is_one_file and os.path.lexists(target)
     with hold(data, create=False) as database, finished() as done:
         write = {
             "csv": database.export_csv,
@@ -192,6 +203,8 @@ def export_command(
         }[found]
         with progress("Exporting") as report:
             written = write(target, **options, progress=report)
+        if replaces:
+            click.echo(f"Replaced the existing {target}; --no-replace prevents that.", err=True)
         done(f"Exported {_elements(written)} to {target}")
 
 
