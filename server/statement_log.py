@@ -27,6 +27,9 @@ TEXT_MAX: Final = 10_000
 WAITING_MAX: Final = 2_000
 """Maximum entries waiting to be written. Further ones are dropped and counted."""
 
+WHOLE_MAX: Final = 16
+"""Maximum waiting entries that keep a long statement whole, which is needed to find its plan."""
+
 PLAN_NS: Final = 250_000_000
 """Nanoseconds allowed for compiling a slow statement whose plan is not cached."""
 
@@ -73,7 +76,7 @@ class StatementLog:
             "client": client or principal,
             "protocol": protocol,
             "duration_ms": round(duration_ns / 1e6, 3),
-            "statement": _shortened(statement),
+            "statement": statement if is_slow and len(self._waiting) < WHOLE_MAX else _shortened(statement),
             "rows": rows,
             "error": None if error is None else _described(error),
             "slow": is_slow,
@@ -88,10 +91,10 @@ class StatementLog:
                 self._writer = threading.Thread(target=self._drain, name="memoradb-statement-log", daemon=True)
                 self._writer.start()
 
-    def close(self) -> None:
-        """Wait for the waiting entries to be written."""
+    def close(self, seconds: float | None = CLOSE_SECONDS) -> None:
+        """Wait up to ``seconds`` for the remaining entries to be written."""
         if (writer := self._writer) is not None:
-            writer.join(CLOSE_SECONDS)
+            writer.join(seconds)
 
     def _drain(self) -> None:
         while True:
@@ -103,6 +106,7 @@ class StatementLog:
             for entry in entries:
                 if entry["slow"]:
                     entry["plan"] = self._plan(entry["statement"])
+                    entry["statement"] = _shortened(entry["statement"])
             try:
                 self.write("".join(f"{json.dumps(entry)}\n" for entry in entries).encode())
             except OSError:
@@ -114,8 +118,6 @@ class StatementLog:
         from memoradb.memql.explain.report import report
         from memoradb.memql.explain.text import text_of
 
-        if len(statement) > TEXT_MAX:
-            return None
         engine = self._engine
         CURRENT.set(Cancellation(engine.clock, engine.clock.monotonic_ns() + PLAN_NS))
         try:

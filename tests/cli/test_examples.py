@@ -1,5 +1,6 @@
 """The example commands in the server's startup banner."""
 
+import os
 import shlex
 import sys
 from pathlib import Path
@@ -7,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from memoradb.cli.examples import OF_ANY_GRAPH, command, example_lines
-from memoradb.cli.serve import read_token
 from memoradb.core.errors import ConfigurationError
 from memoradb.server.config import ServerConfig
+from memoradb.server.settings import Settings
 
 
 def test_there_is_one_for_curl_the_command_line_and_python() -> None:
@@ -28,7 +29,7 @@ def test_they_use_the_ports_that_are_open() -> None:
 
 
 def test_they_carry_the_token_without_showing_it() -> None:
-    lines = example_lines(ServerConfig(token="secret"), sample=False)
+    lines = example_lines(ServerConfig(token="secret"), sample=False, needs_token=True)
     assert not any("secret" in line for line in lines)
     assert "$MEMORADB_TOKEN" in lines[0]
     assert "MEMORADB_TOKEN" in lines[2]
@@ -47,6 +48,10 @@ def test_a_program_is_called_as_this_shell_finds_it(tmp_path: Path, monkeypatch:
     monkeypatch.setenv("PATH", str(program.parent))
     assert command("thing", str(program)) == "thing"
     assert command("python", sys.executable)
+
+
+def read_token(file: str | None) -> str | None:
+    return Settings({"token_file": file} if file else {}, os.environ).server_config().token
 
 
 def test_a_token_comes_from_a_file_or_the_environment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -38,7 +38,7 @@ def command(name: str, path: str) -> str:
     return shlex.quote(path if relative.startswith("..") else relative)
 
 
-def example_lines(config: ServerConfig, *, sample: bool) -> list[str]:
+def example_lines(config: ServerConfig, *, sample: bool, needs_token: bool = False) -> list[str]:
     """Return one example each for curl, the command line and Python, if the ports they need are enabled."""
     asked, counted, ranked = OF_THE_SAMPLE if sample else OF_ANY_GRAPH
     http = f"http://{config.reachable_host}:{config.http_port}"
@@ -46,7 +46,7 @@ def example_lines(config: ServerConfig, *, sample: bool) -> list[str]:
     lines: list[str] = []
     if config.http_port:
         body = shlex.quote(orjson.dumps({"query": asked}).decode())
-        token = "" if config.token is None else ' -H "Authorization: Bearer $MEMORADB_TOKEN"'
+        token = "" if not needs_token else ' -H "Authorization: Bearer $MEMORADB_TOKEN"'
         lines.append(f"curl -s{token} {http}/query -d {body}")
     url = wire if config.wire_port else http
     if config.wire_port or config.http_port:
@@ -54,7 +54,7 @@ def example_lines(config: ServerConfig, *, sample: bool) -> list[str]:
         script = str(Path(sys.executable).parent / "memoradb")
         program = command("memoradb", script) if Path(script).exists() else f"{_python()} -m memoradb"
         lines.append(f"{program} query --url {url} {shlex.quote(counted)}")
-        token = "" if config.token is None else ', token=__import__("os").environ["MEMORADB_TOKEN"]'
+        token = "" if not needs_token else ', token=__import__("os").environ["MEMORADB_TOKEN"]'
         text = orjson.dumps(ranked).decode()
         code = f'import memoradb; print(memoradb.connect("{url}"{token}).execute({text}).rows)'
         lines.append(f"{_python()} -c {shlex.quote(code)}")

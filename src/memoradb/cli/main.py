@@ -6,12 +6,15 @@ import sys
 
 import click
 
-from memoradb.core import limits
+from memoradb.core.printable import printable
 from memoradb.core.version import __version__
+from memoradb.server.settings import SETTINGS, Settings
 
+from .config import config, with_settings
 from .fuzz import fuzz
 from .memory import memory
 from .options import data_option, format_option, store_option, target_options
+from .tokens import token as token_command
 from .transfer import export_command, import_command
 
 
@@ -29,88 +32,20 @@ def commands() -> None:
 
 
 @commands.command()
-@store_option()
-@click.option(
-    "--host", default="127.0.0.1", show_default=True, help="Address to listen on; needs a token unless loopback."
-)
-@click.option("--http-port", default=8080, show_default=True, help="HTTP port; 0 turns it off.")
-@click.option("--wire-port", default=7688, show_default=True, help="Port of the memoradb:// protocol; 0 turns it off.")
-@click.option("--mcp-port", default=9090, show_default=True, help="MCP port, served at /mcp; 0 turns it off.")
-@click.option(
-    "--mcp-tools",
-    type=click.Choice(["core", "all"]),
-    default="core",
-    show_default=True,
-    help="The MCP tool set; see --tools of `memoradb mcp`.",
-)
-@click.option("--mcp-read-only", is_flag=True, help="Offer only read-only MCP tools.")
-@click.option(
-    "--token-file",
-    type=click.Path(dir_okay=False),
-    help="A file with the token that clients must present. MEMORADB_TOKEN in the environment does the same.",
-)
-@click.option("--sample", type=click.Choice(["python"]), help="Fill a new database with this sample graph first.")
-@click.option("--timeout-ms", default=limits.QUERY_TIMEOUT_MS, show_default=True, help="Time limit for each statement.")
-@click.option(
-    "--durability",
-    type=click.Choice(["strict", "group", "relaxed"]),
-    default="strict",
-    show_default=True,
-    help="When a commit returns: once on disk (strict), after a shared sync (group), or at once (relaxed).",
-)
-@click.option(
-    "--history",
-    default="all",
-    show_default=True,
-    metavar="ALL|DURATION|SIZE",
-    help="How much history to retain: all, a duration (36h, 7d) or a log size (10GB).",
-)
-@click.option(
-    "--memory-limit",
-    default="80%",
-    show_default=True,
-    metavar="SIZE",
-    help="Memory for the graph and open transactions: 4GB, 512MiB, or a percentage of physical memory.",
-)
-def serve(
-    data: str | None,
-    host: str,
-    http_port: int,
-    wire_port: int,
-    mcp_port: int,
-    mcp_tools: str,
-    mcp_read_only: bool,
-    token_file: str | None,
-    sample: str | None,
-    timeout_ms: int,
-    durability: str,
-    history: str,
-    memory_limit: str,
-) -> None:
+@with_settings(*SETTINGS)
+def serve(settings: Settings) -> None:
     """Serve a database over HTTP, the wire protocol and MCP.
 
-    Without a token, authentication is off and only local programs can connect. Ctrl-C or SIGTERM stops the server,
-    giving running statements five seconds to finish.
+    Without a token, authentication is off and only local programs can connect. Ctrl-C or SIGTERM stops the server.
+    Each option can also come from the environment or a file; see `memoradb config`.
     """
-    from memoradb.server.config import ServerConfig
-    from memoradb.sharing.store import directory
+    from .serve import run_server
 
-    from .serve import read_token, run_server
-
-    if sample is not None and data is None:
+    # MEMORADB_DATA usually names the user's own store, which a --sample flag must not fill.
+    data, sample = (settings.sources[name].split()[0] for name in ("data", "sample"))
+    if sample != "default" and data not in ("flag", "file", sample):
         raise click.UsageError("--sample fills a database of its own: give --data DIRECTORY.")
-
-    config = ServerConfig(
-        host,
-        http_port,
-        wire_port,
-        mcp_port,
-        read_token(token_file),
-        timeout_ms,
-        mcp_tools=mcp_tools,
-        mcp_read_only=mcp_read_only,
-    )
-    run_server(directory(data), config, sample, durability, history, memory_limit)
+    run_server(settings)
 
 
 @commands.command()
@@ -234,9 +169,9 @@ def check(data: str, as_json: bool, target: str | None) -> None:
     if as_json:
         import orjson
 
-        click.echo(orjson.dumps(report.to_dict(), option=orjson.OPT_INDENT_2).decode())
+        click.echo(printable(orjson.dumps(report.to_dict(), option=orjson.OPT_INDENT_2).decode()))
     else:
-        click.echo(report.text())
+        click.echo(printable(report.text()))
     sys.exit(0 if report.ok else 1)
 
 
@@ -257,6 +192,8 @@ def calibrate(data: str | None, out: str | None) -> None:
     calibrated(data, out)
 
 
+commands.add_command(config)
+commands.add_command(token_command)
 commands.add_command(fuzz)
 commands.add_command(memory)
 commands.add_command(import_command)

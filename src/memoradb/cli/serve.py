@@ -7,27 +7,34 @@ import logging
 import os
 import shutil
 import signal
-from collections.abc import Callable, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from socket import socket
+from typing import Any
 
 import click
 
 import memoradb
-from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
+from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory, StorageError
+from memoradb.core.printable import printable
 from memoradb.database import open_here
 from memoradb.server.app import Server, listening_sockets
 from memoradb.server.config import ServerConfig
 from memoradb.server.proxy import Contents, contents_of, forward
+from memoradb.server.settings import Settings
+from memoradb.server.statement_log import append
+from memoradb.server.tokens import Tokens, read_tokens
 from memoradb.sharing.attach import attach
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.open import hold
+from memoradb.sharing.store import directory
+from memoradb.storage.opening.directory import refuse_inside
 
 from .ending import signals
 from .examples import example_lines
-from .progress import load_sample
+from .progress import load_sample, recovery_progress
 
 
 def _limit_threads() -> None:
@@ -36,40 +43,33 @@ def _limit_threads() -> None:
         os.environ.setdefault(name, "1")
 
 
-def read_token(token_file: str | None) -> str | None:
-    """Return the token from the file, else from ``MEMORADB_TOKEN``, else None.
+class LogFormatter(logging.Formatter):
+    """Escapes control characters and indents continuation lines, so that quoted text cannot forge a record."""
 
-    Raises:
-        ConfigurationError: the file is unreadable or empty.
-    """
-    if token_file is None:
-        return os.environ.get("MEMORADB_TOKEN") or None
-    try:
-        token = Path(token_file).read_text("utf-8").strip()
-    except (OSError, UnicodeDecodeError) as error:
-        raise ConfigurationError(f"The token file {token_file} cannot be read: {error}.") from error
-    if not token:
-        raise ConfigurationError(f"The token file {token_file} is empty.")
-    return token
+    def format(self, record: logging.LogRecord) -> str:
+        return printable(super().format(record)).replace("\n", "\n  ")
 
 
-def run_server(
-    data: str,
-    config: ServerConfig,
-    sample: str | None,
-    durability: str,
-    history: str = "all",
-    memory_limit: str = "80%",
-) -> None:
-    """Serve until interrupted."""
+def run_server(settings: Settings) -> None:
+    """Serve until interrupted. Raise ``StorageError`` at the end if the database has stopped accepting writes."""
     _limit_threads()
-    config.check()
-    logging.basicConfig(level=logging.WARNING, format="%(asctime)s %(levelname)s %(name)s: %(message)s")
+    data, config = directory(settings.values["data"]), settings.server_config()
+    read_tokens(data)  # report a damaged file now
+    config.check(Tokens(data).required)
+    if config.log_file is not None:
+        refuse_inside(data, config.log_file)
+        try:
+            append(config.log_file, b"")
+        except OSError as error:
+            raise ConfigurationError(f"The log file {config.log_file} cannot be written: {error.strerror}.") from error
+    handler = logging.StreamHandler()
+    handler.setFormatter(LogFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
+    logging.basicConfig(level=logging.WARNING, handlers=[handler])
     listeners = listening_sockets(config)  # report a busy port before the slow work
-    if sample is not None:
+    if settings.values["sample"] is not None:
         fill(data)
-    settings = {"durability": durability, "history": history, "memory_limit": memory_limit}
-    asyncio.run(_serve(data, config, listeners, partial(hold, data, **settings)))
+    given = [name for name in ("durability", "history", "memory_limit") if settings.sources[name] != "default"]
+    asyncio.run(_serve(data, config, listeners, {name: settings.values[name] for name in given}))
 
 
 def fill(data: str) -> None:
@@ -108,17 +108,18 @@ def _replace(part: Path, target: Path) -> None:
             shutil.move(child, target / child.name)
 
 
-async def _serve(
-    data: str, config: ServerConfig, listeners: Sequence[socket], opener: Callable[[], memoradb.Database]
-) -> None:
+async def _serve(data: str, config: ServerConfig, listeners: Sequence[socket], storage: Mapping[str, Any]) -> None:
     """Serve until signalled, either directly or as a proxy for the process that has the database open."""
     stopped = _stopping()
+    opener = partial(hold, data, progress=recovery_progress(), **storage)
     told = False
 
     def tell(contents: Contents, holder: str = "") -> None:
         nonlocal told
         if holder:
             click.echo(f"{data} is open in {holder}, which answers what comes here. This one takes over when it ends.")
+            if storage:
+                click.echo(f"Until then, that process decides {', '.join(storage)}.")
         elif told:
             click.echo(f"This process has {data} open now.")
         if not told:
@@ -126,6 +127,7 @@ async def _serve(
         told = True
 
     while not stopped.is_set():
+        config.check(Tokens(data).required)
         place = await asyncio.to_thread(attach, data, "server", opener)
         if isinstance(place, memoradb.Database):
             with place as database:
@@ -135,9 +137,12 @@ async def _serve(
                 await stopped.wait()
                 click.echo("Stopping.")
                 await server.stop()
+            failure = database.storage.failure
         else:
-            holder = str(holder_of(data) or "another process")
-            await forward(place, config, listeners, partial(tell, holder=holder), stopped)
+            holder = printable(str(holder_of(data) or "another process"), keep="")
+            failure = await forward(place, config, listeners, partial(tell, holder=holder), stopped)
+        if failure is not None:
+            raise StorageError(failure)
 
 
 def _stopping() -> asyncio.Event:
@@ -173,13 +178,14 @@ def announcement(config: ServerConfig, data: str, contents: Contents) -> list[st
         "MCP": (config.mcp_port, f"http://{host}:{config.mcp_port}/mcp"),
     }
     lines += [f"  {name:<5} {address}" for name, (port, address) in addresses.items() if port]
-    if config.token is None:
+    needs_token = Tokens(data, config.token).required
+    if not needs_token:
         lines.append("Authentication is off: only this machine can connect. Set MEMORADB_TOKEN to change that.")
     else:
-        lines.append("Authentication is on: clients must present the token.")
+        lines.append("Authentication is on: clients must present a token.")
     if not available():
         lines.append("hnswlib is not installed: vector search scans exactly (pip install 'memoradb[hnsw]').")
-    examples = example_lines(config, sample="Module" in contents.labels)
+    examples = example_lines(config, sample="Module" in contents.labels, needs_token=needs_token)
     if examples:
         lines += ["Try:", *(f"  {line}" for line in examples)]
     lines.append("Ctrl-C stops the server.")

@@ -1,0 +1,182 @@
+"""Declare the settings of ``memoradb serve``, and resolve each from a flag, the environment, a file or its default."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from dataclasses import fields
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from memoradb.core.errors import ConfigurationError
+
+from .config import ServerConfig
+
+PREFIX: Final = "MEMORADB_"
+FILE_VARIABLE: Final = "MEMORADB_CONFIG"
+
+_OF_TESTS: Final = ("campaign_", "each_rule_", "factorised_", "isolation_", "rewrite_", "scrambled_", "simulate_")
+"""Prefixes of the variables that tune the test suite."""
+
+_TRUTH: Final = dict.fromkeys(("true", "yes", "on", "1"), True) | dict.fromkeys(("false", "no", "off", "0"), False)
+
+
+class Setting(NamedTuple):
+    """A setting. Its type is that of its default, or text if the default is None.
+
+    A ``metavar`` of FILE or DIRECTORY marks a path. A secret has no flag, since other users can list processes.
+    """
+
+    name: str
+    default: Any
+    help: str
+    metavar: str | None = None
+    choices: tuple[str, ...] = ()
+    bounds: tuple[int, int] = (0, 1 << 62)
+    is_secret: bool = False
+
+    @property
+    def flag(self) -> str:
+        """The command-line flag."""
+        return f"--{self.name.replace('_', '-')}"
+
+    @property
+    def variable(self) -> str:
+        """The environment variable."""
+        return PREFIX + self.name.upper()
+
+    def parse(self, given: object, source: str) -> Any:
+        """Convert text or a TOML value. Raise ``ConfigurationError``, naming ``source``, if it is invalid."""
+        kind, text = type(self.default), str(given)
+        if kind is bool:
+            expected, value = "true or false", _TRUTH.get(text.lower())
+        elif kind in (int, float):
+            low, high = self.bounds
+            expected = f"{'an integer' if kind is int else 'a number'} between {low} and {high}"
+            try:
+                value = number if low <= (number := kind(text)) <= high else None
+            except ValueError:
+                value = None
+        elif self.choices:
+            expected, value = f"one of {', '.join(self.choices)}", text if text in self.choices else None
+        else:
+            is_valid = type(given) in (str, int) and "\0" not in text and (text or not self.is_secret)
+            expected, value = "a non-empty string", text if is_valid else None
+        if value is None:
+            shown = "" if self.is_secret else f", not {given!r}"
+            raise ConfigurationError(f"{self.name} must be {expected}{shown} ({source}).")
+        return value
+
+
+_SERVER: Final = ServerConfig()
+_PORT: Final = (0, 65_535)
+_DECLARED: Final = (
+    Setting("data", None, "Database directory; created if missing. Defaults to your own store.", "DIRECTORY"),
+    Setting("host", _SERVER.host, "Address to listen on; needs a token unless loopback."),
+    Setting("http_port", _SERVER.http_port, "HTTP port; 0 turns it off.", bounds=_PORT),
+    Setting("wire_port", _SERVER.wire_port, "Port of the memoradb:// protocol; 0 turns it off.", bounds=_PORT),
+    Setting("mcp_port", _SERVER.mcp_port, "MCP port, served at /mcp; 0 turns it off.", bounds=_PORT),
+    Setting("mcp_tools", _SERVER.mcp_tools, "The MCP tool set: core or all.", choices=("core", "all")),
+    Setting("mcp_read_only", _SERVER.mcp_read_only, "Offer only read-only MCP tools."),
+    Setting("token", None, "A single token with full access. It has no flag.", is_secret=True),
+    Setting("token_file", None, "A file with the single token, instead of MEMORADB_TOKEN.", "FILE"),
+    Setting("sample", None, "Fill a new database with this sample graph first: python.", choices=("python",)),
+    Setting("timeout_ms", _SERVER.query_timeout_ms, "Time limit for each statement."),
+    Setting("grace_seconds", _SERVER.grace_seconds, "How long running statements may continue at shutdown."),
+    Setting("body_bytes_max", _SERVER.body_bytes_max, "Maximum size of an HTTP request body."),
+    Setting(
+        "durability",
+        "strict",
+        "When a commit returns: once on disk (strict), after a shared sync (group), or at once (relaxed).",
+        choices=("strict", "group", "relaxed"),
+    ),
+    Setting("history", "all", "History to retain: all, a duration (36h, 7d) or a log size (10GB)."),
+    Setting("memory_limit", "80%", "Memory for the graph and open transactions: 4GB, 512MiB or a percentage.", "SIZE"),
+    Setting("log_statements", _SERVER.log_statements, "Log every statement as a line of JSON."),
+    Setting(
+        "slow_statement_ms",
+        _SERVER.slow_statement_ms,
+        "Log statements that take this long, with their plan; -1 turns it off.",
+        bounds=(-1, 1 << 62),
+    ),
+    Setting("log_file", None, "Append the statement log to this file instead of standard error.", "FILE"),
+)
+SETTINGS: Final = {setting.name: setting for setting in _DECLARED}
+
+
+class Settings:
+    """The effective ``values`` and their ``sources``, by name. ``ignored`` lists unrelated ``MEMORADB_`` variables.
+
+    Raises:
+        ConfigurationError: the file is unreadable, a name is unknown or a value is invalid.
+    """
+
+    def __init__(self, flags: Mapping[str, Any], environment: Mapping[str, str], file: str | None = None) -> None:
+        self.values: dict[str, Any] = {name: setting.default for name, setting in SETTINGS.items()}
+        self.sources = dict.fromkeys(SETTINGS, "default")
+        self.ignored: list[str] = []
+        if file := file or environment.get(FILE_VARIABLE):
+            self._override(_in_file(file))
+        self._override(self._in_environment(environment))
+        self._override((name, value, f"flag {SETTINGS[name].flag}") for name, value in flags.items())
+
+    def _override(self, layer: Iterator[tuple[str, object, str]]) -> None:
+        for name, value, source in sorted(layer):  # `token_file` sorts after `token`, and wins within a layer
+            self.values[name], self.sources[name] = SETTINGS[name].parse(value, source), source
+            if other := {"token": "token_file", "token_file": "token"}.get(name):
+                self.values[other], self.sources[other] = None, "default"
+
+    def _in_environment(self, environment: Mapping[str, str]) -> Iterator[tuple[str, object, str]]:
+        for variable, value in environment.items():
+            name = variable.removeprefix(PREFIX).lower()
+            if not variable.startswith(PREFIX) or not value or variable == FILE_VARIABLE or name.startswith(_OF_TESTS):
+                continue
+            if name in SETTINGS:
+                yield name, value, f"environment {variable}"
+            elif meant := _closest(name, [*SETTINGS, "config"], 0.75):
+                raise ConfigurationError(f"Unknown setting {variable}.", hint=f"Did you mean {PREFIX}{meant.upper()}?")
+            else:
+                # The prefix is not ours alone: Kubernetes sets MEMORADB_SERVICE_HOST for a service named memoradb.
+                self.ignored.append(variable)
+
+    def server_config(self) -> ServerConfig:
+        """Return the server's part. Raise ``ConfigurationError`` if the token file is unreadable or empty."""
+        values = {**self.values, "query_timeout_ms": self.values["timeout_ms"]}
+        if values["token_file"] is not None:
+            values["token"] = _read_token(values["token_file"])
+        values["log_file"] = os.path.abspath(values["log_file"]) if values["log_file"] else None
+        return ServerConfig(**{field.name: values[field.name] for field in fields(ServerConfig)})
+
+
+def _in_file(path: str) -> Iterator[tuple[str, object, str]]:
+    import tomllib
+
+    try:
+        table = tomllib.loads(Path(path).read_text("utf-8-sig"))
+    except (OSError, ValueError) as error:
+        raise ConfigurationError(f"The settings file {path} cannot be read: {error}.") from error
+    for name, value in table.items():
+        if name not in SETTINGS:
+            meant = _closest(name.lower(), list(SETTINGS), 0.6)
+            hint = f"Did you mean `{meant}`?" if meant else f"The settings are {', '.join(SETTINGS)}."
+            raise ConfigurationError(f"Unknown setting `{name}` in {path}.", hint=hint)
+        if SETTINGS[name].metavar in ("FILE", "DIRECTORY") and isinstance(value, str) and value:
+            yield name, os.path.join(os.path.dirname(path), os.path.expanduser(value)), f"file {path}"
+        else:
+            yield name, value, f"file {path}"
+
+
+def _closest(name: str, names: list[str], similarity_min: float) -> str | None:
+    from difflib import get_close_matches
+
+    return next(iter(get_close_matches(name, names, 1, similarity_min)), None)
+
+
+def _read_token(path: str) -> str:
+    try:
+        token = Path(path).read_text("utf-8").strip()
+    except (OSError, UnicodeDecodeError) as error:
+        raise ConfigurationError(f"The token file {path} cannot be read: {error}.") from error
+    if not token:
+        raise ConfigurationError(f"The token file {path} is empty.")
+    return token

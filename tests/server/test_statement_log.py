@@ -1,0 +1,45 @@
+"""The statement log."""
+
+import json
+import threading
+from pathlib import Path
+from typing import Any
+
+import memoradb
+from memoradb.core.errors import DeadlineExceeded
+from memoradb.server.config import ServerConfig
+from memoradb.server.statement_log import WAITING_MAX, StatementLog
+
+
+def logged(file: Path, statements: dict[str, int], error: Exception | None = None, **config: Any) -> list[Any]:
+    with memoradb.open() as database:
+        database.execute("MATCH (n) RETURN n")
+        log = StatementLog(database, ServerConfig(log_file=str(file), **config))
+        for text, ms in statements.items():
+            log.record(text, principal="ada", protocol="http", duration_ns=ms * 1_000_000, error=error)
+        log.close(None)
+    return [json.loads(line) for line in file.read_text("ascii").splitlines()]
+
+
+def test_by_default_only_slow_statements_are_logged_with_their_plan(tmp_path: Path) -> None:
+    slow, invalid = logged(tmp_path / "log", {"RETURN 1": 999, "MATCH (n) RETURN n": 1_000, "MATCH (": 1_000})
+    assert (slow["client"], slow["duration_ms"], slow["error"]) == ("ada", 1_000, None)
+    assert "NodeScan" in slow["plan"]
+    assert invalid["plan"] is None
+
+
+def test_on_request_every_statement_is_one_line(tmp_path: Path) -> None:
+    text = "a\n\x1b\x9b\ud800"
+    (entry,) = logged(tmp_path / "log", {text: 0}, DeadlineExceeded(text), log_statements=True)
+    assert entry["statement"] == entry["error"]["message"] == text
+
+
+def test_a_blocked_destination_drops_entries_instead_of_blocking_clients() -> None:
+    with memoradb.open() as database:
+        log, unblocked = StatementLog(database, ServerConfig(log_statements=True)), threading.Event()
+        log.write = lambda lines: unblocked.wait()
+        for _ in range(3 * WAITING_MAX):
+            log.record("RETURN 1", principal="ada", protocol="http", duration_ns=0)
+        unblocked.set()
+        log.close(None)
+    assert log.dropped >= WAITING_MAX
