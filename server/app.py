@@ -19,6 +19,7 @@ from memoradb.core.errors import ConfigurationError, RemoteProtocolError
 from memoradb.database import Database
 
 from .config import ServerConfig
+from .endpoint import Endpoint
 from .http.admin import HealthHandler, MetricsHandler, SnapshotHandler
 from .http.base import Handler
 from .http.body import DISCARD_BYTES_MAX
@@ -37,8 +38,7 @@ from .http.listener import HttpListener
 from .http.memory import MemoryHandler
 from .http.query import QueryHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
-from .items import Items
-from .session import SessionCore
+from .scheduler import QUICK_SWITCHES
 from .wire.listener import WireConnection
 
 BACKLOG: Final = 128
@@ -56,10 +56,9 @@ class NotFoundHandler(Handler):
             self.fail(RemoteProtocolError(f"There is nothing at {self.request.path}.", hint=hint), 404)
 
 
-def make_application(core: SessionCore) -> Application:
+def make_application(endpoint: Endpoint) -> Application:
     """Build the Tornado application with all routes."""
-    base = {"core": core}
-    items = {"core": core, "items": Items(core.database)}
+    base = {"endpoint": endpoint}
     return Application(
         [
             (r"/query", QueryHandler, base),
@@ -70,14 +69,14 @@ def make_application(core: SessionCore) -> Application:
             (r"/api/v1/transactions/([\w-]+)/commit", CommitHandler, base),
             (r"/api/v1/transactions/([\w-]+)/rollback", RollbackHandler, base),
             (r"/api/v1/memory/(\w+)", MemoryHandler, base),
-            (r"/api/v1/nodes", NodesHandler, items),
-            (r"/api/v1/nodes/([0-9]+)", NodeHandler, items),
-            (r"/api/v1/nodes/([0-9]+)/related", RelatedHandler, items),
-            (r"/api/v1/edges", EdgesHandler, items),
-            (r"/api/v1/vectors", VectorsHandler, items),
-            (r"/api/v1/vectors/([0-9]+)/similar", SimilarHandler, items),
-            (r"/api/v1/batch", BatchHandler, items),
-            (r"/api/v1/query/hybrid", HybridHandler, items),
+            (r"/api/v1/nodes", NodesHandler, base),
+            (r"/api/v1/nodes/([0-9]+)", NodeHandler, base),
+            (r"/api/v1/nodes/([0-9]+)/related", RelatedHandler, base),
+            (r"/api/v1/edges", EdgesHandler, base),
+            (r"/api/v1/vectors", VectorsHandler, base),
+            (r"/api/v1/vectors/([0-9]+)/similar", SimilarHandler, base),
+            (r"/api/v1/batch", BatchHandler, base),
+            (r"/api/v1/query/hybrid", HybridHandler, base),
             (r"/api/v1/snapshot", SnapshotHandler, base),
         ],
         default_handler_class=NotFoundHandler,
@@ -134,9 +133,9 @@ class Server:
 
     def __init__(self, database: Database, config: ServerConfig, listeners: Sequence[socket.socket] = ()) -> None:
         """``listeners`` optionally supplies bound sockets for the non-zero ports, in the order HTTP, wire, MCP."""
-        config.check()
         self.config = config
-        self.core = SessionCore(database, config)
+        self.endpoint = Endpoint(database, config)
+        self.core = self.endpoint.core
         self._http: HttpListener | None = None
         self._wire: asyncio.Server | None = None
         self._connections: set[WireConnection] = set()
@@ -159,17 +158,18 @@ class Server:
             try:
                 self._sockets = listening_sockets(config)
             except ConfigurationError:
-                self.core.close()
+                self.endpoint.close()
                 raise
+        QUICK_SWITCHES.acquire()
         sockets = iter(self._sockets)
         loop = asyncio.get_running_loop()
         if config.http_port:
             # The handlers enforce the body limit and report an error. Tornado would just close the connection.
-            http = self._http = HttpListener(make_application(self.core), max_body_size=4 * DISCARD_BYTES_MAX)
+            http = self._http = HttpListener(make_application(self.endpoint), max_body_size=4 * DISCARD_BYTES_MAX)
             http.add_socket(next(sockets))
         if config.wire_port:
             self._wire = await loop.create_server(
-                lambda: WireConnection(self.core, self._connections), sock=next(sockets)
+                lambda: WireConnection(self.endpoint, self._connections), sock=next(sockets)
             )
         self._in_background(self._warm_up())
         if config.mcp_port:
@@ -182,12 +182,12 @@ class Server:
 
     async def _warm_up(self) -> None:
         """Load the parser now, so that the first client does not wait for it."""
-        await self.core.call(lambda: self.core.database.execute("RETURN 1"))
+        await asyncio.to_thread(lambda: self.core.database.execute("RETURN 1"))
 
     async def _serve_mcp(self, listener: socket.socket) -> None:
         try:
-            uvicorn = await self.core.call(lambda: import_module("uvicorn"))
-            app = await self.core.call(lambda: import_module("memoradb.server.mcp.app"))
+            uvicorn = await asyncio.to_thread(lambda: import_module("uvicorn"))
+            app = await asyncio.to_thread(lambda: import_module("memoradb.server.mcp.app"))
         except BaseException:
             listener.close()  # disconnect waiting clients instead of letting them hang
             raise
@@ -195,9 +195,14 @@ class Server:
             return
         # Silence the SDK's startup messages, which repeat our own.
         logging.getLogger("mcp").setLevel(logging.WARNING)
-        http = app.HttpApp(self.core)
+        http = app.HttpApp(self.endpoint)
         settings = uvicorn.Config(
-            http, log_level="warning", access_log=False, lifespan="off", timeout_graceful_shutdown=1
+            http,
+            log_level="warning",
+            access_log=False,
+            proxy_headers=False,
+            lifespan="off",
+            timeout_graceful_shutdown=1,
         )
         server = uvicorn.Server(settings)
         server.capture_signals = contextlib.nullcontext  # the command handles signals
@@ -215,8 +220,7 @@ class Server:
             self._http.stop()
         if self._wire is not None:
             self._wire.close()
-        await self.core.drain(self.config.grace_seconds)
-        self.core.transactions.close()
+        await self.endpoint.drain(self.config.grace_seconds)
         self._mcp_stopped.set()
         if self._http is not None:
             await self._http.close_all_connections()
@@ -225,7 +229,8 @@ class Server:
         await asyncio.gather(*self._background, return_exceptions=True)
         for listener in self._sockets:
             listener.close()
-        self.core.close()
+        self.endpoint.close()
+        QUICK_SWITCHES.release()
 
 
 def _log_failure(task: asyncio.Task[None]) -> None:

@@ -8,11 +8,14 @@ Each write is one transaction. Posting a node again merges into it; posting an e
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from typing import Any, Final
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError, EntityNotFound
-from memoradb.database import Database, Transaction
 from memoradb.result import plain
+
+from .session import Access
 
 KINDS: Final = ("owns", "links", "related", "child_of", "similar_to")
 DIMENSIONS: Final = 128
@@ -37,17 +40,16 @@ def _integer(value: Any, name: str, low: int = 0, high: int = 2**63 - 1) -> int:
 
 
 class Items:
-    """The simple API over one database."""
+    """The simple API for one request."""
 
-    def __init__(self, database: Database) -> None:
-        self._database = database
-        self._ready = False
+    def __init__(self, access: Access) -> None:
+        self._access = access
 
     def _prepare(self) -> None:
-        if not self._ready:
+        names = {index.name for index in self._access.snapshot().indexes()}
+        if not {"item_id", VECTORS} <= names and not self._access.session.read_only:
             for statement in SCHEMA:
-                self._database.execute(statement)
-            self._ready = True
+                self._access.execute(statement)
 
     # --- writing
 
@@ -73,12 +75,13 @@ class Items:
             ArgumentError: an item is malformed.
             EntityNotFound: an edge or vector refers to a missing node. Nothing is written.
         """
+        self._access.session.check_writable()
         self._prepare()
         nodes = [self._node(n) for n in self._list(parts, "nodes")]
         edges = [self._edge(e) for e in self._list(parts, "edges")]
         vectors = [self._vector(v) for v in self._list(parts, "vectors")]
 
-        def work(transaction: Transaction) -> None:
+        def work(transaction: Access) -> None:
             for label in sorted({n["label"] for n in nodes}):
                 rows = [n for n in nodes if n["label"] == label]
                 transaction.execute(
@@ -99,20 +102,22 @@ class Items:
                     "UNWIND $rows AS row MATCH (n:Item {id: row.id}) SET n.embedding = row.dims", {"rows": vectors}
                 )
 
-        self._database.transaction(work)
+        self._access.transaction(work)
         return {"status": "ok", "nodes": len(nodes), "edges": len(edges), "vectors": len(vectors)}
 
     def _dimensions(self) -> int:
-        for index in self._database.snapshot().indexes():
+        for index in self._access.snapshot().indexes():
             if index.name == VECTORS:
                 return int(dict(index.options).get("dimensions", DIMENSIONS))
         return DIMENSIONS
 
-    def _list(self, parts: dict[str, Any], name: str) -> list[Any]:
+    def _list(self, parts: dict[str, Any], name: str) -> Iterator[Any]:
         items = parts.get(name, [])
         if not isinstance(items, list) or len(items) > BATCH_MAX or not all(isinstance(i, dict) for i in items):
             raise ArgumentError(f"`{name}` must be a list of at most {BATCH_MAX} objects.")
-        return items
+        for item in items:
+            check_cancelled()
+            yield item
 
     def _node(self, node: dict[str, Any]) -> dict[str, Any]:
         label = node.get("label", "Node")
@@ -135,7 +140,7 @@ class Items:
             raise ArgumentError(f"`dims` must be a list of {size} numbers.")
         return {"id": _integer(vector.get("id"), "id"), "dims": [float(d) for d in dims]}
 
-    def _ends_exist(self, transaction: Transaction, rows: list[dict[str, Any]]) -> None:
+    def _ends_exist(self, transaction: Access, rows: list[dict[str, Any]]) -> None:
         wanted = sorted({row[end] for row in rows for end in ("from", "to")})
         found = transaction.execute("UNWIND $ids AS id MATCH (n:Item {id: id}) RETURN n.id", {"ids": wanted})
         missing = set(wanted) - {row[0] for row in found}
@@ -146,12 +151,13 @@ class Items:
 
     def node(self, identity: int) -> dict[str, Any]:
         """Return a node's labels and properties, or raise ``EntityNotFound``."""
-        rows = self._database.execute("MATCH (n:Item {id: $id}) RETURN n", {"id": identity}).rows
+        rows = self._access.execute("MATCH (n:Item {id: $id}) RETURN n", {"id": identity}).rows
         if not rows:
             raise EntityNotFound(f"There is no node {identity}.", detail="NodeNotFound")
         return self._shown(rows[0][0])
 
     def _shown(self, node: Any) -> dict[str, Any]:
+        check_cancelled()
         properties = {k: plain(v) for k, v in node.properties.items() if k not in ("id", "embedding")}
         labels = [x for x in node.labels if x != "Item"]
         return {
@@ -170,7 +176,7 @@ class Items:
         frontier = [identity]
         related: list[dict[str, Any]] = []
         for distance in range(1, depth + 1):
-            rows = self._database.execute(
+            rows = self._access.execute(
                 "UNWIND $ids AS id MATCH (:Item {id: id})--(m:Item) RETURN DISTINCT m", {"ids": frontier}
             )
             fresh = [r[0] for r in rows if r[0].properties["id"] not in seen]
@@ -187,7 +193,7 @@ class Items:
         if not self.node(identity)["has_vector"]:
             return {"id": identity, "top_k": top_k, "count": 0, "similar": []}
         self._prepare()
-        rows = self._database.execute(
+        rows = self._access.execute(
             "MATCH (n:Item {id: $id}) WHERE n.embedding IS NOT NULL "
             f"CALL db.index.vector.queryNodes('{VECTORS}', $k, n.embedding) YIELD node, score "
             "WHERE node.id <> $id RETURN node, score ORDER BY score DESC, node.id LIMIT $top",

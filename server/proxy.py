@@ -20,7 +20,7 @@ from memoradb.database import Database
 
 from .app import Server, listening_socket
 from .config import ServerConfig
-from .session import SessionCore
+from .endpoint import Endpoint
 
 LOOPBACK: Final = "127.0.0.1"
 PIECE_BYTES: Final = 64 << 10
@@ -58,7 +58,7 @@ class Upstream(msgspec.Struct):
     contents: Contents
 
 
-async def serve(core: SessionCore, connection: socket) -> None:
+async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
     """Run an upstream server for the proxy on ``connection`` until either side stops."""
     reader, writer = await asyncio.open_connection(sock=connection)
     wanted = msgspec.json.decode(await reader.readline(), type=Wanted)
@@ -73,10 +73,10 @@ async def serve(core: SessionCore, connection: socket) -> None:
         mcp_tools=wanted.mcp_tools,
         mcp_read_only=wanted.mcp_read_only,
     )
-    server = Server(core.database, config, listeners)
+    server = Server(endpoint.core.database, config, listeners)
     await server.start()
     try:
-        writer.write(msgspec.json.encode(Upstream(ports, contents_of(core.database))) + b"\n")
+        writer.write(msgspec.json.encode(Upstream(ports, contents_of(endpoint.core.database))) + b"\n")
         await reader.read()
     finally:
         await server.stop()

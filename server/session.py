@@ -1,4 +1,6 @@
-"""Run statements for all protocols, with timeouts and cancellation, without blocking the event loop.
+"""The client session: the only way from a protocol handler to the database.
+
+A session applies the client's identity, access mode and time limit to everything it runs, and counts and logs it.
 
 Statements normally run in worker threads. A read that proved short runs directly on the loop next time, because a
 thread handoff costs more than a point read. If it overruns its budget there, it is aborted and restarted in a worker,
@@ -8,238 +10,345 @@ which is safe only for reads.
 from __future__ import annotations
 
 import asyncio
-import hmac
-from collections.abc import Callable, Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
-from dataclasses import dataclass, field
-from typing import Any, Final, TypeVar
+from collections.abc import Callable, Hashable, Mapping
+from contextlib import nullcontext
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any, Final, TypeVar, cast
 
 from msgspec import structs
 
-from memoradb.core.cancellation import Cancellation
-from memoradb.core.errors import DeadlineExceeded, MemoraDBError
+from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.errors import AuthenticationError, DatabaseClosed, DeadlineExceeded, MemQLError
 from memoradb.core.origin import Origin
-from memoradb.database import Database
+from memoradb.core.retry import ATTEMPTS, run_retried
+from memoradb.core.values import Value
 from memoradb.memql.result import StatementResult
-from memoradb.memql.session import PLAIN_OPTIONS, Options
+from memoradb.memql.session import Options
+from memoradb.result import Result
 from memoradb.storage.history import Answered
-from memoradb.storage.transactions.transaction import Committed, Transaction
+from memoradb.storage.transactions.transaction import Committed, Isolation, Transaction
+from memoradb.storage.view import GraphView
 
-from .config import ServerConfig
-from .transactions import OpenTransactions
+from .changes import Page, page, wait_for_changes
+from .endpoint import POLL_SECONDS, Endpoint
+from .retried import kept_answer
+from .scheduler import Task
+from .transactions import Owner
 
 T = TypeVar("T")
 
-SHORT_NS: Final = 500_000
-"""Reads that finish within this many nanoseconds run on the loop next time. A handoff costs about a tenth of it."""
-
-LOOP_BUDGET_NS: Final = 5_000_000
+LOOP_BUDGET_NS: Final = 2_000_000
 """Nanoseconds that a statement may block the loop, and thus all other clients, before it moves to a worker."""
 
-SHORT_TEXT_MAX: Final = 4_096
-"""Maximum length, in characters, of a statement remembered as short."""
-
-SHORT_MAX: Final = 10_000
-"""Maximum number of statements remembered as short."""
-
-WORKERS: Final = 8
-
-POLL_SECONDS: Final = 0.005
+NAME_MAX: Final = 256
+"""Characters kept of the name that a client gives itself."""
 
 
-@dataclass(slots=True)
-class Served:
-    """Statement counters of one server."""
+def bearer(header: str) -> str | None:
+    """Extract the token from an ``Authorization`` header that was decoded as Latin-1.
 
-    statements: int = 0
-    errors: int = 0
-    on_loop: int = 0
-    time_ns: int = 0
-    by_protocol: dict[str, int] = field(default_factory=dict)
+    Most clients send UTF-8, but Python's ``http.client`` sends Latin-1.
+
+    >>> bearer("Bearer pä".encode().decode("latin-1")), bearer("bearer pä"), bearer("Basic x")
+    ('pä', 'pä', None)
+    """
+    if header[:7].lower() != "bearer ":
+        return None
+    try:
+        return header[7:].encode("latin-1").decode()
+    except UnicodeError:
+        return header[7:]
 
 
-class SessionCore:
-    """Runs the statements of all clients of one server."""
+class Session:
+    """An authenticated client, for the duration of a connection or of one request. Use it on the endpoint's loop."""
 
-    def __init__(self, database: Database, config: ServerConfig) -> None:
-        self.database = database
-        self.config = config
-        self.served = Served()
-        self.transactions = OpenTransactions(database.storage)
-        """Explicit transactions that are not tied to a connection."""
-        self._in_work: set[str] = set()
-        """Ids of in-flight requests that may still commit; see ``Origin.request``."""
-        self._short: dict[str, None] = {}
-        self._running: set[Cancellation] = set()
-        self._calls = 0
-        self._executor = ThreadPoolExecutor(WORKERS, thread_name_prefix="memoradb-query")
+    def __init__(
+        self,
+        endpoint: Endpoint,
+        protocol: str,
+        *,
+        secret: str | None = None,
+        name: str = "",
+        address: str = "",
+        is_connection: bool = False,
+    ) -> None:
+        """Authenticate a client.
 
-    def is_allowed(self, token: str | None) -> bool:
-        """Return whether the token grants access. The comparison takes constant time."""
-        if self.config.token is None:
-            return True
-        return token is not None and hmac.compare_digest(token.encode(), self.config.token.encode())
+        Args:
+            endpoint: where the client came in.
+            protocol: the label for counters and logs.
+            secret: the token that the client presents.
+            name: what the client calls itself. It is the principal only if no token is required.
+            address: the client's host or process.
+            is_connection: whether transactions end with this session, instead of belonging to the token.
 
-    def cancellation(self, timeout_ms: int | None = None) -> Cancellation:
-        """Return a cancellation token for one statement, with its timeout capped by the server's limit."""
-        clock = self.database.query_engine.clock
-        limit = self.config.query_timeout_ms
-        wanted = limit if timeout_ms is None else min(timeout_ms, limit)
-        return Cancellation(clock, clock.monotonic_ns() + wanted * 1_000_000)
+        Raises:
+            AuthenticationError: a token is required, and this one is not valid.
+        """
+        self._endpoint, self._core = endpoint, endpoint.core
+        self._engine = self._core.database.query_engine
+        self._core.scheduler.note_activity()
+        token = self._token = endpoint.tokens.find(secret)
+        if token is None and endpoint.tokens.required:
+            raise _unauthenticated()
+        self.protocol = protocol
+        self.principal = token.name if token else name[:NAME_MAX].encode("utf-8", "replace").decode() or protocol
+        self.read_only = token is not None and token.read_only
+        self.is_closed = False
+        self._address = address
+        self._origin = Origin(self.principal)
+        self._owner = Owner(endpoint, token, object() if is_connection else None)
+        self._tasks: set[Task] = set()
+        # A joined ``Database`` behaves like an embedded one, which has no time limit.
+        self._limit_ms = None if endpoint.is_local and is_connection else endpoint.config.query_timeout_ms
 
-    @property
-    def running(self) -> int:
-        """The number of statements running or waiting for a worker."""
-        return len(self._running)
+    def close(self) -> None:
+        """Cancel the session's requests, and roll back the transactions of its connection."""
+        self.is_closed = True
+        for task in self._tasks:
+            task.cancel()
+        if self._owner.connection is not None:
+            self._core.transactions.roll_back(self._owner)
+
+    # --- identity and limits
+
+    def _admit(self, continues: bool = False) -> None:
+        """Raise unless the client may start a request now. One that ``continues`` earlier work may while draining."""
+        endpoint, token = self._endpoint, self._token
+        self._core.scheduler.note_activity()
+        if endpoint.tokens.required if token is None else not endpoint.tokens.is_valid(token):
+            self._core.transactions.roll_back(self._owner)
+            raise _unauthenticated()
+        if endpoint.is_stopped if continues else endpoint.is_draining:
+            raise DatabaseClosed("The server is stopping.", hint="The request had no effect. Send it again later.")
+
+    def _signed(self, claimed: Origin | None, transaction: Transaction | None) -> Origin:
+        """Return the origin to record. Only a client without a token may choose its principal."""
+        origin = (transaction and transaction.origin) or self._origin
+        if claimed is None:
+            return origin
+        principal = None if self._token else claimed.principal
+        return origin.updated(structs.replace(claimed, principal=principal, answer=None))
+
+    def check_writable(self) -> None:
+        """Raise ``MemQLError`` if the client's token is read-only."""
+        if self.read_only:
+            message = f"The token `{self.principal}` may only read."
+            raise MemQLError(message, code="Neo.ClientError.Statement.AccessMode", gqlstatus="25G02")
+
+    def task(self, timeout_ms: int | None = None) -> Task:
+        """Return the cancellation token for one request, with its timeout capped by the server's limit."""
+        clock = self._engine.clock
+        task = Task(self._core.scheduler, (self.principal, self._address), clock)
+        for limit in (timeout_ms, self._limit_ms):
+            if limit is not None:
+                task.end_by(clock.monotonic_ns() + limit * 1_000_000)
+        return task
+
+    # --- statements
 
     async def run(
         self,
         query: str,
         parameters: Mapping[str, Any] | None,
-        *,
-        protocol: str,
         present: Callable[[StatementResult], T],
-        cancellation: Cancellation | None = None,
+        *,
+        task: Task | None = None,
         read_only: bool = False,
-        transaction: Transaction | None = None,
-        options: Options = PLAIN_OPTIONS,
+        transaction: Hashable = None,
+        origin: Origin | None = None,
+        as_of: Value = None,
     ) -> T:
         """Run a statement and return ``present(result)``. Both run in a worker unless known to be short.
 
-        Cancelling the awaiting task cancels the statement. ``cancellation`` and ``read_only`` override ``options``.
+        ``transaction`` is a name given to ``begin``. If ``origin`` has a request id, a write's result is stored for
+        ``outcome``. Cancelling the caller cancels the statement.
         """
-        self.served.statements += 1
-        self.served.by_protocol[protocol] = self.served.by_protocol.get(protocol, 0) + 1
-        cancellation = cancellation or self.cancellation()
-        self._running.add(cancellation)
+        self._admit(transaction is not None)
+        task = task or self.task()
+        started, rows, on_loop = self._engine.clock.monotonic_ns(), None, False
+
+        def execute(options: Options, inside: Transaction | None = None) -> T:
+            nonlocal rows
+            result = self._engine.execute(query, parameters, transaction=inside, options=options)
+            rows, summary = result.row_count, result.summary
+            # A failure would tell the client that the write had no effect.
+            task.is_shielded = summary.query_type != "r" or summary.transaction is not None
+            self._core.classify(query, summary)
+            return present(result)
+
         try:
-            if transaction is None and query in self._short and options.as_of is None:
-                try:
-                    return self._on_loop(query, parameters, present, cancellation)
-                except DeadlineExceeded:
-                    self._short.pop(query, None)
-                    cancellation.check()
-            result, shown = await self.call(
-                lambda: self._in_worker(query, parameters, present, cancellation, read_only, transaction, options)
+            shown: list[T] = []
+            if transaction is None and as_of is None and query in self._core.short:
+                task.check_stopped()
+                on_loop = bool(shown := self._on_loop(execute, started))
+            if not on_loop:
+                held = nullcontext() if transaction is None else self._core.transactions.use(self._owner, transaction)
+                with held as inside:
+                    task.request = origin.request if origin else None
+                    options = Options(
+                        cancellation=task,
+                        read_only=read_only or self.read_only,
+                        as_of=as_of,
+                        origin=self._signed(origin, inside),
+                        answer=None if task.request is None else kept_answer,
+                    )
+                    if inside is None:
+                        self._core.short.discard(query)
+                    shown = [await self._in_worker(task, partial(execute, options, inside))]
+        except BaseException as error:
+            self._record(query, started, error=error)
+            raise
+        self._record(query, started, rows, on_loop)
+        return shown[0]
+
+    def _on_loop(self, execute: Callable[[Options], T], started_ns: int) -> list[T]:
+        """Return the result in a list, which is empty if the statement overran its budget."""
+        budget = Cancellation(self._engine.clock, started_ns + LOOP_BUDGET_NS)
+        previous = CURRENT.set(budget)
+        try:
+            # Force read-only: registering a procedure may have changed the meaning of the text since it was timed.
+            return [execute(Options(cancellation=budget, read_only=True, origin=self._origin))]
+        except DeadlineExceeded:
+            return []
+        finally:
+            CURRENT.reset(previous)
+
+    def _record(
+        self,
+        query: str,
+        started_ns: int,
+        rows: int | None = None,
+        on_loop: bool = False,
+        error: BaseException | None = None,
+    ) -> None:
+        """Count and log a finished statement. Those of local processes go to a server's log, if there is one."""
+        duration_ns = self._engine.clock.monotonic_ns() - started_ns
+        self._core.served.count(self.protocol, self.principal, duration_ns, error is not None, on_loop)
+        for log in self._core.logs[:1] if self._endpoint.is_local else (self._endpoint.log,):
+            log.record(
+                query,
+                principal=self.principal,
+                protocol=self.protocol,
+                duration_ns=duration_ns,
+                client=self._address,
+                rows=rows,
+                error=error,
             )
-        except MemoraDBError:
-            self.served.errors += 1
-            raise
-        except asyncio.CancelledError:
-            cancellation.cancel()
-            raise
-        finally:
-            self._running.discard(cancellation)
-        self.served.time_ns += result.summary.time_ns
-        self._remember(query, result)
-        return shown
 
-    def _in_worker(
-        self,
-        query: str,
-        parameters: Mapping[str, Any] | None,
-        present: Callable[[StatementResult], T],
-        cancellation: Cancellation,
-        read_only: bool,
-        transaction: Transaction | None,
-        options: Options,
-    ) -> tuple[StatementResult, T]:
-        options = structs.replace(options, cancellation=cancellation, read_only=read_only)
-        with self._writing(options.origin):
-            cancellation.check()  # the deadline may have passed in the queue
-            engine = self.database.query_engine
-            result = engine.execute(query, parameters, transaction=transaction, options=options)
-        return result, present(result)
+    async def perform(self, work: Callable[[Access], T]) -> T:
+        """Run a function that issues several statements in a worker. One time limit covers them all."""
+        self._admit()
+        task = self.task()
+        return await self._in_worker(task, partial(work, Access(self, task)))
 
-    def _on_loop(
-        self,
-        query: str,
-        parameters: Mapping[str, Any] | None,
-        present: Callable[[StatementResult], T],
-        cancellation: Cancellation,
-    ) -> T:
-        cancellation.check()
-        engine = self.database.query_engine
-        budget = Cancellation(engine.clock, engine.clock.monotonic_ns() + LOOP_BUDGET_NS)
-        # Force read-only: registering a procedure may have changed the meaning of the text since it was timed.
-        result = engine.execute(query, parameters, options=Options(cancellation=budget, read_only=True))
-        self.served.on_loop += 1
-        self.served.time_ns += result.summary.time_ns
-        if result.summary.time_ns > SHORT_NS:
-            self._short.pop(query, None)
-        return present(result)
+    async def call(self, work: Callable[[], T]) -> T:
+        """Run a function that needs no database, such as decoding, within the client's share of the workers."""
+        return await self._in_worker(self.task(), work)
 
-    def _remember(self, query: str, result: StatementResult) -> None:
-        """Remember a short read. Statements with CALL are excluded, since a restart could repeat side effects."""
-        summary = result.summary
-        if (
-            summary.query_type == "r"
-            and summary.as_of is None  # a historical snapshot may have to be rebuilt first
-            and summary.time_ns - summary.compile_ns <= SHORT_NS
-            and len(query) <= SHORT_TEXT_MAX
-            and "CALL" not in query.upper()
-        ):
-            if len(self._short) >= SHORT_MAX:
-                self._short.clear()
-            self._short[query] = None
-
-    # --- retried writes
-
-    @contextmanager
-    def _writing(self, origin: Origin | None) -> Iterator[None]:
-        """Mark a request as in flight. Used in the worker, which may commit even after the client disconnects."""
-        if origin is None or origin.request is None:
-            yield
-            return
-        self._in_work.add(origin.request)
+    async def _in_worker(self, task: Task, work: Callable[[], T]) -> T:
+        if self.is_closed or self._endpoint.is_stopped:
+            task.cancel()
+        self._tasks.add(task)
         try:
-            yield
+            return await self._endpoint.workers.run(task, work)
         finally:
-            self._in_work.discard(origin.request)
+            self._tasks.discard(task)
 
-    async def commit(self, transaction: Transaction, origin: Origin | None) -> Committed:
-        """Commit a transaction in a worker, recording ``origin`` with it."""
+    async def _to_the_end(self, work: Callable[[], T], request: str | None = None) -> T:
+        """Run a function in a worker, regardless of the time limit and of a disconnect."""
+        task = self.task()
+        task.is_shielded, task.request = True, request
+        return await self._in_worker(task, work)
 
-        def commit() -> Committed:
-            if origin is not None:
-                transaction.origin = origin
-            with self._writing(origin):
-                return transaction.commit()
+    # --- transactions
 
-        return await self.call(commit)
+    def begin(
+        self, name: Hashable, isolation: str = "serializable", timeout_ms: int | None = None, idle_ms: int | None = None
+    ) -> None:
+        """Begin a transaction under ``name``. Raises like ``OpenTransactions.begin``."""
+        self._admit()
+        self._core.transactions.begin(self._owner, name, partial(self._begin, isolation, timeout_ms), idle_ms)
+
+    def _begin(self, isolation: str = "serializable", timeout_ms: int | None = None) -> Transaction:
+        return cast(Transaction, self._engine.begin(cast(Isolation, isolation), timeout_ms, self._origin))
+
+    async def commit(self, name: Hashable, origin: Origin | None = None) -> Committed:
+        """Commit a transaction, recording ``origin`` with it. The transaction ends even if this fails."""
+        self._admit(continues=True)
+        transaction = self._core.transactions.end(self._owner, name)
+        transaction.origin = self._signed(origin, transaction)
+        return await self._to_the_end(transaction.commit, origin.request if origin else None)
+
+    def rollback(self, name: Hashable) -> None:
+        """Roll back a transaction."""
+        self._core.transactions.end(self._owner, name).rollback()
+
+    # --- the log
 
     async def outcome(self, request: str, since_us: int) -> Answered | None:
         """Wait until a request is no longer in flight, then look up its commit; see ``Engine.answered``."""
-        while request in self._in_work:
+        self._admit(continues=True)
+        while self._core.is_in_flight(request):
             await asyncio.sleep(POLL_SECONDS)
-        return await self.call(lambda: self.database.storage.answered(request, since_us))
+        return await self.call(lambda: self._engine.storage.answered(request, since_us))
 
-    # --- workers
+    async def changes(self, after: int, limit: int, wait_ms: int, present: Callable[[Page], T]) -> T:
+        """Wait up to ``wait_ms`` for a commit after a log position, and return ``present`` of the page there."""
+        self._admit()
+        storage = self._engine.storage
+        await wait_for_changes(storage, after, wait_ms, lambda: self.is_closed or self._endpoint.is_draining)
+        self._admit(continues=True)
+        return await self.call(lambda: present(page(storage, after, limit)))
 
-    async def call(self, work: Callable[[], T]) -> T:
-        """Run any blocking function in a worker thread."""
-        self._calls += 1
+    async def checkpoint(self) -> tuple[int, bool]:
+        """Write a checkpoint. Return the log position, and whether the database is on disk."""
+        self._admit()
+        self.check_writable()
+        storage = self._engine.storage
+        await self._to_the_end(self._core.database.checkpoint)
+        return storage.position, storage.path is not None
+
+
+@dataclass(frozen=True, slots=True)
+class Access:
+    """A session's blocking interface, for the function that ``Session.perform`` runs."""
+
+    session: Session
+    _task: Task
+    _transaction: Transaction | None = None
+
+    def execute(self, query: str, parameters: Mapping[str, Any] | None = None) -> Result:
+        """Run one statement."""
+        session, engine = self.session, self.session._engine
+        options = Options(cancellation=self._task, read_only=session.read_only, origin=session._origin)
+        started = engine.clock.monotonic_ns()
         try:
-            return await asyncio.get_running_loop().run_in_executor(self._executor, work)
-        finally:
-            self._calls -= 1
+            result = engine.execute(query, parameters, transaction=self._transaction, options=options)
+        except BaseException as error:
+            session._record(query, started, error=error)
+            raise
+        session._record(query, started, result.row_count)
+        return Result(result)
 
-    def cancel_all(self) -> None:
-        """Stop every statement at its next batch."""
-        for cancellation in self._running:
-            cancellation.cancel()
+    def transaction(self, work: Callable[[Access], None]) -> None:
+        """Run ``work`` in a transaction and commit, retrying on conflicts. The request cannot be stopped afterwards."""
 
-    async def drain(self, seconds: float) -> None:
-        """Wait up to ``seconds`` for running statements, then cancel the rest and wait for them to stop."""
-        loop = asyncio.get_running_loop()
-        end = loop.time() + seconds
-        while (self._running or self._calls) and loop.time() < end:
-            await asyncio.sleep(0.01)
-        self.cancel_all()
-        while self._running:
-            await asyncio.sleep(0.01)
+        def attempt(transaction: Transaction) -> None:
+            work(replace(self, _transaction=transaction))
+            transaction.commit()
 
-    def close(self) -> None:
-        """Shut down the worker pool."""
-        self._executor.shutdown(wait=True, cancel_futures=True)
+        engine = self.session._engine
+        run_retried(self.session._begin, attempt, ATTEMPTS, engine.clock, engine.random)
+        self._task.is_shielded = True
+
+    def snapshot(self) -> GraphView:
+        """Return a read-only view of the latest committed state."""
+        return self.session._engine.storage.snapshot()
+
+
+def _unauthenticated() -> AuthenticationError:
+    hint = "Send it as `Authorization: Bearer ...`, or use memoradb.connect(url, token=...)."
+    return AuthenticationError("A valid token is needed.", hint=hint)

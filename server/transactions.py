@@ -1,35 +1,44 @@
-"""Explicit transactions for clients without a dedicated connection, identified by unguessable ids.
+"""The explicit transactions of all clients.
 
-A transaction is bound to the token it was begun with, runs one statement at a time, and is rolled back when idle for
-too long. This bookkeeping runs on the event loop; statements and commits run in workers.
+Only its owner can reach a transaction: the connection that began it or, without one, the token. A transaction runs one
+statement at a time. Each owner's bookkeeping runs on one event loop; statements and commits run in workers.
 """
 
 from __future__ import annotations
 
 import asyncio
-import hmac
-import secrets
-from collections.abc import Iterator
+from collections.abc import Callable, Generator, Hashable
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 from memoradb.core.errors import (
     ConfigurationError,
     LimitError,
+    RemoteProtocolError,
     TransactionClosed,
     TransactionError,
 )
-from memoradb.storage.engine import Engine
-from memoradb.storage.transactions.transaction import Isolation, Transaction
+from memoradb.storage.transactions.transaction import Transaction
 
 IDLE_MS: Final = 60_000
-"""Default idle time, in milliseconds, after which a transaction is rolled back."""
+"""Default idle time, in milliseconds, after which a transaction without a connection is rolled back."""
 
 IDLE_MS_MAX: Final = 3_600_000
 
 OPEN_MAX: Final = 100
-"""Maximum open transactions across all clients. Each one retains the changes made since it began."""
+"""Maximum open transactions per token. Each one retains the changes made since it began."""
+
+TRANSACTIONS_MAX: Final = 16
+"""Maximum open transactions per connection."""
+
+
+class Owner(NamedTuple):
+    """The scope of transaction names. ``connection`` is None if transactions outlive connections."""
+
+    endpoint: Hashable
+    token: Hashable
+    connection: Hashable
 
 
 @dataclass(slots=True)
@@ -37,89 +46,83 @@ class _Open:
     """An open transaction. Its idle ``timer`` runs between statements."""
 
     storage: Transaction
-    owner: str | None
-    idle_ms: int
+    idle_ms: int | None
     timer: asyncio.TimerHandle | None = None
     is_busy: bool = False
 
 
 class OpenTransactions:
-    """The open transactions of one server, by id."""
+    """The open transactions of one database, by owner and name."""
 
-    def __init__(self, storage: Engine) -> None:
-        self._storage = storage
-        self._open: dict[str, _Open] = {}
+    def __init__(self) -> None:
+        self._open: dict[Owner, dict[Hashable, _Open]] = {}
 
     def __len__(self) -> int:
-        return len(self._open)
+        return sum(map(len, self._open.copy().values()))
 
-    def begin(
-        self,
-        owner: str | None,
-        *,
-        isolation: Isolation = "serializable",
-        timeout_ms: int | None = None,
-        idle_ms: int | None = None,
-    ) -> str:
-        """Begin a transaction and return its id.
-
-        Args:
-            owner: the token required to use it.
-            isolation: ``serializable`` or ``snapshot``.
-            timeout_ms: maximum total lifetime, or None for no limit.
-            idle_ms: maximum time between statements.
+    def begin(self, owner: Owner, name: Hashable, begin: Callable[[], Transaction], idle_ms: int | None) -> None:
+        """Register the result of ``begin``. ``idle_ms`` is the maximum time between its statements.
 
         Raises:
-            LimitError: too many transactions are open.
+            LimitError: the owner has too many open transactions.
             ConfigurationError: a timeout or the isolation level is invalid.
+            RemoteProtocolError: the name is in use.
         """
-        idle_ms = IDLE_MS if idle_ms is None else idle_ms
-        if not 0 < idle_ms <= IDLE_MS_MAX:
+        limit, value = "TRANSACTIONS_MAX", TRANSACTIONS_MAX
+        if owner.connection is None:
+            limit, value, idle_ms = "OPEN_MAX", OPEN_MAX, IDLE_MS if idle_ms is None else idle_ms
+        if idle_ms is not None and not 0 < idle_ms <= IDLE_MS_MAX:
             raise ConfigurationError(f"idle_ms is between 1 and {IDLE_MS_MAX}, not {idle_ms}.")
-        if len(self._open) >= OPEN_MAX:
-            raise LimitError(
-                f"{OPEN_MAX} transactions are open already.",
-                limit="OPEN_MAX",
-                value=OPEN_MAX,
-                hint="Commit or roll back those that are not needed.",
-            )
-        storage = self._storage.begin(isolation=isolation, timeout_ms=timeout_ms)
-        name = secrets.token_urlsafe(18)
-        self._open[name] = _Open(storage, owner, idle_ms)
-        self._wait(name)
-        return name
+        owned = self._open.get(owner, {})
+        if name in owned:
+            raise RemoteProtocolError(f"Transaction {name} is open already.", hint="Give each one its own id.")
+        if len(owned) >= value:
+            hint = "Commit or roll back those that are not needed."
+            raise LimitError(f"This client has {value} open transactions.", limit=limit, value=value, hint=hint)
+        owned[name] = _Open(begin(), idle_ms)
+        self._open[owner] = owned
+        self._start_timer(owner, name)
 
     @contextmanager
-    def use(self, name: str, owner: str | None) -> Iterator[Transaction]:
+    def use(self, owner: Owner, name: Hashable) -> Generator[Transaction]:
         """Reserve a transaction for one statement.
 
         Raises:
-            TransactionClosed: the id is unknown or belongs to another token.
+            TransactionClosed: the owner has no such transaction.
             TransactionError: another statement is running in it.
         """
-        found = self._take(name, owner)
+        found = self._take(owner, name)
         found.is_busy = True
         try:
             yield found.storage
         finally:
             found.is_busy = False
-            if name in self._open:
-                self._wait(name)
+            self._start_timer(owner, name)
 
-    def end(self, name: str, owner: str | None) -> Transaction:
+    def end(self, owner: Owner, name: Hashable) -> Transaction:
         """Unregister a transaction and return it for the caller to commit or roll back. Raises like ``use``."""
-        found = self._take(name, owner)
-        del self._open[name]
+        found = self._take(owner, name)
+        del self._open[owner][name]
+        if not self._open[owner]:
+            del self._open[owner]
         return found.storage
 
-    def close(self) -> None:
-        """Roll back all open transactions."""
-        for name in list(self._open):
-            self._expire(name)
+    def roll_back(self, owner: Owner) -> None:
+        """Roll back all transactions of an owner."""
+        for found in self._open.pop(owner, {}).values():
+            if found.timer is not None:
+                found.timer.cancel()
+            found.storage.rollback()
 
-    def _take(self, name: str, owner: str | None) -> _Open:
-        found = self._open.get(name)
-        if found is None or not _same(found.owner, owner):
+    def roll_back_endpoint(self, endpoint: Hashable) -> None:
+        """Roll back all transactions that were begun through an endpoint."""
+        for owner in list(self._open):
+            if owner.endpoint is endpoint:
+                self.roll_back(owner)
+
+    def _take(self, owner: Owner, name: Hashable) -> _Open:
+        found = self._open.get(owner, {}).get(name)
+        if found is None:
             raise TransactionClosed(
                 "There is no such transaction.", hint="It was committed, rolled back, or idle for too long."
             )
@@ -129,19 +132,8 @@ class OpenTransactions:
             found.timer.cancel()
         return found
 
-    def _wait(self, name: str) -> None:
-        found = self._open[name]
-        found.timer = asyncio.get_running_loop().call_later(found.idle_ms / 1e3, self._expire, name)
-
-    def _expire(self, name: str) -> None:
-        found = self._open.pop(name, None)
-        if found is not None:
-            if found.timer is not None:
-                found.timer.cancel()
-            found.storage.rollback()
-
-
-def _same(left: str | None, right: str | None) -> bool:
-    if left is None or right is None:
-        return left is right
-    return hmac.compare_digest(left.encode(), right.encode())
+    def _start_timer(self, owner: Owner, name: Hashable) -> None:
+        found = self._open.get(owner, {}).get(name)
+        if found is not None and found.idle_ms is not None:
+            loop = asyncio.get_running_loop()
+            found.timer = loop.call_later(found.idle_ms / 1e3, lambda: self.end(owner, name).rollback())

@@ -19,7 +19,7 @@ class HealthHandler(Handler):
         return None
 
     async def get(self) -> None:
-        storage = self.core.database.storage
+        storage = self.endpoint.core.database.storage
         self.answer(
             {
                 "status": "healthy",
@@ -36,18 +36,18 @@ class MetricsHandler(Handler):
     """GET /api/v1/metrics: JSON, or Prometheus text if the ``Accept`` header requests it."""
 
     async def get(self) -> None:
-        served, storage = self.core.served, self.core.database.storage
-        horizon = await self.core.call(lambda: storage.history.horizon)  # does file I/O
+        served, storage = self.endpoint.core.served, self.endpoint.core.database.storage
+        horizon = await self.session.call(lambda: storage.history.horizon)  # does file I/O
         numbers: dict[str, int | float] = {
             **storage.metrics(),
-            **self.core.database.query_engine.metrics(),
+            **self.endpoint.core.database.query_engine.metrics(),
             "history_horizon": horizon,
             "statements": served.statements,
-            "statements_running": self.core.running,
+            "statements_running": self.endpoint.core.running,
             "statements_on_loop": served.on_loop,
             "statement_errors": served.errors,
             "statement_time_ms": served.time_ns / 1e6,
-            "transactions_open": len(self.core.transactions),
+            "transactions_open": len(self.endpoint.core.transactions),
         }
         if any(form in self.request.headers.get("Accept", "") for form in ("text/plain", "openmetrics")):
             self.send_bytes(prometheus_text(numbers, served.by_protocol), PROMETHEUS)
@@ -71,6 +71,5 @@ class SnapshotHandler(Handler):
     """POST /api/v1/snapshot: write a checkpoint now."""
 
     async def post(self) -> None:
-        database = self.core.database
-        await self.core.call(database.checkpoint)
-        self.answer({"status": "ok", "position": database.storage.position, "durable": database.path is not None}, 201)
+        position, durable = await self.session.checkpoint()
+        self.answer({"status": "ok", "position": position, "durable": durable}, 201)

@@ -8,9 +8,10 @@ from typing import Any, Final, TypeVar
 
 from tornado.web import HTTPError
 
-from memoradb.core.errors import ArgumentError, AuthenticationError, MemoraDBError, RemoteProtocolError
+from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
 
-from ..session import SessionCore
+from ..endpoint import Endpoint
+from ..session import Session, bearer
 from ..transport.browsers import check_local
 from .body import BodyHandler
 from .errors import problem, status_of, title_of
@@ -24,13 +25,15 @@ DIGITS_MAX: Final = 19
 class Handler(BodyHandler):
     """A handler of JSON requests."""
 
-    core: SessionCore
+    endpoint: Endpoint
+    session: Session
+    """Set by ``authenticate``."""
 
-    def initialize(self, core: SessionCore) -> None:
-        self.core = core
+    def initialize(self, endpoint: Endpoint) -> None:
+        self.endpoint = endpoint
 
     async def off_loop(self, work: Callable[[], T]) -> T:
-        return await self.core.call(work)
+        return await self.session.call(work)
 
     # --- access control
 
@@ -41,23 +44,27 @@ class Handler(BodyHandler):
         except MemoraDBError as error:
             self.fail(error, 403 if isinstance(error, RemoteProtocolError) else None)
             return
-        self.expect_body(self.core.config.body_bytes_max)
-
-    @property
-    def token(self) -> str | None:
-        """The request's bearer token, if any."""
-        header = self.request.headers.get("Authorization", "")
-        return header[7:] if header[:7].lower() == "bearer " else None
+        self.expect_body(self.endpoint.config.body_bytes_max)
 
     def authenticate(self) -> None:
-        """Raise ``AuthenticationError`` unless the request has the server's token or none is required."""
-        if not self.core.is_allowed(self.token):
-            self.set_header("WWW-Authenticate", "Bearer")
-            raise AuthenticationError("A valid token is needed.", hint="Send it as `Authorization: Bearer ...`.")
+        """Open the request's session. Raise ``AuthenticationError`` if it lacks a required token."""
+        headers = self.request.headers
+        self.session = Session(
+            self.endpoint,
+            "http",
+            secret=bearer(headers.get("Authorization", "")),
+            name=headers.get("User-Agent", ""),
+            address=self.request.remote_ip or "",
+        )
+
+    def on_connection_close(self) -> None:
+        super().on_connection_close()
+        if hasattr(self, "session"):
+            self.session.close()
 
     def check_origin(self) -> None:
         """If no token is configured, reject foreign ``Host`` and ``Origin`` headers to keep web pages out."""
-        if self.core.config.token is None:
+        if not self.endpoint.tokens.required:
             check_local(self.request.host, self.request.headers.get("Origin"))
 
     def count(self, name: str, default: int) -> int:
@@ -74,6 +81,8 @@ class Handler(BodyHandler):
         status = status or status_of(error)
         self.set_status(status, title_of(status))
         self.set_header("Content-Type", "application/problem+json")
+        if status == HTTPStatus.UNAUTHORIZED:
+            self.set_header("WWW-Authenticate", "Bearer")
         if status == HTTPStatus.SERVICE_UNAVAILABLE and error.retryable:
             self.set_header("Retry-After", "1")
         self.finish(problem(error, status))

@@ -6,8 +6,7 @@ from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
 
-from ..changes import COMMITS, Page, page, wait_for_changes
-from ..session import SessionCore
+from ..changes import COMMITS, Page
 from .base import Handler
 from .values import json_value
 
@@ -17,23 +16,12 @@ COMMITS_MAX: Final = 1_000
 class ChangesHandler(Handler):
     """``?after=N&limit=100&wait_ms=0``: transactions after a position; ``next`` is where the next page begins."""
 
-    def initialize(self, core: SessionCore) -> None:
-        super().initialize(core)
-        self._is_gone = False
-
     async def get(self) -> None:
-        storage = self.core.database.storage
         after, limit = self.count("after", 0), self.count("limit", COMMITS)
         wait_ms = self.count("wait_ms", 0)
         if not 1 <= limit <= COMMITS_MAX:
             raise ArgumentError(f"`limit` must be between 1 and {COMMITS_MAX}.")
-        await wait_for_changes(storage, after, wait_ms, lambda: self._is_gone)
-        if not self._is_gone:
-            await self.send_json(await self.core.call(lambda: _shown(page(storage, after, limit))))
-
-    def on_connection_close(self) -> None:
-        super().on_connection_close()
-        self._is_gone = True
+        await self.send_json(await self.session.changes(after, limit, wait_ms, _shown))
 
 
 def _shown(page: Page) -> dict[str, Any]:

@@ -2,23 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.values import INTEGER_MAX
 
 from ..items import Items
-from ..session import SessionCore
 from .base import DIGITS_MAX, Handler
 
 
 class ItemHandler(Handler):
     """Base class of the simple API's handlers."""
 
-    items: Items
-
-    def initialize(self, core: SessionCore, items: Items | None = None) -> None:
-        super().initialize(core)
-        assert items is not None
-        self.items = items
+    async def perform(self, work: Callable[[Items], object], status: int = 200) -> None:
+        """Run ``work`` in the request's session, and send its result as JSON."""
+        await self.send_json(await self.session.perform(lambda access: work(Items(access))), status)
 
 
 def identity_of(text: str) -> int:
@@ -33,14 +31,14 @@ class NodesHandler(ItemHandler):
 
     async def post(self) -> None:
         body = await self.body()
-        await self.send_json(await self.core.call(lambda: self.items.insert_node(body)), 201)
+        await self.perform(lambda items: items.insert_node(body), 201)
 
 
 class NodeHandler(ItemHandler):
     """GET /api/v1/nodes/:id."""
 
     async def get(self, identity: str) -> None:
-        await self.send_json(await self.core.call(lambda: self.items.node(identity_of(identity))))
+        await self.perform(lambda items: items.node(identity_of(identity)))
 
 
 class RelatedHandler(ItemHandler):
@@ -48,7 +46,7 @@ class RelatedHandler(ItemHandler):
 
     async def get(self, identity: str) -> None:
         depth = self.count("depth", 1)
-        await self.send_json(await self.core.call(lambda: self.items.query_related(identity_of(identity), depth)))
+        await self.perform(lambda items: items.query_related(identity_of(identity), depth))
 
 
 class EdgesHandler(ItemHandler):
@@ -56,7 +54,7 @@ class EdgesHandler(ItemHandler):
 
     async def post(self) -> None:
         body = await self.body()
-        await self.send_json(await self.core.call(lambda: self.items.insert_edge(body)), 201)
+        await self.perform(lambda items: items.insert_edge(body), 201)
 
 
 class VectorsHandler(ItemHandler):
@@ -64,7 +62,7 @@ class VectorsHandler(ItemHandler):
 
     async def post(self) -> None:
         body = await self.body()
-        await self.send_json(await self.core.call(lambda: self.items.insert_vector(body)), 201)
+        await self.perform(lambda items: items.insert_vector(body), 201)
 
 
 class SimilarHandler(ItemHandler):
@@ -72,7 +70,7 @@ class SimilarHandler(ItemHandler):
 
     async def get(self, identity: str) -> None:
         top_k = self.count("top_k", 10)
-        await self.send_json(await self.core.call(lambda: self.items.query_similar(identity_of(identity), top_k)))
+        await self.perform(lambda items: items.query_similar(identity_of(identity), top_k))
 
 
 class BatchHandler(ItemHandler):
@@ -80,7 +78,7 @@ class BatchHandler(ItemHandler):
 
     async def post(self) -> None:
         body = await self.body()
-        await self.send_json(await self.core.call(lambda: self.items.batch(body)), 201)
+        await self.perform(lambda items: items.batch(body), 201)
 
 
 class HybridHandler(ItemHandler):
@@ -92,4 +90,4 @@ class HybridHandler(ItemHandler):
         if type(identity) is not int:
             raise ArgumentError("`node_id` must be a whole number.")
         depth, top_k = body.get("depth", 2), body.get("top_k", 5)
-        await self.send_json(await self.core.call(lambda: self.items.query_hybrid(identity, depth, top_k)))
+        await self.perform(lambda items: items.query_hybrid(identity, depth, top_k))

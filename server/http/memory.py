@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 from memoradb.core.errors import RemoteProtocolError
-from memoradb.core.limits import ORIGIN_TEXT_MAX
-from memoradb.core.origin import Origin
 from memoradb.memory.memory import OPERATIONS
-from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
@@ -28,7 +25,4 @@ class MemoryHandler(Handler):
             return operation.json(json_rows(result), result.summary.transaction)
 
         parameters = operation.statement_parameters(await self.body())
-        options = Options(origin=Origin(self.request.headers.get("User-Agent", "http")[:ORIGIN_TEXT_MAX]))
-        await self.send_json(
-            await self.core.run(operation.statement, parameters, protocol="http", present=present, options=options)
-        )
+        await self.send_json(await self.session.run(operation.statement, parameters, present))

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import nullcontext
-
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import RemoteProtocolError
 
 from .base import Handler
@@ -17,8 +14,6 @@ class QueryHandler(Handler):
     Optional fields are ``timeout_ms``, ``read_only`` (reject writes) and ``transaction`` (the id of an open transaction
     to run in).
     """
-
-    _cancellation: Cancellation | None = None
 
     async def post(self) -> None:
         body = await self.body(msgpack=self.request.headers.get("Content-Type", "").startswith(MSGPACK))
@@ -37,22 +32,6 @@ class QueryHandler(Handler):
             raise RemoteProtocolError("`transaction` must be a string.")
         typed = MSGPACK in self.request.headers.get("Accept", "")
         present = msgpack_result if typed else json_result
-        self._cancellation = self.core.cancellation(timeout)
-        inside = nullcontext() if name is None else self.core.transactions.use(name, self.token)
-        with inside as transaction:
-            answer = await self.core.run(
-                query,
-                parameters,
-                protocol="http",
-                present=present,
-                cancellation=self._cancellation,
-                read_only=read_only,
-                transaction=transaction,
-            )
+        task = self.session.task(timeout)
+        answer = await self.session.run(query, parameters, present, task=task, read_only=read_only, transaction=name)
         await self.send(answer, MSGPACK if typed else JSON)
-
-    def on_connection_close(self) -> None:
-        # The client has disconnected, so cancel its statement.
-        super().on_connection_close()
-        if self._cancellation is not None:
-            self._cancellation.cancel()

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Any, cast
+import secrets
+from typing import Any
 
 from memoradb.core.errors import RemoteProtocolError
-from memoradb.storage.transactions.transaction import Isolation
 
 from .base import Handler
 
@@ -18,12 +18,8 @@ class BeginHandler(Handler):
         isolation = body.get("isolation", "serializable")
         if not isinstance(isolation, str):
             raise RemoteProtocolError("`isolation` must be a string.")
-        name = self.core.transactions.begin(
-            self.token,
-            isolation=cast(Isolation, isolation),
-            timeout_ms=_milliseconds(body, "timeout_ms"),
-            idle_ms=_milliseconds(body, "idle_ms"),
-        )
+        name = secrets.token_urlsafe(18)  # unguessable, because clients may share a token or have none
+        self.session.begin(name, isolation, _milliseconds(body, "timeout_ms"), _milliseconds(body, "idle_ms"))
         self.answer({"id": name}, 201)
 
 
@@ -31,8 +27,7 @@ class CommitHandler(Handler):
     """POST /api/v1/transactions/:name/commit."""
 
     async def post(self, name: str) -> None:
-        storage = self.core.transactions.end(name, self.token)
-        committed = await self.core.call(storage.commit)
+        committed = await self.session.commit(name)
         self.answer({"status": "ok", "position": committed.position, "transaction": committed.transaction})
 
 
@@ -40,7 +35,7 @@ class RollbackHandler(Handler):
     """POST /api/v1/transactions/:name/rollback."""
 
     async def post(self, name: str) -> None:
-        self.core.transactions.end(name, self.token).rollback()
+        self.session.rollback(name)
         self.answer({"status": "ok"})
 
 

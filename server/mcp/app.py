@@ -12,12 +12,13 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, Any
 
 import mcp_types as types
+from mcp.server.auth.middleware.bearer_auth import AuthenticatedUser
+from mcp.server.auth.provider import AccessToken
 from mcp.server.lowlevel import Server
 from mcp.server.transport_security import TransportSecuritySettings
 from mcp.shared.exceptions import MCPError
 
-from memoradb.core.errors import ArgumentError, EntityNotFound, MemoraDBError
-from memoradb.core.limits import ORIGIN_TEXT_MAX
+from memoradb.core.errors import ArgumentError, AuthenticationError, EntityNotFound, MemoraDBError
 from memoradb.core.origin import Origin
 from memoradb.core.version import __version__
 
@@ -26,7 +27,8 @@ from .relay import Client, key
 
 if TYPE_CHECKING:
     from ..config import ServerConfig
-    from ..session import SessionCore
+    from ..endpoint import Endpoint
+    from ..session import Session
 
 Context = Any
 """The SDK's ``ServerRequestContext``."""
@@ -35,40 +37,53 @@ Context = Any
 class Handlers:
     """The SDK callbacks for client requests."""
 
-    def __init__(self, core: Callable[[], Awaitable[SessionCore]], client: Client) -> None:
-        self._core = core
-        self._session = client.session
+    def __init__(self, endpoint: Callable[[], Awaitable[Endpoint]], client: Client, address: str = "") -> None:
+        self._endpoint = endpoint
+        self._address = address
+        self._relayed = client.session
         self._repeated = dict(client.repeated)
         self._tools = {tool.name: tool for tool in tools_of(client)}
 
+    async def _session(self, context: Context) -> Session:
+        """Return the session for one request, under the name that the client gave."""
+        endpoint, client = await self._endpoint(), context.session.client_params
+        from ..session import Session
+
+        name = client.client_info.name if client else ""
+        if context.request is None:
+            return Session(endpoint, "mcp", name=name, address=self._address)
+        try:
+            return _http_session(endpoint, context.request.scope, name)
+        except AuthenticationError as error:  # revoked while the body arrived
+            raise MCPError(types.INVALID_REQUEST, error.message) from error
+
     async def list_tools(self, context: Context, params: types.PaginatedRequestParams | None) -> types.ListToolsResult:
         """Handle ``tools/list``."""
-        return types.ListToolsResult(tools=[_tool(tool) for tool in self._tools.values()])
+        read_only = context.request is not None and (await self._session(context)).read_only
+        return types.ListToolsResult(tools=[_tool(t) for t in self._tools.values() if not (read_only and t.writes)])
 
     async def call_tool(self, context: Context, params: types.CallToolRequestParams) -> types.CallToolResult:
         """Handle ``tools/call``. Errors are returned as results, so that the model can correct its call."""
-        core = await self._core()
+        session = await self._session(context)
         from .calls import call, find
         from .replies import both_forms, error_text
 
         try:
             tool, origin = find(self._tools, params.name), self._origin(context, params)
             first_sent_us = self._repeated.pop(key(context.request_id), None)
-            answer = await call(core, tool, params.arguments or {}, origin, first_sent_us)
+            answer = await call(session, tool, params.arguments or {}, origin, first_sent_us)
         except MemoraDBError as error:
             return types.CallToolResult(content=[types.TextContent(text=error_text(error))], is_error=True)
         text, structured = both_forms(answer)
         return types.CallToolResult(content=[types.TextContent(text=text)], structured_content=structured)
 
     def _origin(self, context: Context, params: types.CallToolRequestParams) -> Origin:
-        """Return the client's name and, behind a relay, a request id that stays the same across failovers."""
-        client = context.session.client_params
-        principal = client.client_info.name[:ORIGIN_TEXT_MAX] if client else "mcp"
-        if not self._session:
-            return Origin(principal)
+        """Behind a relay, return a request id that stays the same across failovers."""
+        if not self._relayed:
+            return Origin()
         # Hash the arguments too, because a client may reuse an id once it has the response.
-        call = key([self._session, context.request_id, params.name, params.arguments])
-        return Origin(principal, request=blake2b(call.encode(), digest_size=12).hexdigest())
+        call = key([self._relayed, context.request_id, params.name, params.arguments])
+        return Origin(request=blake2b(call.encode(), digest_size=12).hexdigest())
 
     async def list_prompts(
         self, context: Context, params: types.PaginatedRequestParams | None
@@ -80,12 +95,12 @@ class Handlers:
         """Handle ``prompts/get``."""
         if params.name != PROMPT["name"]:
             raise MCPError(types.INVALID_PARAMS, f"There is no prompt `{params.name}`.")
-        core = await self._core()
+        session = await self._session(context)
         from .calls import context_text
         from .replies import error_text
 
         try:
-            text = await context_text(core, params.arguments or {})
+            text = await context_text(session, params.arguments or {})
         except MemoraDBError as error:
             code = types.INVALID_PARAMS if isinstance(error, ArgumentError) else types.INTERNAL_ERROR
             raise MCPError(code, error_text(error)) from error
@@ -109,12 +124,12 @@ class Handlers:
         self, context: Context, params: types.ReadResourceRequestParams
     ) -> types.ReadResourceResult:
         """Handle ``resources/read``."""
-        core = await self._core()
+        session = await self._session(context)
         from .replies import error_text
         from .resources import read_resource
 
         try:
-            text = await read_resource(core, params.uri)
+            text = await read_resource(session, params.uri)
         except MemoraDBError as error:
             code = types.INVALID_PARAMS if isinstance(error, EntityNotFound) else types.INTERNAL_ERROR
             raise MCPError(code, error_text(error), {"uri": params.uri}) from error
@@ -144,9 +159,9 @@ def _resource(resource: Resource) -> dict[str, Any]:
     return {name: value for name, value in resource._asdict().items() if name != "uri"}
 
 
-def make_server(core: Callable[[], Awaitable[SessionCore]], client: Client) -> Server[Any]:
-    """Build the MCP server. ``core`` is awaited only by requests that need the database, so it may be slow."""
-    handlers = Handlers(core, client)
+def make_server(endpoint: Callable[[], Awaitable[Endpoint]], client: Client, address: str = "") -> Server[Any]:
+    """Build the MCP server. ``endpoint`` is awaited only by requests that need the database, so it may be slow."""
+    handlers = Handlers(endpoint, client, address)
     return Server(
         "memoradb",
         title="MemoraDB",
@@ -168,14 +183,16 @@ def make_server(core: Callable[[], Awaitable[SessionCore]], client: Client) -> S
 class HttpApp:
     """The ASGI application that serves MCP at ``/mcp`` and checks the server's token, if any."""
 
-    def __init__(self, core: SessionCore) -> None:
-        self._core = core
+    def __init__(self, endpoint: Endpoint) -> None:
+        self._endpoint = endpoint
 
-        async def ready() -> SessionCore:
-            return core
+        async def ready() -> Endpoint:
+            return endpoint
 
-        server = make_server(ready, Client(core.config.mcp_tools, core.config.mcp_read_only))
-        self._app = server.streamable_http_app(host=core.config.host, transport_security=security(core.config))
+        server = make_server(ready, Client(endpoint.config.mcp_tools, endpoint.config.mcp_read_only))
+        self._app = server.streamable_http_app(
+            host=endpoint.config.host, transport_security=security(endpoint.config, endpoint.tokens.required)
+        )
         self._sessions = server.session_manager
         self._is_open = False
 
@@ -191,13 +208,24 @@ class HttpApp:
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
         """Answer one request."""
-        header = dict(scope["headers"]).get(b"authorization", b"").decode("latin-1")
         if not self._is_open:
             await _refuse(send, 503, b"The server stops.\n")
-        elif not self._core.is_allowed(header[7:] if header[:7].lower() == "bearer " else None):
+            return
+        try:
+            principal = _http_session(self._endpoint, scope).principal
+        except AuthenticationError:
             await _refuse(send, 401, b"A valid token is needed.\n", (b"www-authenticate", b"Bearer"))
-        else:
-            await self._app(scope, receive, send)
+            return
+        # The SDK lets only the user who opened an MCP session use it, cancel its requests or end it.
+        scope["user"] = AuthenticatedUser(AccessToken(token="", client_id=principal, scopes=[]))
+        await self._app(scope, receive, send)
+
+
+def _http_session(endpoint: Endpoint, scope: Any, name: str = "") -> Session:
+    from ..session import Session, bearer
+
+    secret = bearer(dict(scope["headers"]).get(b"authorization", b"").decode("latin-1"))
+    return Session(endpoint, "mcp", secret=secret, name=name, address=(scope.get("client") or ("",))[0])
 
 
 async def _refuse(send: Any, status: int, why: bytes, *headers: tuple[bytes, bytes]) -> None:
@@ -206,12 +234,12 @@ async def _refuse(send: Any, status: int, why: bytes, *headers: tuple[bytes, byt
     await send({"type": "http.response.body", "body": why})
 
 
-def security(config: ServerConfig) -> TransportSecuritySettings:
+def security(config: ServerConfig, has_tokens: bool = False) -> TransportSecuritySettings:
     """Return settings that, without a token, accept only loopback hosts and origins to keep web pages out.
 
     They are always explicit, because the SDK's default protects only three spellings of the loopback address.
     """
-    if config.token is not None:
+    if has_tokens:
         return TransportSecuritySettings(enable_dns_rebinding_protection=False)
     hosts = {"127.0.0.1", "localhost", "[::1]", config.reachable_host}
     allowed = [f"{host}{port}" for host in sorted(hosts) for port in ("", ":*")]

@@ -11,12 +11,11 @@ from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.origin import Origin
 from memoradb.memory.fields import read
 from memoradb.memory.memory import OPERATIONS
-from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
-from ..retried import CLOCK_STEP_US, kept_answer, kept_result
-from ..session import SessionCore
+from ..retried import CLOCK_STEP_US, kept_result
+from ..session import Session
 from .catalogue import QUERY, SKIP, Tool
 from .replies import first_part, model_value, shortened
 
@@ -31,7 +30,7 @@ class Work(NamedTuple):
 
 
 async def call(
-    core: SessionCore, tool: Tool, arguments: Mapping[str, Any], origin: Origin, first_sent_us: int | None = None
+    session: Session, tool: Tool, arguments: Mapping[str, Any], origin: Origin, first_sent_us: int | None = None
 ) -> dict[str, Any]:
     """Run a tool and return its reply.
 
@@ -41,18 +40,12 @@ async def call(
         MemoraDBError: the call failed.
     """
     work = _operation(tool, arguments) if tool.operation else _query(arguments)
-    is_retryable = tool.writes and origin.request is not None
     if tool.writes and origin.request is not None and first_sent_us is not None:
-        if done := await core.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
+        if done := await session.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
             return work.present(kept_result(done, work.text))
-    return await core.run(
-        work.text,
-        work.parameters,
-        protocol="mcp",
-        present=work.present,
-        cancellation=core.cancellation(work.timeout_ms),
-        read_only=not tool.writes,
-        options=Options(origin=origin, answer=kept_answer if is_retryable else None),
+    task = session.task(work.timeout_ms)
+    return await session.run(
+        work.text, work.parameters, work.present, task=task, read_only=not tool.writes, origin=origin
     )
 
 
@@ -107,7 +100,7 @@ def _operation(tool: Tool, arguments: Mapping[str, Any]) -> Work:
     return Work(operation.statement, operation.statement_parameters(given), present)
 
 
-async def context_text(core: SessionCore, arguments: Mapping[str, str]) -> str:
+async def context_text(session: Session, arguments: Mapping[str, str]) -> str:
     """Return the text of the ``memory_context`` prompt."""
     if not arguments.get("topic"):
         raise ArgumentError("`memory_context` needs `topic`.")
@@ -121,7 +114,7 @@ async def context_text(core: SessionCore, arguments: Mapping[str, str]) -> str:
         return "\n".join(first_part(text.split("\n"), "lines", MCP_REPLY_BYTES)[0])
 
     parameters = operation.statement_parameters(given)
-    return await core.run(operation.statement, parameters, protocol="mcp", present=present, read_only=True)
+    return await session.run(operation.statement, parameters, present, read_only=True)
 
 
 # --- query

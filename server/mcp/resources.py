@@ -8,12 +8,11 @@ from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.limits import MCP_REPLY_BYTES
-from memoradb.database import Database
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.print_expressions import print_map_key, print_property_key
-from memoradb.storage.view import Element, IndexDefinition, IndexKind
+from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
-from ..session import SessionCore
+from ..session import Session
 from .calls import integer
 from .replies import first_part, json_text, model_value, shortened
 from .schema import schema_lines
@@ -24,7 +23,7 @@ ROOM: Final = MCP_REPLY_BYTES - 500
 PAGE_ROWS: Final = 100
 
 
-async def read_resource(core: SessionCore, uri: str) -> str:
+async def read_resource(session: Session, uri: str) -> str:
     """Return the text of a resource.
 
     Raises:
@@ -36,29 +35,32 @@ async def read_resource(core: SessionCore, uri: str) -> str:
     start = integer(given, "offset")
     match address.netloc, unquote(address.path.strip("/")):
         case "schema", "":
-            lines = await core.call(lambda: list(schema_lines(core.database)))
+            lines = await session.perform(lambda access: list(schema_lines(access)))
             return text_page(lines, start)
         case "statistics", "":
-            return await core.call(lambda: json_text(shortened(_statistics(core.database), "statistics", ROOM)[0]))
+            return await session.perform(
+                lambda access: json_text(shortened(_statistics(access.snapshot()), "statistics", ROOM)[0])
+            )
         case "nodes", "":
             reading = f"MATCH (n{_colon(given.get('label'))}) RETURN n"
         case "relationships", "":
             reading = f"MATCH ()-[r{_colon(given.get('type'))}]->() RETURN r"
         case "vectors", "":
-            indexes = {i.name: i for i in core.database.snapshot().indexes() if i.kind is IndexKind.VECTOR}
+            defined = await session.perform(lambda access: list(access.snapshot().indexes()))
+            indexes = {i.name: i for i in defined if i.kind is IndexKind.VECTOR}
             if "index" not in given:
                 return json_text({"indexes": list(map(_index, indexes.values()))})
             if given["index"] not in indexes:
                 raise EntityNotFound(f"There is no vector index `{given['index']}`.")
             reading = _vectors(indexes[given["index"]])
         case "memories", id if id:
-            return await _memory(core, id, start)
+            return await _memory(session, id, start)
         case _:
             raise EntityNotFound(f"There is no resource {uri}.")
-    return await _page(core, address.netloc, reading, given, start)
+    return await _page(session, address.netloc, reading, given, start)
 
 
-async def _page(core: SessionCore, name: str, reading: str, given: Mapping[str, str], start: int) -> str:
+async def _page(session: Session, name: str, reading: str, given: Mapping[str, str], start: int) -> str:
     """Return one page of the results of the statement ``reading``."""
 
     def present(result: StatementResult) -> str:
@@ -73,7 +75,7 @@ async def _page(core: SessionCore, name: str, reading: str, given: Mapping[str, 
 
     parameters = {"start": start, "rows": PAGE_ROWS + 1}
     text = f"{reading} SKIP $start LIMIT $rows"
-    return await core.run(text, parameters, protocol="mcp", present=present, read_only=True)
+    return await session.run(text, parameters, present, read_only=True)
 
 
 def _colon(name: str | None) -> str:
@@ -98,8 +100,7 @@ def text_page(lines: Sequence[str], start: int) -> str:
     return shown if end >= len(lines) else f"{shown}\n\nThe next part is memoradb://schema?offset={end}"
 
 
-def _statistics(database: Database) -> dict[str, Any]:
-    view = database.snapshot()
+def _statistics(view: GraphView) -> dict[str, Any]:
     statistics = view.statistics
     return {
         "nodes": statistics.nodes(),
@@ -119,7 +120,7 @@ def _index(index: IndexDefinition) -> dict[str, Any]:
     }
 
 
-async def _memory(core: SessionCore, id: str, start: int) -> str:
+async def _memory(session: Session, id: str, start: int) -> str:
     """Return a memory's properties, with as much of its content from offset ``start`` as fits."""
 
     def present(result: StatementResult) -> str:
@@ -134,4 +135,4 @@ async def _memory(core: SessionCore, id: str, start: int) -> str:
         return json_text(page)
 
     text = "MATCH (m:Memory {id: $id}) RETURN m"
-    return await core.run(text, {"id": id}, protocol="mcp", present=present, read_only=True)
+    return await session.run(text, {"id": id}, present, read_only=True)

@@ -6,9 +6,10 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
-from memoradb.database import Database
 from memoradb.memql.syntax.print_expressions import print_map_key, print_name, print_property_key
 from memoradb.storage.view import Statistics
+
+from ..session import Access
 
 ENDS_MAX: Final = 12
 """Maximum label pairs listed per relationship type."""
@@ -17,12 +18,12 @@ NAME_MAX: Final = 300
 """Characters shown of a name, so that one name cannot crowd out the rest."""
 
 
-def schema_lines(database: Database) -> Iterator[str]:
+def schema_lines(access: Access) -> Iterator[str]:
     """Yield lines that describe the labels, relationship types and indexes."""
-    view = database.snapshot()
+    view = access.snapshot()
     yield "# Nodes"
     properties: dict[str, list[str]] = {}
-    rows = database.execute(
+    rows = access.execute(
         "CALL db.schema.nodeTypeProperties() YIELD nodeLabels, propertyName, propertyTypes "
         "WHERE propertyName IS NOT NULL RETURN nodeLabels[0], propertyName, propertyTypes"
     )

@@ -16,29 +16,29 @@ from .app import make_server
 from .relay import Client
 
 if TYPE_CHECKING:
-    from ..session import SessionCore
+    from ..endpoint import Endpoint
 
 PIECE_BYTES: Final = 1 << 16
 """Bytes per socket read."""
 
 
-async def serve(core: SessionCore, connection: socket) -> None:
+async def serve(endpoint: Endpoint, connection: socket, address: str = "") -> None:
     """Serve the MCP client of a joined process until it disconnects."""
 
-    async def ready() -> SessionCore:
-        return core
+    async def ready() -> Endpoint:
+        return endpoint
 
-    await converse(ready, connection)
+    await converse(ready, connection, address)
 
 
-async def converse(core: Callable[[], Awaitable[SessionCore]], connection: socket) -> None:
+async def converse(endpoint: Callable[[], Awaitable[Endpoint]], connection: socket, address: str = "") -> None:
     """Serve a relay on a non-blocking socket until it disconnects, then cancel its pending requests."""
     lines = _Lines(connection)
     try:
         client = Client.of((await anext(lines)).encode())
     except StopAsyncIteration:
         return
-    server = make_server(core, client)
+    server = make_server(endpoint, client, address)
     try:
         async with stdio_server(cast("Any", lines), cast("Any", lines)) as (incoming, outgoing):
             await server.run(incoming, outgoing, server.create_initialization_options())

@@ -7,25 +7,21 @@ import logging
 from collections.abc import Callable
 from itertools import chain
 from socket import socket
-from typing import Final, TypeVar, cast
+from typing import Final, TypeVar
 
 from msgspec import structs
 
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import (
-    AuthenticationError,
     LimitError,
     MemoraDBError,
     RemoteProtocolError,
-    TransactionClosed,
 )
 from memoradb.core.version import __version__
-from memoradb.memql.session import Options
-from memoradb.storage.transactions.transaction import Isolation, Transaction
 
-from ..changes import page, wait_for_changes
-from ..retried import kept_answer
-from ..session import SessionCore
+from ..changes import Page
+from ..endpoint import Endpoint
+from ..scheduler import Task
+from ..session import Session
 from ..transport.runs import checked
 from ..transport.traffic import Payload
 from .connection import FrameConnection
@@ -53,10 +49,6 @@ T = TypeVar("T")
 PIPELINED_MAX: Final = 1_000
 """Maximum queued requests per connection."""
 
-TRANSACTIONS_MAX: Final = 16
-"""Maximum open transactions per connection."""
-
-
 COMMITTED: Final = ("position", "transaction", "time", "principal", "tool", "reason", "changes")
 """Columns of the change feed: the fields of ``CommittedChanges``."""
 
@@ -65,10 +57,10 @@ _NO_COUNTERS: Final = {"query_type": "", "counters": {}, "rows": 0, "time_ms": 0
 _log = logging.getLogger("memoradb.wire")
 
 
-async def serve(core: SessionCore, connection: socket) -> None:
+async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
     """Serve the client on a connected socket until it disconnects."""
     loop = asyncio.get_running_loop()
-    _, client = await loop.connect_accepted_socket(lambda: WireConnection(core, set()), connection)
+    _, client = await loop.connect_accepted_socket(lambda: WireConnection(endpoint, set(), address), connection)
     try:
         await client.ended.wait()
     finally:
@@ -79,15 +71,17 @@ async def serve(core: SessionCore, connection: socket) -> None:
 class WireConnection(FrameConnection):
     """One client connection. Requests run one at a time in order, except that CANCEL takes effect immediately."""
 
-    def __init__(self, core: SessionCore, connections: set[WireConnection]) -> None:
+    def __init__(self, endpoint: Endpoint, connections: set[WireConnection], address: str = "") -> None:
         super().__init__()
-        self._core = core
+        self._endpoint = endpoint
+        self._address = address
         self._connections = connections
+        self._session: Session | None = None
         self.ended = asyncio.Event()
         """Set when the connection is gone."""
         self._queue: asyncio.Queue[Request] = asyncio.Queue(PIPELINED_MAX)
-        self._running: dict[int, Cancellation] = {}
-        self._transactions: dict[int, Transaction] = {}
+        self._pending: dict[int, Task] = {}
+        """The requests that are not answered yet, by id."""
         self._worker: asyncio.Task[None] | None = None
 
     # --- asyncio callbacks
@@ -95,7 +89,7 @@ class WireConnection(FrameConnection):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)
         self._connections.add(self)
-        self._worker = asyncio.get_running_loop().create_task(self._work())
+        self._address = self._address or (transport.get_extra_info("peername") or ("",))[0]
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.ended.set()
@@ -103,34 +97,40 @@ class WireConnection(FrameConnection):
         super().connection_lost(exc)
         while not self._queue.empty():
             self._queue.get_nowait()
-        for cancellation in self._running.values():
-            cancellation.cancel()
+        if self._session is not None:
+            self._session.close()
         if self._worker is not None:
             self._worker.cancel()
 
     async def _off_loop(self, work: Callable[[], T]) -> T:
-        return await self._core.call(work)
+        return await (asyncio.to_thread(work) if self._session is None else self._session.call(work))
 
     # --- messages
 
     def _received(self, message: Message) -> None:
         match message:
-            case Hello(token=token):
-                if not self._core.is_allowed(token):
-                    raise AuthenticationError("A valid token is needed.", hint="memoradb.connect(url, token=...)")
+            case Hello(token=token, agent=agent):
+                if self._session is not None:
+                    raise RemoteProtocolError("HELLO is sent only once.", hint="Open another connection.")
+                self._session = Session(
+                    self._endpoint, "wire", secret=token, name=agent, address=self._address, is_connection=True
+                )
+                self._worker = asyncio.get_running_loop().create_task(self._work(self._session))
                 self._welcomed = True
                 self._send(Welcome(f"MemoraDB/{__version__}"))
-            case _ if not self._welcomed:
+            case Run() | Begin() | Commit() | Rollback() | Outcome() | Changes() if self._session is not None:
+                if message.id in self._pending:
+                    # Close the connection: the client could not tell which request a failure with this id ends.
+                    raise RemoteProtocolError(
+                        f"Request id {message.id} is in use.", hint="Ids must be unique among pending requests."
+                    )
+                self._pending[message.id] = self._session.task(message.timeout_ms if type(message) is Run else None)
+                self._enqueue(message)
+            case _ if self._session is None:
                 raise RemoteProtocolError("The first message must be HELLO.")
-            case Run(id=number, timeout_ms=timeout):
-                self._running[number] = self._core.cancellation(timeout)
-                self._enqueue(message)
-            case Begin() | Commit() | Rollback() | Outcome() | Changes():
-                self._enqueue(message)
             case Cancel(id=number):
-                cancellation = self._running.get(number)
-                if cancellation is not None:
-                    cancellation.cancel()
+                if (task := self._pending.get(number)) is not None:
+                    task.cancel()
             case _:
                 raise RemoteProtocolError(f"A server does not take {type(message).__name__}.")
 
@@ -145,71 +145,45 @@ class WireConnection(FrameConnection):
                 hint="Wait for answers, or open another connection.",
             ) from None
 
-    async def _work(self) -> None:
-        try:
-            while True:
-                message = await self._queue.get()
-                try:
-                    await self._answer(message)
-                except MemoraDBError as error:
-                    self._send(Failure(message.id, error.to_dict()))
-                except Exception:
-                    _log.exception("A statement failed inside the server.")
-                    self._send(Failure(message.id, MemoraDBError("The server failed; its log says why.").to_dict()))
-                finally:
-                    self._running.pop(message.id, None)
-                    self._answered()
-                    del message  # an idle connection must not keep its last parameters
-        finally:
-            for transaction in self._transactions.values():
-                transaction.rollback()
+    async def _work(self, session: Session) -> None:
+        while not session.is_closed:
+            message = await self._queue.get()
+            try:
+                await self._answer(session, message)
+            except MemoraDBError as error:
+                self._send(Failure(message.id, error.to_dict()))
+            except Exception:
+                _log.exception("A statement failed inside the server.")
+                self._send(Failure(message.id, MemoraDBError("The server failed; its log says why.").to_dict()))
+            finally:
+                self._answered()
+                del self._pending[message.id], message  # an idle connection must not keep its last parameters
+            if not self._queue.empty():
+                await asyncio.sleep(0)  # pipelined reads that run on the loop would not yield by themselves
 
-    async def _answer(self, message: Request) -> None:
+    async def _answer(self, session: Session, message: Request) -> None:
+        summary: dict[str, object] = dict(_NO_COUNTERS)
         match message:
             case Run():
-                await self._run(message)
-                return
-            case Begin(id=number, isolation=isolation, timeout_ms=timeout_ms):
-                if len(self._transactions) >= TRANSACTIONS_MAX:
-                    raise LimitError(
-                        f"A connection may have {TRANSACTIONS_MAX} open transactions.",
-                        limit="TRANSACTIONS_MAX",
-                        value=TRANSACTIONS_MAX,
-                    )
-                self._transactions[number] = self._core.database.storage.begin(
-                    isolation=cast(Isolation, isolation), timeout_ms=timeout_ms
-                )
-            case Commit(transaction=number, origin=origin):
-                transaction = self._transaction(number)
-                del self._transactions[number]
-                committed = await self._core.commit(transaction, origin)
-                done = {"position": committed.position, "transaction": committed.transaction}
-                self._send(Done(message.id, [], {**_NO_COUNTERS, **done}))
-                return
-            case Outcome(request=request, since_us=since_us):
-                answered = await self._core.outcome(request, since_us)
-                self._send(Done(message.id, [], {} if answered is None else structs.asdict(answered)))
+                await self._run(session, message)
                 return
             case Changes():
-                await self._changes(message)
+                await self._changes(session, message)
                 return
+            case Begin(id=number, isolation=isolation, timeout_ms=timeout_ms):
+                session.begin(number, isolation, timeout_ms)
+            case Commit(transaction=number, origin=origin):
+                committed = await session.commit(number, origin)
+                summary |= {"position": committed.position, "transaction": committed.transaction}
             case Rollback(transaction=number):
-                self._transaction(number).rollback()
-                del self._transactions[number]
-        self._send(Done(message.id, [], dict(_NO_COUNTERS)))
+                session.rollback(number)
+            case Outcome(request=request, since_us=since_us):
+                answered = await session.outcome(request, since_us)
+                summary = {} if answered is None else structs.asdict(answered)
+        self._send(Done(message.id, [], summary))
 
-    def _transaction(self, number: int) -> Transaction:
-        try:
-            return self._transactions[number]
-        except KeyError:
-            raise TransactionClosed("The transaction was committed or rolled back before.") from None
-
-    async def _changes(self, message: Changes) -> None:
-        storage = self._core.database.storage
-        await wait_for_changes(storage, message.after, message.wait_ms, self.ended.is_set)
-
-        def frames() -> Payload:
-            found = page(storage, message.after, message.limit)
+    async def _changes(self, session: Session, message: Changes) -> None:
+        def frames(found: Page) -> Payload:
             rows = [[getattr(commit, name) for name in COMMITTED] for commit in found.commits]
             for row in rows:
                 row[-1] = [change.to_dict() for change in row[-1]]
@@ -217,19 +191,17 @@ class WireConnection(FrameConnection):
             done = Done(message.id, list(COMMITTED), {"position": found.next})
             return checked(chain(row_frames(message.id, columns), (encode_frame(to_frame(done)),)), is_owed=False)
 
-        await self._stream(await self._core.call(frames))
+        await self._stream(await session.changes(message.after, message.limit, message.wait_ms, frames))
 
-    async def _run(self, message: Run) -> None:
-        origin = message.origin
-        is_kept = origin is not None and origin.request is not None
-        frames = await self._core.run(
+    async def _run(self, session: Session, message: Run) -> None:
+        frames = await session.run(
             message.query,
             message.parameters,
-            protocol="wire",
-            present=lambda result: answer_frames(message.id, result),
-            cancellation=self._running[message.id],
+            lambda result: answer_frames(message.id, result),
+            task=self._pending[message.id],
             read_only=message.read_only,
-            transaction=None if message.transaction is None else self._transaction(message.transaction),
-            options=Options(as_of=message.as_of, origin=origin, answer=kept_answer if is_kept else None),
+            transaction=message.transaction,
+            origin=message.origin,
+            as_of=message.as_of,
         )
         await self._stream(frames)

@@ -7,82 +7,100 @@ from typing import Any
 import pytest
 
 import memoradb
-from memoradb.core.cancellation import Cancellation
-from memoradb.core.errors import Cancelled, DeadlineExceeded, MemQLError, TransactionClosed
+from memoradb.core.clock import Clock, ManualClock
+from memoradb.core.errors import (
+    AuthenticationError,
+    Cancelled,
+    DatabaseClosed,
+    DeadlineExceeded,
+    MemQLError,
+    TransactionClosed,
+)
 from memoradb.memql.result import StatementResult
 from memoradb.server.config import ServerConfig
-from memoradb.server.session import SessionCore
+from memoradb.server.core import SessionCore
+from memoradb.server.endpoint import Endpoint
+from memoradb.server.scheduler import Task
+from memoradb.server.session import LOOP_BUDGET_NS, Session
 from tests.server.served import LONG
 
-Work = Callable[[SessionCore], Any]
+Work = Callable[[Session, SessionCore], Any]
 
 
 def rows(result: StatementResult) -> list[list[Any]]:
     return [list(row) for row in zip(*result.values, strict=True)]
 
 
-def with_core(work: Work, **config: Any) -> None:
+def with_core(work: Work, clock: Clock | None = None, **config: Any) -> None:
     """Run a coroutine function over a core of its own."""
 
     async def run() -> None:
-        with memoradb.open() as database:
-            core = SessionCore(database, ServerConfig(**config))
+        with memoradb.open(clock=clock) as database:
+            endpoint = Endpoint(database, ServerConfig(**config))
             try:
-                await work(core)
+                await work(Session(endpoint, "test", secret=config.get("token")), endpoint.core)
             finally:
-                core.close()
+                await endpoint.drain(0)
+                endpoint.close()
 
     asyncio.run(run())
 
 
-async def ask(core: SessionCore, query: str, cancellation: Cancellation | None = None) -> list[list[Any]]:
-    return await core.run(query, None, protocol="test", present=rows, cancellation=cancellation)
+async def ask(session: Session, query: str, task: Task | None = None) -> list[list[Any]]:
+    return await session.run(query, None, rows, task=task)
 
 
 def test_a_read_that_was_short_runs_on_the_loop_afterwards() -> None:
-    async def work(core: SessionCore) -> None:
+    async def work(session: Session, core: SessionCore) -> None:
         for _ in range(5):
-            assert await ask(core, "RETURN 1 AS x") == [[1]]
-        assert core.served.on_loop >= 3
+            assert await ask(session, "RETURN 1 AS x") == [[1]]
+        assert core.served.on_loop == 4
         assert core.served.statements == 5
 
-    with_core(work)
+    with_core(work, ManualClock())
 
 
 @pytest.mark.parametrize("text", ["CREATE (:Written)", "CALL db.labels()", "RETURN 1 // and no CALL"])
 def test_writes_and_calls_never_run_on_the_loop(text: str) -> None:
-    async def work(core: SessionCore) -> None:
+    async def work(session: Session, core: SessionCore) -> None:
         for _ in range(4):
-            await ask(core, text)
+            await ask(session, text)
         assert core.served.on_loop == 0
 
-    with_core(work)
+    with_core(work, ManualClock())
+
+
+class Ticking(ManualClock):
+    """A clock that advances by ``step`` whenever it is read."""
+
+    step = 0
+
+    def monotonic_ns(self) -> int:
+        self.advance(self.step)
+        return super().monotonic_ns()
 
 
 def test_a_read_that_was_short_and_no_longer_is_moves_to_a_worker() -> None:
-    async def work(core: SessionCore) -> None:
-        text = "UNWIND range(1, $n) AS a UNWIND range(1, $n) AS b RETURN count(*)"
+    clock = Ticking()
 
-        async def count(n: int) -> list[list[Any]]:
-            return await core.run(text, {"n": n}, protocol="test", present=rows)
+    async def work(session: Session, core: SessionCore) -> None:
+        text = "UNWIND range(1, 2) AS a UNWIND range(1, 2) AS b RETURN count(*)"
+        for step in (0, 0, 0, LOOP_BUDGET_NS, LOOP_BUDGET_NS):
+            clock.step = step
+            assert await ask(session, text) == [[4]]
+        assert (core.served.statements, core.served.on_loop, core.served.errors) == (5, 2, 0)
+        assert text not in core.short
 
-        for _ in range(4):
-            assert await count(2) == [[4]]
-        before = core.served.on_loop
-        assert before > 0
-        assert await count(3_000) == [[9_000_000]]
-        assert core.served.on_loop == before
-
-    with_core(work)
+    with_core(work, clock)
 
 
 def test_the_loop_goes_on_while_a_statement_runs() -> None:
-    async def work(core: SessionCore) -> None:
-        switch = core.cancellation()
-        slow = asyncio.create_task(ask(core, LONG, switch))
+    async def work(session: Session, core: SessionCore) -> None:
+        switch = session.task()
+        slow = asyncio.create_task(ask(session, LONG, switch))
         while core.running == 0:
             await asyncio.sleep(0)
-        assert await ask(core, "RETURN 2") == [[2]]
+        assert await ask(session, "RETURN 2") == [[2]]
         assert core.running == 1
         switch.cancel()
         with pytest.raises(Cancelled):
@@ -93,9 +111,9 @@ def test_the_loop_goes_on_while_a_statement_runs() -> None:
 
 
 def test_cancelling_the_task_cancels_the_statement() -> None:
-    async def work(core: SessionCore) -> None:
-        switch = core.cancellation()
-        slow = asyncio.create_task(ask(core, LONG, switch))
+    async def work(session: Session, core: SessionCore) -> None:
+        switch = session.task()
+        slow = asyncio.create_task(ask(session, LONG, switch))
         while core.running == 0:
             await asyncio.sleep(0)
         slow.cancel()
@@ -108,31 +126,56 @@ def test_cancelling_the_task_cancels_the_statement() -> None:
 
 
 def test_a_client_cannot_ask_for_more_time_than_the_server_grants() -> None:
-    async def work(core: SessionCore) -> None:
+    async def work(session: Session, core: SessionCore) -> None:
         with pytest.raises(DeadlineExceeded):
-            await ask(core, LONG, core.cancellation(3_600_000))
+            await ask(session, LONG, session.task(3_600_000))
 
     with_core(work, query_timeout_ms=30)
 
 
 def test_drain_waits_for_what_ends_and_stops_what_does_not() -> None:
-    async def work(core: SessionCore) -> None:
-        short = asyncio.create_task(ask(core, "UNWIND range(1, 300000) AS x RETURN count(x)"))
-        slow = asyncio.create_task(ask(core, LONG))
-        while core.running < 2:
-            await asyncio.sleep(0)
-        await core.drain(1.0)
+    async def work(session: Session, core: SessionCore) -> None:
+        short = asyncio.create_task(ask(session, "UNWIND range(1, 300000) AS x RETURN count(x)"))
+        slow = [asyncio.create_task(ask(session, LONG)) for _ in range(20)]
+        patient = asyncio.create_task(session._endpoint.drain(600))
         assert await short == [[300_000]]
-        with pytest.raises(Cancelled):
-            await slow
+        with pytest.raises(DatabaseClosed):
+            await ask(session, LONG)
+        assert not patient.done()
+        await session._endpoint.drain(0)
+        assert {type(ended) for ended in await asyncio.gather(*slow, return_exceptions=True)} == {Cancelled}
+        await patient
+
+    with_core(work)
+
+
+@pytest.mark.parametrize("crowd", [LONG, "CREATE (:Waiting)"])
+def test_fifty_slow_reads_or_waiting_writers_leave_room_for_short_work(crowd: str) -> None:
+    async def work(session: Session, core: SessionCore) -> None:
+        with core.database.storage.begin(exclusive=True):
+            others = [asyncio.create_task(ask(session, crowd)) for _ in range(50)]
+            await asyncio.sleep(0)
+            assert await ask(session, "RETURN 2") == [[2]]
+            assert core.running == 50
+        assert await ask(session, "CREATE (:Short) RETURN 3") == [[3]]
+        session.close()
+        await asyncio.gather(*others, return_exceptions=True)
+
+    with_core(work, ManualClock())
+
+
+def test_a_committed_write_is_not_reported_as_cancelled() -> None:
+    async def work(session: Session, core: SessionCore) -> None:
+        task = session.task()
+        await session.run("CREATE ()", None, lambda _: (task.cancel(), task.check()), task=task)
 
     with_core(work)
 
 
 def test_a_fault_is_counted_and_leaves_nothing_running() -> None:
-    async def work(core: SessionCore) -> None:
+    async def work(session: Session, core: SessionCore) -> None:
         with pytest.raises(MemQLError):
-            await ask(core, "RETURN nothing_of_that_name")
+            await ask(session, "RETURN nothing_of_that_name")
         assert core.served.errors == 1
         assert core.running == 0
 
@@ -140,22 +183,23 @@ def test_a_fault_is_counted_and_leaves_nothing_running() -> None:
 
 
 def test_a_statement_runs_inside_a_given_transaction() -> None:
-    async def work(core: SessionCore) -> None:
-        transaction = core.database.storage.begin()
-        await core.run("CREATE (:T)", None, protocol="test", present=rows, transaction=transaction)
-        assert await ask(core, "MATCH (t:T) RETURN count(t)") == [[0]]
-        transaction.commit()
-        assert await ask(core, "MATCH (t:T) RETURN count(t)") == [[1]]
+    async def work(session: Session, core: SessionCore) -> None:
+        session.begin("t")
+        await session.run("CREATE (:T)", None, rows, transaction="t")
+        assert await ask(session, "MATCH (t:T) RETURN count(t)") == [[0]]
+        await session.commit("t")
+        assert await ask(session, "MATCH (t:T) RETURN count(t)") == [[1]]
         with pytest.raises(TransactionClosed):
-            transaction.commit()
+            await session.commit("t")
 
     with_core(work)
 
 
 def test_tokens_are_compared_whole() -> None:
-    async def work(core: SessionCore) -> None:
-        assert core.is_allowed("secret")
+    async def work(session: Session, core: SessionCore) -> None:
+        assert session.principal == "token"
         for token in (None, "", "secre", "secrets", "\xe9"):
-            assert not core.is_allowed(token)
+            with pytest.raises(AuthenticationError):
+                Session(session._endpoint, "test", secret=token)
 
     with_core(work, token="secret")

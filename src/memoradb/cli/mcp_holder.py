@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NoReturn
 from memoradb.core.errors import MemoraDBError
 
 if TYPE_CHECKING:
-    from memoradb.server.session import SessionCore
+    from memoradb.server.endpoint import Endpoint
     from memoradb.sharing.claim import Claim
 
 OPENING_SECONDS: Final = 0.5
@@ -30,12 +30,12 @@ class McpHolder:
     def __init__(self, directory: str, claim: Claim) -> None:
         self._directory = directory
         self._claim = claim
-        self._core: Future[SessionCore] = Future()
+        self._endpoint: Future[Endpoint] = Future()
         self._is_needed = threading.Event()
         self._closing = threading.Lock()
         self._is_closed = False
         if claim.lock is None:
-            self._core.set_result(self._open())
+            self._endpoint.set_result(self._open())
         self.connection, self._server_side = socketpair()
         self._thread = threading.Thread(target=self._serve, name="memoradb-mcp", daemon=True)
         self._thread.start()
@@ -48,38 +48,37 @@ class McpHolder:
         with self._server_side:
             asyncio.run(converse(self._ready, self._server_side))
 
-    async def _ready(self) -> SessionCore:
+    async def _ready(self) -> Endpoint:
         self._is_needed.set()
-        return await asyncio.shield(asyncio.wrap_future(self._core))  # the future is shared by all requests
+        return await asyncio.shield(asyncio.wrap_future(self._endpoint))  # the future is shared by all requests
 
     def _open_soon(self) -> None:
         self._is_needed.wait(OPENING_SECONDS)
         with self._closing:
-            if not self._is_closed and not self._core.done():
+            if not self._is_closed and not self._endpoint.done():
                 try:
-                    self._core.set_result(self._open())
+                    self._endpoint.set_result(self._open())
                 except MemoraDBError as error:
                     fail(error)
 
-    def _open(self) -> SessionCore:
-        from memoradb.server.config import ServerConfig
-        from memoradb.server.session import SessionCore
+    def _open(self) -> Endpoint:
+        from memoradb.server.endpoint import Endpoint
         from memoradb.sharing.open import hold
 
-        return SessionCore(hold(self._directory, self._claim), ServerConfig(http_port=0, wire_port=0, mcp_port=0))
+        return Endpoint(hold(self._directory, self._claim))
 
     def close(self) -> None:
         """Cancel running requests and close the store."""
         with self._closing:
             self._is_closed = True
-        if not self._core.done():
+        if not self._endpoint.done():
             self._claim.release()
             return
         self.connection.shutdown(SHUT_RDWR)
         self._thread.join()
-        core = self._core.result()
-        core.close()
-        core.database.close()
+        endpoint = self._endpoint.result()
+        endpoint.close()
+        endpoint.core.database.close()
 
 
 def get_ready() -> None:

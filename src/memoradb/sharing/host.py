@@ -1,4 +1,4 @@
-"""Serve joined processes on one event loop, through the same ``SessionCore`` class that a server uses."""
+"""Serve joined processes on one event loop, through the same sessions and core as a server's clients."""
 
 from __future__ import annotations
 
@@ -12,8 +12,7 @@ from socket import socket
 from typing import Any, Final
 
 from memoradb.database import Database
-from memoradb.server.config import ServerConfig
-from memoradb.server.session import SessionCore
+from memoradb.server.endpoint import Endpoint
 
 PROTOCOLS: Final[Mapping[str, str]] = {
     "wire": "memoradb.server.wire.listener",
@@ -22,15 +21,12 @@ PROTOCOLS: Final[Mapping[str, str]] = {
 }
 """The module for each protocol that a joiner may request, imported on first use.
 
-Its coroutine ``serve(core, connection)`` takes a connected socket and runs until the session ends or is cancelled. The
-host then closes the socket.
+Its coroutine ``serve(endpoint, connection, address)`` takes a connected socket and runs until the session ends or is
+cancelled. The host then closes the socket.
 """
 
 STATUS: Final = "status"
 """Pseudo-protocol for a joiner that only wants the handshake reply."""
-
-UNLIMITED_MS: Final = 1 << 40
-"""An effectively infinite statement timeout. Joiners, like embedded callers, have no time limit."""
 
 _log = logging.getLogger("memoradb.sharing")
 
@@ -39,8 +35,7 @@ class Host:
     """Serves joiners from an event loop on a background thread."""
 
     def __init__(self, database: Database) -> None:
-        config = ServerConfig(http_port=0, wire_port=0, mcp_port=0, query_timeout_ms=UNLIMITED_MS)
-        self._core = SessionCore(database, config)
+        self._endpoint = Endpoint(database)
         self._runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)
         self._loop = self._runner.get_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, name="memoradb-host", daemon=True)
@@ -84,7 +79,7 @@ class Host:
     async def _converse(self, protocol: Any, connection: socket, pid: str) -> None:
         self._joined[pid] += 1
         try:
-            await protocol.serve(self._core, connection)
+            await protocol.serve(self._endpoint, connection, f"process {pid}")
         except ConnectionError:
             pass  # the joiner is gone
         except Exception:
@@ -101,7 +96,7 @@ class Host:
         with self._gate:
             self._is_closed = True
         asyncio.run_coroutine_threadsafe(self._end(), self._loop).result()
-        self._core.close()
+        self._endpoint.close()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._runner.close()  # also cancels tasks that libraries left on the loop
@@ -111,4 +106,4 @@ class Host:
         for conversation in conversations:
             conversation.cancel()
         await asyncio.gather(*conversations, return_exceptions=True)
-        await self._core.drain(0)
+        await self._endpoint.drain(0)

@@ -8,9 +8,8 @@ import time
 from socket import socketpair
 
 import memoradb
-from memoradb.server.config import ServerConfig
+from memoradb.server.endpoint import Endpoint
 from memoradb.server.mcp.relay import Client
-from memoradb.server.session import SessionCore
 from tests.server.served import LONG
 
 META = {
@@ -30,23 +29,23 @@ def request(id: int, method: str, **params: object) -> bytes:
 def test_a_client_that_vanishes_in_the_middle_of_a_call_stops_its_statement() -> None:
     from memoradb.server.mcp.stream import serve
 
-    async def vanish(core: SessionCore) -> None:
+    async def vanish(endpoint: Endpoint) -> None:
         ours, theirs = socketpair()
         theirs.setblocking(False)
-        serving = asyncio.create_task(serve(core, theirs))
+        serving = asyncio.create_task(serve(endpoint, theirs))
         ours.sendall(Client(session="s").line + request(1, "tools/call", name="query", arguments={"query": LONG}))
-        while not core.running:
+        while not endpoint.core.running:
             await asyncio.sleep(0.001)
         ours.close()
         await asyncio.wait_for(serving, 10)
         theirs.close()
-        while core.running:
+        while endpoint.core.running:
             await asyncio.sleep(0.001)
 
     with memoradb.open() as database:
-        core = SessionCore(database, ServerConfig())
-        asyncio.run(vanish(core))
-        core.close()
+        endpoint = Endpoint(database)
+        asyncio.run(vanish(endpoint))
+        endpoint.close()
 
 
 def test_a_write_that_is_repeated_to_the_next_holder_gets_its_first_answer(tmp_path):
@@ -54,10 +53,10 @@ def test_a_write_that_is_repeated_to_the_next_holder_gets_its_first_answer(tmp_p
 
     async def store(client, content):
         with memoradb.open(tmp_path) as database:
-            core = SessionCore(database, ServerConfig())
+            endpoint = Endpoint(database)
             ours, theirs = socketpair()
             theirs.setblocking(False)
-            serving = asyncio.create_task(serve(core, theirs))
+            serving = asyncio.create_task(serve(endpoint, theirs))
             with ours, ours.makefile("rb") as lines:
                 ours.sendall(
                     client.line + request(1, "tools/call", name="store_memory", arguments={"content": content})
@@ -65,7 +64,7 @@ def test_a_write_that_is_repeated_to_the_next_holder_gets_its_first_answer(tmp_p
                 answer = json.loads(await asyncio.to_thread(lines.readline))
             await serving
             theirs.close()
-            core.close()
+            endpoint.close()
             return answer["result"]["structuredContent"]
 
     repeating = Client(session="s", repeated={"1": time.time_ns() // 1000})

@@ -10,6 +10,7 @@ import memoradb
 from memoradb.core.errors import RemoteProtocolError
 from memoradb.core.origin import Origin
 from memoradb.server.client.answers import decode_result
+from memoradb.server.transactions import TRANSACTIONS_MAX
 from memoradb.server.transport import traffic
 from memoradb.server.wire import listener, results
 from memoradb.server.wire.frames import FrameDecoder, encode_frame
@@ -262,8 +263,8 @@ def test_transactions_have_a_limit_and_unknown_ones_are_refused(served: Served) 
             failure = talk.receive()
             assert isinstance(failure, Failure)
             assert failure.error["type"] == "TransactionClosed"
-        talk.send(*(Begin(i) for i in range(listener.TRANSACTIONS_MAX + 1)))
-        for _ in range(listener.TRANSACTIONS_MAX):
+        talk.send(*(Begin(i) for i in range(TRANSACTIONS_MAX + 1)))
+        for _ in range(TRANSACTIONS_MAX):
             assert isinstance(talk.receive(), Done)
         last = talk.receive()
         assert isinstance(last, Failure)

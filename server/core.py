@@ -1,0 +1,104 @@
+"""The state that all clients of one database share, whichever port or door they come through."""
+
+from __future__ import annotations
+
+import threading
+from collections import Counter
+from dataclasses import dataclass, field
+from typing import Final
+from weakref import WeakValueDictionary
+
+from memoradb.database import Database
+from memoradb.memql.result import Summary
+
+from .scheduler import Scheduler
+from .statement_log import StatementLog
+from .transactions import OpenTransactions
+from .workers import Workers
+
+SHORT_NS: Final = 500_000
+"""Reads that finish within this many nanoseconds run on the loop next time. A handoff costs about a tenth of it."""
+
+SHORT_TEXT_MAX: Final = 4_096
+"""Maximum length, in characters, of a statement remembered as short."""
+
+SHORT_MAX: Final = 10_000
+"""Maximum number of statements remembered as short."""
+
+PRINCIPALS_MAX: Final = 1_000
+"""Maximum principals with their own counters. Further ones count as ``(other)``."""
+
+
+@dataclass(slots=True)
+class Served:
+    """Statement counters. Copy a map with ``dict`` before iterating over it, because other threads add to it."""
+
+    statements: int = 0
+    errors: int = 0
+    on_loop: int = 0
+    time_ns: int = 0
+    by_protocol: Counter[str] = field(default_factory=Counter)
+    by_principal: Counter[str] = field(default_factory=Counter)
+    _lock: threading.Lock = field(default_factory=threading.Lock)
+
+    def count(self, protocol: str, principal: str, time_ns: int, failed: bool, on_loop: bool) -> None:
+        """Count a finished statement."""
+        with self._lock:
+            self.statements += 1
+            self.errors += failed
+            self.on_loop += on_loop
+            self.time_ns += time_ns
+            self.by_protocol[protocol] += 1
+            has_room = principal in self.by_principal or len(self.by_principal) < PRINCIPALS_MAX
+            self.by_principal[principal if has_room else "(other)"] += 1
+
+
+class SessionCore:
+    """The scheduler, transactions and counters of one database. Get it from ``core_of``; several loops may use it."""
+
+    def __init__(self, database: Database) -> None:
+        self.database = database
+        self.scheduler = Scheduler(database.storage.writer_lock)
+        self.transactions = OpenTransactions()
+        self.served = Served()
+        self.workers: list[Workers] = []
+        """The workers of each open endpoint."""
+        self.logs: list[StatementLog] = []
+        """The statement log of each running server."""
+        self.short: set[str] = set()
+        """The statements that may run on an event loop."""
+
+    @property
+    def running(self) -> int:
+        """The number of requests running in or waiting for a worker."""
+        return sum(len(workers.tasks) for workers in self.workers)
+
+    def is_in_flight(self, request: str) -> bool:
+        """Return whether the write with this ``Origin.request`` id may still commit."""
+        return any(task.request == request for workers in self.workers.copy() for task in workers.tasks.copy())
+
+    def classify(self, query: str, summary: Summary) -> None:
+        """Remember whether a statement is a short read that can be restarted without repeating a side effect."""
+        if summary.time_ns - summary.compile_ns > SHORT_NS:
+            self.short.discard(query)
+        elif (
+            query not in self.short
+            and summary.query_type == "r"
+            and summary.as_of is None  # a historical snapshot may have to be rebuilt first
+            and len(query) <= SHORT_TEXT_MAX
+            and not any(word in query.upper() for word in ("CALL", "TRANSACTION"))  # SHOW depends on the access mode
+        ):
+            if len(self.short) >= SHORT_MAX:
+                self.short.clear()
+            self.short.add(query)
+
+
+_cores: Final[WeakValueDictionary[int, SessionCore]] = WeakValueDictionary()
+_creating: Final = threading.Lock()
+
+
+def core_of(database: Database) -> SessionCore:
+    """Return the one core of a database, which lives as long as an endpoint refers to it."""
+    key = id(database.storage)
+    with _creating:
+        return _cores.get(key) or _cores.setdefault(key, SessionCore(database))

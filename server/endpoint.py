@@ -1,0 +1,61 @@
+"""One way into a database: the ports of a server, or the door of a shared directory."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Final
+
+from memoradb.database import Database
+
+from .config import ServerConfig
+from .core import core_of
+from .statement_log import StatementLog
+from .tokens import Tokens
+from .workers import Workers
+
+POLL_SECONDS: Final = 0.005
+
+
+class Endpoint:
+    """The settings, tokens and workers for the sessions on one event loop."""
+
+    def __init__(self, database: Database, config: ServerConfig | None = None) -> None:
+        """Without ``config``, clients are local processes with access to the directory, and need no token."""
+        self.is_local = config is None
+        self.config = config or ServerConfig()
+        self.tokens = Tokens(None if self.is_local else database.storage.path, self.config.token)
+        self.config.check(self.tokens.required)
+        self.core = core_of(database)
+        self.workers = Workers(self.core.scheduler)
+        self.core.workers.append(self.workers)
+        self.log = StatementLog(database, self.config)
+        if not self.is_local:
+            self.core.logs.append(self.log)
+        self.is_draining = False
+        """Whether only open transactions may start further work."""
+        self.is_stopped = False
+
+    async def drain(self, seconds: float) -> None:
+        """Refuse new work and wait up to ``seconds`` for running requests. Then cancel the rest and roll back."""
+        self.is_draining = True
+        loop = asyncio.get_running_loop()
+        end = loop.time() + seconds
+        while self.workers.tasks and loop.time() < end:
+            await asyncio.sleep(POLL_SECONDS)
+        self.is_stopped = True
+        for task in self.workers.tasks:
+            task.cancel()
+        while self.workers.tasks:
+            await asyncio.sleep(POLL_SECONDS)
+        await asyncio.sleep(0)  # let the last handlers send their responses
+        self.core.transactions.roll_back_endpoint(self)
+
+    def close(self) -> None:
+        """End the worker threads and flush the log."""
+        self.is_draining = self.is_stopped = True
+        self.workers.close()
+        self.log.close()
+        if self.workers in self.core.workers:
+            self.core.workers.remove(self.workers)
+        if self.log in self.core.logs:
+            self.core.logs.remove(self.log)

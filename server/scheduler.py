@@ -1,0 +1,260 @@
+"""Share the interpreter between the statements of all clients of one database.
+
+Python runs one thread at a time, so every additional busy thread delays short statements. Each task starts as *short*
+and runs freely. After ``LONG_NS`` of processor time it is *long*, and its cancellation checks become scheduling points:
+
+- Long tasks run one at a time. Turns go round-robin to clients, however many tasks each has.
+- A long task stands back while short work is active, for a time proportional to the time that it has just run.
+- The holder of the writer lock needs no turn, and does not stand back while other writers wait for it.
+
+A task can block anywhere, so nothing relies on its next check: both turns and the precedence of short work expire.
+"""
+
+from __future__ import annotations
+
+import sys
+import threading
+import time
+from collections.abc import Callable, Generator, Hashable
+from contextlib import contextmanager
+from typing import Final
+
+from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.clock import Clock, SystemClock
+from memoradb.storage.transactions.writer_lock import WriterLock
+
+LONG_NS: Final = 3_000_000
+"""Processor time after which a task is long."""
+
+STEP_NS: Final = 200_000
+"""Minimum time between two scheduling points of a task."""
+
+TURN_NS: Final = 10_000_000
+"""Length of a long task's turn."""
+
+LEASE_NS: Final = 50_000_000
+"""Time after which a short task, or the holder of an expired turn, is presumed blocked and no longer waited for."""
+
+LINGER_NS: Final = 1_000_000
+"""Time for which short work counts as active after it ends, to cover sending the response."""
+
+STAND_BACK_RATIO: Final = 3
+"""Maximum pause of a long task, as a multiple of the time that it ran. Long work keeps a quarter of the time."""
+
+WAKE_SECONDS: Final = 0.1
+"""Interval at which a task that waits for its turn checks its deadline and the holder's lease."""
+
+SWITCH_SECONDS: Final = 0.000_05
+"""The interpreter's switch interval while serving. Beside a busy thread, every system call costs one interval."""
+
+
+class Task(Cancellation):
+    """The cancellation token of one request. In a worker, a check may also pause the request."""
+
+    request: str | None = None
+    """The id of a write that the client may ask about; see ``Origin.request``."""
+    is_shielded = False
+    """Whether the task has had its effect, so that it must no longer fail."""
+    used_ns = 0
+    """Processor time used so far."""
+    thread: int | None = None
+    looked_ns = 0
+    """The time of the last scheduling point."""
+    looked_cpu_ns = 0
+    wake: threading.Event | None = None
+
+    def __init__(self, scheduler: Scheduler, client: Hashable, clock: Clock, deadline_ns: int | None = None) -> None:
+        super().__init__(clock, deadline_ns)
+        self._scheduler = scheduler
+        self.client = client
+
+    @property
+    def is_long(self) -> bool:
+        """Whether the task takes turns with other long tasks."""
+        return self.used_ns >= LONG_NS
+
+    def cancel(self) -> None:
+        super().cancel()
+        if self.wake is not None:
+            self.wake.set()
+
+    def check_stopped(self) -> None:
+        """Raise like ``check``, but never pause."""
+        if not self.is_shielded:
+            super().check()
+
+    def check(self) -> None:
+        self.check_stopped()
+        if self.thread == threading.get_ident():
+            self._scheduler.pace(self)
+
+
+class Turns:
+    """The queue of long tasks: round-robin by client.
+
+    A client's turns alternate between its task that has waited longest and the one that has run least. A moderate
+    statement thus finishes soon beside many endless ones, and none starves.
+    """
+
+    def __init__(self) -> None:
+        self._waiting: dict[Hashable, list[Task]] = {}
+        self._least_next: set[Hashable] = set()
+
+    def __contains__(self, task: Task) -> bool:
+        return task in self._waiting.get(task.client, ())
+
+    def add(self, task: Task) -> None:
+        """Queue a task."""
+        self._waiting.setdefault(task.client, []).append(task)
+
+    def discard(self, task: Task) -> None:
+        """Remove a task if it is queued."""
+        tasks = self._waiting.get(task.client, [])
+        if task in tasks:
+            tasks.remove(task)
+            if not tasks:
+                del self._waiting[task.client]
+                self._least_next.discard(task.client)
+
+    def take(self, after: Hashable) -> Task | None:
+        """Remove and return the task that follows a turn of client ``after``."""
+        if after in self._waiting:
+            self._waiting[after] = self._waiting.pop(after)
+        if not self._waiting:
+            return None
+        client, tasks = next(iter(self._waiting.items()))
+        task = min(tasks, key=lambda task: task.used_ns) if client in self._least_next else tasks[0]
+        self._least_next ^= {client}
+        self.discard(task)
+        return task
+
+
+class Scheduler:
+    """Paces the tasks that run in worker threads. Thread-safe."""
+
+    def __init__(
+        self, writer_lock: WriterLock, clock: Clock | None = None, cpu_ns: Callable[[], int] = time.thread_time_ns
+    ) -> None:
+        """``cpu_ns`` returns the processor time of the calling thread."""
+        self._writer_lock = writer_lock
+        self._clock = clock or SystemClock()
+        self._cpu_ns = cpu_ns
+        self._short: dict[Task, int] = {}
+        """The running short tasks, and when their precedence expires."""
+        self._active_until_ns = 0
+        self._lock = threading.Lock()
+        """Guards the queue and the turn."""
+        self._turns = Turns()
+        self._holder: Task | None = None
+        self._turn_end_ns = 0
+
+    def note_activity(self) -> None:
+        """Ask long tasks to stand back for a moment, because an event loop is handling a request."""
+        self._active_until_ns = self._clock.monotonic_ns() + LINGER_NS
+
+    @contextmanager
+    def working(self, task: Task) -> Generator[None]:
+        """Run the block on the calling thread as ``task``."""
+        task.thread = threading.get_ident()
+        task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
+        self._short[task] = task.looked_ns + LEASE_NS
+        previous = CURRENT.set(task)
+        try:
+            yield
+        finally:
+            CURRENT.reset(previous)
+            task.thread = None
+            self.note_activity()
+            if self._short.pop(task, None) is None:
+                self._leave(task)
+                QUICK_SWITCHES.release()
+
+    def pace(self, task: Task) -> None:
+        """Account for the calling thread's work, and pause it if other work comes first."""
+        now = self._clock.monotonic_ns()
+        elapsed = now - task.looked_ns
+        if elapsed < STEP_NS:
+            return
+        used = self._cpu_ns() - task.looked_cpu_ns
+        if used < STEP_NS and elapsed > 10 * STEP_NS:  # it polls while it waits for something else
+            if self._holder is task:
+                self._leave(task)
+        else:
+            task.used_ns += used
+            if task.is_long:
+                self._give_way(task, now, used)
+        task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
+
+    def _give_way(self, task: Task, now: int, used_ns: int) -> None:
+        if self._short.pop(task, None) is not None:
+            QUICK_SWITCHES.acquire()
+        is_writer = self._writer_lock.is_mine()
+        if is_writer:
+            self._leave(task)
+        elif self._holder is not task or now >= self._turn_end_ns:
+            self._await_turn(task)
+        end = self._clock.monotonic_ns() + min(STAND_BACK_RATIO * used_ns, LEASE_NS)
+        while (now := self._clock.monotonic_ns()) < end and self._is_short_work_active(now):
+            if is_writer and self._writer_lock.present() > 1:
+                return
+            self._clock.sleep(min(LINGER_NS, end - now))
+
+    def _is_short_work_active(self, now: int) -> bool:
+        return now < self._active_until_ns or now < max(self._short.copy().values(), default=0)
+
+    def _await_turn(self, task: Task) -> None:
+        wake = task.wake = task.wake or threading.Event()
+        with self._lock:
+            self._turns.add(task)
+            if self._holder is task or self._holder is None:
+                self._pass_turn()
+        try:
+            while True:
+                with self._lock:
+                    if self._clock.monotonic_ns() > self._turn_end_ns + LEASE_NS and task in self._turns:
+                        self._pass_turn()
+                    if task not in self._turns:
+                        return
+                    wake.clear()
+                task.check_stopped()
+                wake.wait(WAKE_SECONDS)
+        except BaseException:
+            self._leave(task)
+            raise
+
+    def _leave(self, task: Task) -> None:
+        with self._lock:
+            self._turns.discard(task)
+            if self._holder is task:
+                self._pass_turn()
+
+    def _pass_turn(self) -> None:
+        self._holder = self._turns.take(after=self._holder and self._holder.client)
+        self._turn_end_ns = self._clock.monotonic_ns() + TURN_NS
+        if self._holder is not None and self._holder.wake is not None:
+            self._holder.wake.set()
+
+
+class _QuickSwitches:
+    """Lowers the process-wide switch interval for as long as it has users."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._users = 0
+        self._previous = 0.0
+
+    def acquire(self) -> None:
+        with self._lock:
+            if not self._users:
+                self._previous = sys.getswitchinterval()
+                sys.setswitchinterval(SWITCH_SECONDS)
+            self._users += 1
+
+    def release(self) -> None:
+        with self._lock:
+            self._users -= 1
+            if not self._users:
+                sys.setswitchinterval(self._previous)
+
+
+QUICK_SWITCHES: Final = _QuickSwitches()

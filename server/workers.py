@@ -1,0 +1,137 @@
+"""Hand the tasks of one event loop to worker threads, with a separate share for each client.
+
+A client has ``ROOM`` places for short work. A task gives up its place when it turns long or has been blocked for a
+while, for example on the writer lock. It keeps its thread, which costs little while ``scheduler`` has it paused.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable, Hashable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any, Final, NamedTuple, TypeVar
+
+from memoradb.core.errors import MemoraDBError
+
+from .scheduler import LEASE_NS, Scheduler, Task
+
+T = TypeVar("T")
+
+ROOM: Final = 8
+"""Maximum short tasks that one client runs at a time."""
+
+CLIENT_THREADS_MAX: Final = 256
+"""Maximum started tasks of one client, including long and blocked ones."""
+
+THREADS_MAX: Final = 2_048
+
+REVIEW_SECONDS: Final = 0.01
+"""Interval at which a client's queue is checked for free places and stopped tasks."""
+
+
+class _Job(NamedTuple):
+    task: Task
+    work: Callable[[], Any]
+    done: asyncio.Future[Any]
+
+
+@dataclass(slots=True)
+class _Share:
+    """One client's tasks. ``room`` maps short tasks to the loop time at which they lose their place."""
+
+    waiting: deque[_Job] = field(default_factory=deque)
+    room: dict[Task, float] = field(default_factory=dict)
+    started: int = 0
+    review: asyncio.TimerHandle | None = None
+
+
+class Workers:
+    """The worker threads of one event loop."""
+
+    def __init__(self, scheduler: Scheduler) -> None:
+        self._scheduler = scheduler
+        self._shares: dict[Hashable, _Share] = {}
+        self._executor = ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="memoradb-query")
+        self.tasks: set[Task] = set()
+        """The tasks that are queued or running, even if their client has gone."""
+
+    async def run(self, task: Task, work: Callable[[], T]) -> T:
+        """Run ``work`` in a thread. Cancelling the caller cancels ``task``."""
+        done: asyncio.Future[T] = asyncio.get_running_loop().create_future()
+        share = self._shares.get(task.client) or self._shares.setdefault(task.client, _Share())
+        share.waiting.append(_Job(task, work, done))
+        self.tasks.add(task)
+        self._admit(task.client)
+        try:
+            return await done
+        except asyncio.CancelledError:
+            task.cancel()
+            raise
+        finally:
+            del done  # an error's traceback would form a cycle with it, and retain the statement's memory
+
+    def _admit(self, client: Hashable) -> None:
+        loop, share = asyncio.get_running_loop(), self._shares[client]
+        now = loop.time()
+        if len(share.room) >= ROOM:
+            share.room = {task: end for task, end in share.room.items() if now < end and not task.is_long}
+        while share.waiting and len(share.room) < ROOM and share.started < CLIENT_THREADS_MAX:
+            job = share.waiting.popleft()
+            share.room[job.task] = now + LEASE_NS / 1e9
+            share.started += 1
+            with suppress(RuntimeError):  # the system refuses another thread; the job stays queued for an existing one
+                self._executor.submit(self._work, [job])
+        if share.review is None:
+            if share.waiting:
+                share.review = loop.call_later(REVIEW_SECONDS, self._review, client)
+            elif not share.started:
+                del self._shares[client]
+
+    def _review(self, client: Hashable) -> None:
+        share = self._shares[client]
+        share.review = None
+        jobs, share.waiting = share.waiting, deque()
+        for job in jobs:
+            try:
+                job.task.check_stopped()
+            except MemoraDBError as error:
+                self._settle(job, None, error.with_traceback(None))
+            else:
+                share.waiting.append(job)
+        self._admit(client)
+
+    def _work(self, box: list[_Job]) -> None:
+        """Run the job in ``box``, and take it out, so that no frame of a traceback refers to its future."""
+        task, work, loop = box[0].task, box[0].work, box[0].done.get_loop()
+        with suppress(RuntimeError):  # the loop has closed
+            try:
+                with self._scheduler.working(task):
+                    task.check_stopped()
+                    value = work()
+            except BaseException as error:
+                loop.call_soon_threadsafe(self._finish, box.pop(), None, error)
+            else:
+                loop.call_soon_threadsafe(self._finish, box.pop(), value, None)
+
+    def _finish(self, job: _Job, value: object, error: BaseException | None) -> None:
+        share = self._shares[job.task.client]
+        share.room.pop(job.task, None)
+        share.started -= 1
+        self._settle(job, value, error)
+        self._admit(job.task.client)
+
+    def _settle(self, job: _Job, value: object, error: BaseException | None) -> None:
+        self.tasks.discard(job.task)
+        if job.done.cancelled():
+            return
+        if error is None:
+            job.done.set_result(value)
+        else:
+            job.done.set_exception(error)
+
+    def close(self) -> None:
+        """Wait for the running tasks, and end the threads."""
+        self._executor.shutdown(wait=True, cancel_futures=True)
