@@ -33,7 +33,7 @@ import memoradb
 from memoradb.memory.recall.words import tokens, words_of
 
 FOUND = 50
-"""Memories that are asked for."""
+"""Memories requested per question."""
 
 
 class Store:
@@ -46,17 +46,17 @@ class Store:
         self._messages = {one.id: message.id for one, message in zip(stored, messages, strict=True)}
 
     def find(self, question: str) -> list[tuple[str, int]]:
-        """Messages, best first, and the words that are returned of each."""
+        """Return the ids of the matching messages, best first, each with the number of words returned."""
         found = self._database.memory.recall(question, limit=FOUND)
         return [(self._messages[one.id], len(one.content.split())) for one in found]
 
     def fit(self, question: str) -> float:
-        """How much of the question it knows."""
+        """Return the ``fit`` of a question."""
         return max((one.fit for one in self._database.memory.recall(question, limit=1)), default=0.0)
 
 
 class PlainBM25:
-    """The usual formula over whole messages; the same words, no passages."""
+    """BM25 over whole messages, with the same tokenizer and no passages."""
 
     def __init__(self, messages: Sequence[Message]) -> None:
         self._messages = messages
@@ -65,7 +65,7 @@ class PlainBM25:
         self._holding = Counter(chain(*self._bags))
 
     def find(self, question: str) -> list[tuple[str, int]]:
-        """Messages, best first, and their words."""
+        """Return the ids of the best messages, each with its length in words."""
         scores = [0.0] * len(self._bags)
         for word in dict.fromkeys(words_of(tokens(question))):
             holding = self._holding[word]
@@ -79,10 +79,10 @@ class PlainBM25:
 
 
 def shares(found: Iterable[tuple[str, int]], evidence: frozenset[str]) -> tuple[float, float]:
-    """Of the evidence: what is among the first ten, and in the first 500 words; of 1."""
+    """Return the shares of the evidence found in the first ten results and in the first 500 words."""
     first, within, used = set[str](), set[str](), 0
     for place, (message, words) in enumerate(found):
-        used += words + 1  # and who says it
+        used += words + 1  # one word for the speaker
         if place < 10:
             first.add(message)
         if used <= 500:
@@ -93,7 +93,7 @@ def shares(found: Iterable[tuple[str, int]], evidence: frozenset[str]) -> tuple[
 def quality(
     conversations: Sequence[Conversation], make: Callable[[Sequence[Message]], Store | PlainBM25]
 ) -> list[float]:
-    """Per cent of the evidence that is found: among ten memories, within 500 words."""
+    """Return the mean of ``shares`` over all questions, in per cent."""
     every = []
     for conversation in conversations:
         store = make(conversation.messages)
@@ -102,7 +102,7 @@ def quality(
 
 
 def area_under_curve(conversations: Sequence[Conversation]) -> float:
-    """How often ``fit`` of a question of the conversation is above that of one of the next conversation."""
+    """Return the probability that a conversation's own question has a higher ``fit`` than one from the next."""
     own, others = [], []
     for conversation, other in zip(conversations, [*conversations[1:], conversations[0]], strict=True):
         store = Store(conversation.messages)
@@ -114,12 +114,12 @@ def area_under_curve(conversations: Sequence[Conversation]) -> float:
 
 
 def renamed(question: str, names: dict[str, str]) -> str:
-    """A question about other people."""
+    """Replace the speakers' names in a question."""
     return re.sub("|".join(rf"\b{re.escape(name)}\b" for name in names), lambda name: names[name[0]], question)
 
 
 def speakers(conversation: Conversation) -> list[str]:
-    """By how much they say."""
+    """Return the speakers, the most active first."""
     said = Counter(message.speaker for message in conversation.messages)
     return [name for name, _ in said.most_common()]
 
@@ -135,7 +135,7 @@ def processor_ms(work: Callable[[str], object], texts: Iterable[str]) -> float:
 
 
 def sentences(chance: random.Random, count: int, words: int) -> list[str]:
-    """Texts of made-up words, which are as unequally frequent as those of a language."""
+    """Generate texts of invented words with a Zipf distribution."""
     syllables = "ka lo mi ra ten sol ver dan ix pa ru qua fel bor nim zed tal gor hus wyn".split()
     known = list(dict.fromkeys("".join(chance.choices(syllables, k=chance.randint(2, 4))) for _ in range(8_000)))
     weights = [1 / place**0.9 for place in range(1, len(known) + 1)]
@@ -143,7 +143,7 @@ def sentences(chance: random.Random, count: int, words: int) -> list[str]:
 
 
 def costs(memories: int) -> list[Row]:
-    """What one ``store`` and one ``recall`` take in a store of so many memories."""
+    """Measure one ``store`` and one ``recall`` in a store of the given size."""
     chance = random.Random(7)
     texts = sentences(chance, memories + 200, 30)
     with tempfile.TemporaryDirectory() as folder, memoradb.open(folder) as database:

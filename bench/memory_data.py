@@ -52,7 +52,7 @@ def _read(clone: str, path: str) -> bytes:
 
 
 def locomo(clone: str) -> list[Conversation]:
-    """The half of the conversations that development may see, without the questions that are made to mislead."""
+    """Load the development half of LoCoMo, without its adversarial questions."""
     samples = json.loads(_read(clone, "data/locomo10.json"))
     samples.sort(key=lambda sample: sha256(sample["sample_id"].encode()).hexdigest())
     return [_locomo(sample) for sample in samples[: len(samples) // 2]]
@@ -84,7 +84,7 @@ def beam(clone: str) -> list[Conversation]:
 
 def _beam(clone: str, folder: str) -> Conversation:
     found, at = Conversation(), None
-    # Where a chat was cut to size, the questions are about what is left; the file is spelt so.
+    # Questions refer to the truncated chat if there is one. The misspelling is the data set's.
     name = "chat_trunecated" if "chat_trunecated.json" in _read(clone, f"{folder}/").decode() else "chat"
     for batch in json.loads(_read(clone, f"{folder}/{name}.json")):
         for message in chain(*batch["turns"]):
@@ -99,7 +99,7 @@ def _beam(clone: str, folder: str) -> Conversation:
 
 
 def _leaves(ids: Any) -> Iterator[Any]:
-    """Ids of messages: in a list, or in lists by what they say."""
+    """Yield the message ids in nested lists and maps."""
     if isinstance(ids, (list, dict)):
         for item in ids.values() if isinstance(ids, dict) else ids:
             yield from _leaves(item)
