@@ -30,6 +30,11 @@ IntArray: TypeAlias = NDArray[np.int64]
 BoolArray: TypeAlias = NDArray[np.bool_]
 FloatArray: TypeAlias = NDArray[np.float64]
 
+_CONVERTED_MAX: Final = 1 << 17
+"""Maximum values converted to or from an array in one call, which holds the interpreter lock. Commits convert columns
+too, so this module never checks for cancellation.
+"""
+
 
 class Kind(IntEnum):
     """The element type of a typed column, with the numpy type of its data."""
@@ -157,6 +162,9 @@ class TypedColumn:
         return value
 
     def values(self) -> list[Value]:
+        if len(self.data) > _CONVERTED_MAX:
+            parts = (self.slice(i, i + _CONVERTED_MAX).values() for i in range(0, len(self), _CONVERTED_MAX))
+            return list(itertools.chain.from_iterable(parts))
         items: list[Value] = self.data.tolist()
         if self.kind == Kind.NODE:
             items = [NodeRef(i) for i in items]
@@ -384,6 +392,9 @@ def lift(items: list[Value]) -> Column:
     >>> lift([1, 2.0])
     ListColumn([1, 2.0])
     """
+    if len(items) > _CONVERTED_MAX:
+        parts = [lift(items[i : i + _CONVERTED_MAX]) for i in range(0, len(items), _CONVERTED_MAX)]
+        return ListColumn(items) if any(type(part) is ListColumn for part in parts) else concat(parts)
     types = set(map(type, items))
     has_null = type(None) in types
     types.discard(type(None))

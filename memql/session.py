@@ -41,9 +41,10 @@ from . import nested
 from .activity import Activity, Statement
 from .as_of import is_timed
 from .cost.constants import DEFAULT_COSTS, Costs
+from .exec.rows.weights import unweighted
 from .exec.runtime.calls import Active, Committed, OwnTransaction, Running
 from .exec.runtime.context import Context, batch_bytes, writer_of
-from .exec.runtime.materialise import shown
+from .exec.runtime.materialise import Meter, shown
 from .exec.runtime.operator import Frame
 from .exec.runtime.profile import Profile
 from .exec.runtime.spill import SYSTEM_FILES, TemporaryFiles
@@ -422,13 +423,13 @@ class QueryEngine:
     ) -> tuple[list[list[Shown]], int]:
         pieces: list[list[Shown]] = []
         count = 0
-        for batch in context.batches(physical.root, Frame.top()):
-            batch = batch.expanded()
+        meter = Meter(context.hold)
+        for batch in unweighted(context.batches(physical.root, Frame.top()), context):
             count += batch.length
             context.hold(batch_bytes(batch))  # the buffered result counts towards the memory limit
             # The root yields its columns in result order, so their names are not needed.
             if columns:
-                pieces.append([shown(column, context.view) for column in batch.columns.values()])
+                pieces.append([shown(column, context.view, meter) for column in batch.columns.values()])
         return pieces, count
 
     def _context(

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Final
 
 from memoradb.core.columns import lift
+from memoradb.core.paced import steps
 from memoradb.core.values import Value
 
 from .aggregator import Aggregator
@@ -17,7 +18,8 @@ from .sums import Count, CountDistinct, Sum
 def _added(values: list[Value], mean: bool) -> Value:
     total = Sum(mean)
     total.grow(1)
-    total.update(None, [lift(values)], None, len(values))
+    for some in steps(values):
+        total.update(None, [lift(some)], None, len(some))
     return total.result().item(0)
 
 

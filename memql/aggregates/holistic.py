@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from operator import pos
 from typing import Any
 
 import numpy as np
@@ -12,7 +13,9 @@ from numpy.typing import NDArray
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.footprint import items_bytes
-from memoradb.core.semantics import equivalence_key, order_key, type_name
+from memoradb.core.garbage import FREED_AT_ONCE, free_unshared
+from memoradb.core.paced import STEP_VALUES, paced, paced_sorted
+from memoradb.core.semantics import equivalence_key, type_name
 from memoradb.core.values import Value
 
 from .aggregator import ENTRY_BYTES, Aggregator, listed, present, total_rows
@@ -28,6 +31,13 @@ class Gathered(Aggregator):
         self._values: list[Any] = []
         self._extra: list[Value] = []
         self._bytes = 0
+
+    def __del__(self) -> None:
+        while self._values:  # one group at a time, so that other threads can run
+            if len(self._values[-1]) > FREED_AT_ONCE:
+                free_unshared([self._values.pop()])
+            else:
+                self._values.pop()
 
     def grow(self, groups: int) -> None:
         super().grow(groups)
@@ -45,7 +55,7 @@ class Gathered(Aggregator):
         values = column.values()
         if self._distinct:
             before = sum(map(len, self._values)) if self.groups < rows else -1
-            for code, value in zip(listed(codes, len(values)), values, strict=True):
+            for code, value in zip(listed(codes, len(values)), paced(values), strict=True):
                 self._values[code].setdefault(equivalence_key(value), value)
             fresh = sum(map(len, self._values)) - before if before >= 0 else len(values)
             self._bytes += fresh * ENTRY_BYTES + items_bytes(values) * fresh // max(len(values), 1)
@@ -113,6 +123,7 @@ class Percentile(Gathered):
                 self._bytes += there.data.nbytes
             return
         for run in self._runs:
+            self.check()
             self._values[0].extend(run.tolist())
             self._bytes += 32 * len(run)
         self._runs = []
@@ -163,10 +174,17 @@ def select(runs: list[NDArray[Any]], place: int, check: Callable[[], None]) -> A
 
 
 def _numbers(values: list[Value], name: str) -> list[float]:
-    for value in values:
+    for value in paced(values):
         if type(value) is not int and type(value) is not float:
             raise TypeMismatch(f"{name}() takes numbers, not {type_name(value)}.")
     return values
+
+
+def _ordered(numbers: list[float]) -> list[float]:
+    """Sort numbers, with NaN last."""
+    ordered = paced_sorted([n for n in paced(numbers) if n == n], pos, STEP_VALUES)
+    ordered += [math.nan] * (len(numbers) - len(ordered))
+    return ordered
 
 
 def _percentile(share: Value, name: str) -> float:
@@ -181,7 +199,7 @@ def interpolated(values: list[Value], share: Value) -> Value:
     """Compute percentileCont, interpolating linearly between the two nearest values."""
     if not values:
         return None
-    ordered = sorted(_numbers(values, "percentileCont"), key=order_key)
+    ordered = _ordered(_numbers(values, "percentileCont"))
     place = _percentile(share, "percentileCont") * (len(ordered) - 1)
     low = math.floor(place)
     high = min(low + 1, len(ordered) - 1)
@@ -192,7 +210,7 @@ def discrete(values: list[Value], share: Value) -> Value:
     """Compute percentileDisc by the nearest-rank method."""
     if not values:
         return None
-    ordered = sorted(_numbers(values, "percentileDisc"), key=order_key)
+    ordered = _ordered(_numbers(values, "percentileDisc"))
     place = _percentile(share, "percentileDisc")
     return ordered[max(0, math.ceil(place * len(ordered)) - 1)]
 
@@ -203,10 +221,10 @@ def deviation(values: list[Value], population: bool) -> Value:
     count = len(numbers)
     if count < (1 if population else 2):
         return 0.0
-    if not all(map(math.isfinite, numbers)):
+    if not all(map(math.isfinite, paced(numbers))):
         return math.nan  # undefined if any value is infinite or NaN
     try:
-        mean = math.fsum(numbers) / count
-        return math.sqrt(math.fsum((n - mean) ** 2 for n in numbers) / (count if population else count - 1))
+        mean = math.fsum(paced(numbers)) / count
+        return math.sqrt(math.fsum((n - mean) ** 2 for n in paced(numbers)) / (count if population else count - 1))
     except OverflowError:
         return math.inf

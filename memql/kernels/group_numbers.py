@@ -29,7 +29,9 @@ from memoradb.core.columns import (
     lift,
 )
 from memoradb.core.footprint import column_bytes
-from memoradb.core.limits import GROUPING_ROWS_MIN, SORT_RUN_ROWS
+from memoradb.core.garbage import FREED_AT_ONCE, free_gradually
+from memoradb.core.limits import BATCH_ROWS, GROUPING_ROWS_MIN, SORT_RUN_ROWS
+from memoradb.core.paced import paced
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 
 from .grouping import ROOM_MAX, dense_room, group_rows, row_keys
@@ -132,6 +134,12 @@ class GroupNumbers:
         self._kept_rows: list[IntArray] = []
         self._kept_bytes = 0
 
+    def __del__(self) -> None:
+        if len(self._numbers) > FREED_AT_ONCE:
+            free_gradually(self._numbers)
+            while self._kept:
+                self._kept.pop()
+
     # --- accessors
 
     @property
@@ -183,7 +191,7 @@ class GroupNumbers:
         codes, first = group_rows(columns, row, length)
         numbers = np.empty(len(first), np.int64)
         fresh: list[int] = []
-        for i, key in enumerate(row_keys(columns, first, row)):
+        for i, key in enumerate(paced(row_keys(columns, first, row))):
             number = self._numbers.get(key)
             if number is None:
                 number = self._numbers[key] = self.count
@@ -367,9 +375,10 @@ class GroupNumbers:
         self._keys = np.empty(0, np.int64)
         if not self.count:
             return
-        positions = np.arange(self.count)
         per_row = None if self._per_row is None else rows
-        self._numbers = {key: i for i, key in enumerate(row_keys(columns, positions, per_row))}
+        for start in range(0, self.count, BATCH_ROWS):
+            positions = np.arange(start, min(start + BATCH_ROWS, self.count))
+            self._numbers.update(zip(row_keys(columns, positions, per_row), positions.tolist(), strict=True))
         self._keep(columns, per_row)
 
 

@@ -7,14 +7,19 @@ grouped with a direct-address array if the key space is not much larger than the
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
+from itertools import chain
+from operator import ne
 from typing import Any, Final
 
 import numpy as np
 
 from memoradb.core.arrays import true_positions
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, FloatArray, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.garbage import free_gradually
 from memoradb.core.limits import GROUPING_ROWS_MIN
+from memoradb.core.paced import paced, paced_sorted, step_size, steps
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal_columns import TemporalColumn
 
@@ -86,7 +91,7 @@ def column_codes(column: Column) -> IntArray:
         return _temporal_ranks(column)
     codes: dict[Any, int] = {}
     return np.fromiter(
-        (codes.setdefault(equivalence_key(v), len(codes)) for v in column.values()), np.int64, len(column)
+        (codes.setdefault(equivalence_key(v), len(codes)) for v in paced(column.values())), np.int64, len(column)
     )
 
 
@@ -119,6 +124,7 @@ def combined_codes(parts: Sequence[IntArray], length: int) -> tuple[IntArray, in
             combined, room = shifted, size
             continue
         if room * size >= ROOM_MAX:
+            check_cancelled()
             combined, room = dense_ranks(combined)
             if room * size >= ROOM_MAX:
                 shifted, size = dense_ranks(shifted)
@@ -167,7 +173,7 @@ def numbered(first: IntArray) -> tuple[IntArray, IntArray]:
 def row_keys(columns: Sequence[Column], positions: IntArray, row: IntArray | None) -> list[tuple[Any, ...]]:
     """Return hashable keys for the rows at ``positions``. Equivalent rows have equal keys across batches."""
     lists: list[list[Any]] = [] if row is None else [row.take(positions).tolist()]
-    lists.extend([equivalence_key(v) for v in c.take(positions).values()] for c in columns)
+    lists.extend([equivalence_key(v) for v in paced(c.take(positions).values())] for c in columns)
     return list(zip(*lists, strict=True)) if lists else [()] * len(positions)
 
 
@@ -195,12 +201,8 @@ def _temporal_ranks(column: TemporalColumn) -> IntArray:
     return found if column.mask is None else np.where(column.mask, _NULL, found)
 
 
-KEYED_ROWS: Final = 2_048
-"""The number of sort keys built between cancellation checks; list and map keys take microseconds each."""
-
-
-def ranks(column: Column, check: Callable[[], None] = lambda: None) -> IntArray:
-    """Map any column to order-preserving integers. ``check`` is called periodically for cancellation."""
+def ranks(column: Column) -> IntArray:
+    """Map any column to order-preserving integers."""
     if isinstance(column, ConstantColumn):
         return np.zeros(len(column), np.int64)
     found = order_codes(column, len(column))
@@ -214,28 +216,24 @@ def ranks(column: Column, check: Callable[[], None] = lambda: None) -> IntArray:
     if all(type(v) is str for v in values):
         keys: list[Any] = values  # comparing strings directly is much faster than comparing order keys
     else:
-        keys = []
-        for start in range(0, len(values), KEYED_ROWS):
-            check()
-            keys.extend(map(order_key, values[start : start + KEYED_ROWS]))
-    order = sorted(range(len(keys)), key=keys.__getitem__)
-    check()
-    out = np.empty(len(keys), np.int64)
-    rank = 0
-    for previous, current in zip([None, *order], order, strict=False):
-        if previous is not None and keys[previous] != keys[current]:
-            rank += 1
-        out[current] = rank
+        keys = list(map(order_key, paced(values)))
+    size = step_size(values)
+    order = paced_sorted(list(range(len(keys))), keys.__getitem__, size)
+    ordered = list(map(keys.__getitem__, order))
+    changes = map(ne, chain.from_iterable(steps(ordered[1:], size)), ordered)
+    out = np.zeros(len(keys), np.int64)
+    out[order[1:]] = np.fromiter(changes, np.int64).cumsum()
+    if keys is not values:
+        ordered.clear()
+        free_gradually(keys)
     return out
 
 
-def sort_positions(
-    keys: Sequence[tuple[Column, bool]], row: IntArray | None, check: Callable[[], None] = lambda: None
-) -> IntArray:
+def sort_positions(keys: Sequence[tuple[Column, bool]], row: IntArray | None) -> IntArray:
     """Return the stable permutation that sorts by argument row, then by the (column, descending) keys."""
     arrays = []
     for column, descending in reversed(keys):
-        rank = ranks(column, check)
+        rank = ranks(column)
         # ~x reverses an order of integers without overflow.
         arrays.append(~rank if descending else rank)
     if row is not None:
@@ -245,7 +243,11 @@ def sort_positions(
         codes, bits = packed
         codes.sort()  # several times faster than argsort
         return codes & ((1 << bits) - 1)
-    return np.lexsort(arrays) if len(arrays) > 1 else np.argsort(arrays[0], kind="stable")
+    order = arrays[0].argsort(kind="stable")
+    for array in arrays[1:]:
+        check_cancelled()
+        order = order.take(array.take(order).argsort(kind="stable"))
+    return order
 
 
 def _packed_with_position(arrays: Sequence[IntArray]) -> tuple[IntArray, int] | None:

@@ -13,6 +13,7 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.columns import IntArray
+from memoradb.core.limits import BATCH_ROWS
 
 _MIX: Final = np.uint64(0x9E3779B97F4A7C15)
 """The multiplier for Fibonacci hashing: 2^64 divided by the golden ratio."""
@@ -152,9 +153,9 @@ class IntegerTable:
         # Store number + 1 so that 0 means empty: the OS allocates zeroed pages lazily.
         self._numbers = np.zeros(1 << self._bits, np.int64)
         mask = len(self._numbers) - 1
-        for start in range(0, self.count, 1 << 16):
+        for start in range(0, self.count, BATCH_ROWS):
             self._check()
-            pending = np.arange(start, min(start + (1 << 16), self.count))
+            pending = np.arange(start, min(start + BATCH_ROWS, self.count))
             places = self._hashed(self.keys[start : start + len(pending)])
             while len(pending):
                 free = np.flatnonzero(self._numbers.take(places) == 0)

@@ -99,6 +99,7 @@ def _node_types(context: Context) -> Rows:
         slots = view.nodes_with_label(label)
         kinds: dict[str, set[str]] = {}
         for slot in list(slots[:1000]):
+            context.check()
             for key, value in view.properties(Element.NODE, slot).items():
                 kinds.setdefault(key, set()).add(type_name(value))
         for key in sorted(kinds):

@@ -6,12 +6,15 @@ import re
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
+from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
 
 import numpy as np
 from msgspec import Struct
 
 from memoradb.core.errors import ConfigurationError, MemoraDBError, ProcedureError, TypeMismatch
+from memoradb.core.footprint import value_bytes
+from memoradb.core.paced import paced
 from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView
@@ -99,6 +102,22 @@ UNDECLARED: Final = "DEFAULT"
 """The mode of a procedure that does not declare whether it writes."""
 
 
+_CHECKED_ROWS: Final = 128
+"""The number of rows that a procedure yields between checks of the statement's limits."""
+
+
+def _gathered(rows: Iterable[dict[str, Any]], context: Context) -> list[dict[str, Any]]:
+    """Return a procedure's rows as a list, within the statement's time and memory limits."""
+    rest = iter(rows)
+    out = list(islice(rest, _CHECKED_ROWS))
+    with context.held() as memory:
+        while some := list(islice(rest, _CHECKED_ROWS)):
+            context.check()
+            memory.add(len(some) * value_bytes(some[0]))
+            out += some
+    return out
+
+
 class Procedure(Struct, frozen=True):
     """A procedure's signature and implementation.
 
@@ -145,7 +164,7 @@ class Procedure(Struct, frozen=True):
 
     def _run(self, arguments: Sequence[Value], context: Context) -> list[dict[str, Value]]:
         if self.wants_context:
-            return list(self.function(context, *arguments))
+            return _gathered(self.function(context, *arguments), context)
         from ..exec.runtime.materialise import value_of
 
         plain = [value_of(v, context.view) for v in arguments]
@@ -153,7 +172,7 @@ class Procedure(Struct, frozen=True):
             rows = self.function(*plain)
             if rows is None or self.is_void:
                 return []
-            rows = list(rows)  # run a generator inside the try block
+            rows = _gathered(rows, context)  # run a generator inside the try block
         except MemoraDBError:
             raise
         except Exception as error:
@@ -163,7 +182,7 @@ class Procedure(Struct, frozen=True):
                 code="Neo.ClientError.Procedure.ProcedureCallFailed",
                 detail="ProcedureCallFailed",
             ) from error
-        return self._checked_rows(rows, context.view)
+        return self._checked_rows(paced(rows), context.view)
 
     def _checked_rows(self, rows: Iterable[dict[str, Any]], view: GraphView) -> list[dict[str, Value]]:
         from ..parameters import normalise

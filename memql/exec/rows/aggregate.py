@@ -16,6 +16,7 @@ import numpy as np
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, IntArray, StringColumn
+from memoradb.core.garbage import FREED_AT_ONCE
 from memoradb.core.limits import SORT_RUN_ROWS
 
 from ...aggregates.aggregator import Aggregator
@@ -30,6 +31,7 @@ from ..runtime.operator import Frame, Operator
 from ..runtime.partitions import LEVELS_MAX, PARTITIONS, Partitions, partition_numbers
 from ..runtime.spill import Spill
 from .coded_groups import CodedGroups
+from .weights import unweighted
 
 _GATHERING: Final = frozenset(("collect", "percentilecont", "percentiledisc", "stdev", "stdevp"))
 """Aggregates that keep every value until the end."""
@@ -63,7 +65,11 @@ class Aggregation(Operator):
             for i, evaluators in enumerate(arguments):
                 for j, evaluate in enumerate(evaluators):
                     columns[f"a{i}.{j}"] = context.typed(evaluate(batch, context))
-            yield Batch(columns, batch.length, batch.row, batch.weight)
+            out = Batch(columns, batch.length, batch.row, batch.weight)
+            if out.weight is not None and any(a.function in _GATHERING and not a.distinct for a in self.aggregates):
+                yield from unweighted((out,), context)  # each repeat takes memory, so count it as it grows
+            else:
+                yield out
 
     def _aggregated(
         self,
@@ -238,6 +244,7 @@ class Groups:
     def _add(self, numbers: IntArray | None, batch: Batch) -> None:
         count = self.count
         for state, names in zip(self._states, self._argument_names, strict=True):
+            self._context.check()
             state.grow(count)
             state.update(numbers, [batch.columns[name] for name in names], batch.weight, batch.length)
 
@@ -275,7 +282,9 @@ class Groups:
         for item, state in zip(self._plan.aggregates, self._states, strict=True):
             context.check()
             state.grow(count)
-            columns[item.variable] = state.result()
+            column = columns[item.variable] = state.result()
+            if item.function == "collect" and state.bytes > 8 * FREED_AT_ONCE:
+                context.free_later([items for items in column.values() if len(items) > FREED_AT_ONCE])
         if not self._per_row:
             out = Batch(columns, count)
             for start in range(0, count, context.rows_max):

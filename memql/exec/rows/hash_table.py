@@ -23,7 +23,7 @@ DENSE_FACTOR: Final = 32
 DENSE_PLACES: Final = 1 << 16
 """The number of buckets up to which direct addressing is used regardless of the row count."""
 
-RUN_ROWS: Final = 1 << 17
+RUN_ROWS: Final = 1 << 16
 """The number of rows sorted per build step; a step takes a few milliseconds."""
 
 _MIX: Final = np.uint64(0x9E3779B97F4A7C15)

@@ -8,13 +8,15 @@ import numpy as np
 
 from memoradb.core.batch import Batch
 from memoradb.core.errors import ProcedureError
-from memoradb.core.values import Value
+from memoradb.core.garbage import free_gradually
+from memoradb.core.paced import steps
 
 from ...kernels.compile import compile_expression
 from ...plan.expr import Expr
 from ...plan.printer import show
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
+from .weights import unweighted
 
 
 class ProcedureCall(Operator):
@@ -30,8 +32,7 @@ class ProcedureCall(Operator):
         if procedure is None:
             raise ProcedureError(f"There is no procedure `{self.procedure}`.", phase="runtime")
         arguments = [compile_expression(a) for a in self.arguments]
-        for batch in context.batches(self.input, frame.whole()):
-            batch = batch.expanded()
+        for batch in unweighted(context.batches(self.input, frame.whole()), context):
             columns = [a(batch, context).values() for a in arguments]
             for i in range(batch.length):
                 context.check()
@@ -39,13 +40,12 @@ class ProcedureCall(Operator):
                 if procedure.is_void:
                     yield batch.slice(i, i + 1)
                     continue
-                if not rows:
-                    continue
-                out = batch.take(np.full(len(rows), i, np.int64))
-                shown: dict[str, list[Value]] = {v: [r[f] for r in rows] for f, v in self.yields}
-                out = out.with_columns({v: context.lifted(values) for v, values in shown.items()})
-                for start in range(0, out.length, context.rows_max):
-                    yield out.slice(start, start + context.rows_max)
+                try:
+                    for some in steps(rows, context.rows_max):
+                        out = batch.take(np.full(len(some), i, np.int64))
+                        yield out.with_columns({v: context.lifted([r[f] for r in some]) for f, v in self.yields})
+                finally:
+                    free_gradually(rows)
 
     def describe(self) -> str:
         shown = ", ".join(f if f == v else f"{f} AS {v}" for f, v in self.yields)

@@ -45,13 +45,13 @@ def _without_keys(batch: Batch) -> Batch:
     return batch.only([name for name in batch.columns if not name.startswith(_KEY_PREFIX)])
 
 
-def _ordering(keys: Keys, frame: Frame, context: Context) -> Ordering:
-    return Ordering([(name, descending) for name, _, descending in keys], frame.n > 1, context.check)
+def _ordering(keys: Keys, frame: Frame) -> Ordering:
+    return Ordering([(name, descending) for name, _, descending in keys], frame.n > 1)
 
 
 def _sorted(batches: Iterator[Batch], keys: Keys, frame: Frame, context: Context) -> Iterator[Batch]:
     """Sort all rows stably, spilling if necessary."""
-    with context.spill() as spill, ExternalSort(_ordering(keys, frame, context), context, spill) as sort:
+    with context.spill() as spill, ExternalSort(_ordering(keys, frame), context, spill) as sort:
         for batch in batches:
             sort.add(_with_keys(batch, keys, context))
         for piece in sort.result():
@@ -114,7 +114,7 @@ class Top(Operator):
 
     def _first(self, batches: Iterator[Batch], wanted: int, frame: Frame, context: Context) -> Iterator[Batch]:
         """Yield the first ``wanted`` rows of each argument row, in sort order."""
-        ordering = _ordering(self._keys, frame, context)
+        ordering = _ordering(self._keys, frame)
         held: list[Batch] = []
         rows = taken = 0
         bound: tuple[object, int] | None = None

@@ -12,7 +12,7 @@ few comparisons per run and chunk, and none per row.
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 import numpy as np
@@ -20,6 +20,7 @@ import numpy as np
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import Column, IntArray, ListColumn
 from memoradb.core.limits import SORT_RUN_ROWS
+from memoradb.core.paced import paced_sorted
 from memoradb.core.semantics import order_key
 
 from ...kernels.grouping import sort_positions
@@ -58,11 +59,9 @@ class _Descending:
 class Ordering:
     """A sort order given as (column name, descending) pairs. With ``by_row``, the argument row sorts first."""
 
-    def __init__(self, keys: Sequence[tuple[str, bool]], by_row: bool, check: Callable[[], None]) -> None:
+    def __init__(self, keys: Sequence[tuple[str, bool]], by_row: bool) -> None:
         self._keys = keys
         self._by_row = by_row
-        self._check = check
-        """The cancellation check, called periodically during long sorts."""
 
     def columns(self, batch: Batch) -> list[tuple[Column, bool]]:
         """Return the key columns of ``batch`` with their descending flags."""
@@ -74,7 +73,7 @@ class Ordering:
 
     def sorted(self, batch: Batch) -> Batch:
         """Return ``batch`` stably sorted."""
-        return batch.take(sort_positions(self.columns(batch), self.row_of(batch), self._check))
+        return batch.take(sort_positions(self.columns(batch), self.row_of(batch)))
 
     def key(self, batch: Batch, position: int) -> Key:
         """Return the sort key of one row."""
@@ -167,15 +166,16 @@ def merged(runs: Sequence[Run], ordering: Ordering, context: Context) -> Iterato
             yield concat_batches(pieces)
         return
     # (key, run, position) identifies a unique position in the output.
-    fences = sorted((key, number, position) for number, run in enumerate(runs) for key, position in run.fences)
+    fences = [(key, number, position) for number, run in enumerate(runs) for key, position in run.fences]
+    fences = paced_sorted(fences, tuple, FENCE_ROWS)
     # A chunk holds one block per fence inside it, plus less than one block per run.
     step = 2 * max(run.length for run in runs) // FENCE_ROWS
     step = max(LISTED_RUN_ROWS // FENCE_ROWS, min(step, SORT_RUN_ROWS // FENCE_ROWS))
     lows = [0] * len(runs)
     for fence in [*fences[step - 1 : -1 : step], None]:
-        context.check()
         pieces: list[Batch] = []
         for number, run in enumerate(runs):
+            context.check()
             if fence is None:
                 high = run.length
             elif fence[1] == number:
@@ -210,7 +210,9 @@ class ExternalSort:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._loose, self._runs, self._levels = [], [], []
+        while self._runs:  # one at a time, so that other threads can run
+            self._runs.pop()
+        self._loose, self._levels = [], []
         self._memory.__exit__()
 
     def add(self, batch: Batch) -> None:
@@ -260,6 +262,7 @@ class ExternalSort:
         last: list[Key] = []
         for piece in merged(runs, self._ordering, self._context):
             for start in range(0, piece.length, FENCE_ROWS):
+                self._context.check()
                 block = piece.slice(start, start + FENCE_ROWS)
                 places.append(self._spill.write(block))
                 last.append(self._ordering.key(block, block.length - 1))

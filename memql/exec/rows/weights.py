@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 import numpy as np
 
@@ -18,16 +18,23 @@ class ExpandWeights(Operator):
     input: Operator
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        for batch in context.batches(self.input, frame):
-            if batch.weight is None:
-                yield batch
-                continue
-            total, start = np.cumsum(batch.weight), 0
-            while start < batch.length:
-                base = int(total[start - 1]) if start else 0
-                stop = max(start + 1, int(np.searchsorted(total, base + context.rows_max, "right")))
-                yield from _pieces(batch.slice(start, stop), context.rows_max)
-                start = stop
+        return unweighted(context.batches(self.input, frame), context)
+
+
+def unweighted(batches: Iterable[Batch], context: Context) -> Iterator[Batch]:
+    """Repeat each row by its weight, in batches of bounded size: one row can stand for billions."""
+    for batch in batches:
+        if batch.weight is None:
+            yield batch
+            continue
+        total, start = np.minimum(batch.weight, context.rows_max + 1).cumsum(), 0
+        while start < batch.length:
+            base = int(total[start - 1]) if start else 0
+            stop = max(start + 1, int(np.searchsorted(total, base + context.rows_max, "right")))
+            for piece in _pieces(batch.slice(start, stop), context.rows_max):
+                context.check()
+                yield piece
+            start = stop
 
 
 def _pieces(batch: Batch, rows_max: int) -> Iterator[Batch]:

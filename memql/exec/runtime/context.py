@@ -15,6 +15,7 @@ from memoradb.core.clock import Clock
 from memoradb.core.columns import Column, ListColumn, lift
 from memoradb.core.errors import QueryMemoryExceeded, ReadOnlyDatabase
 from memoradb.core.footprint import batch_bytes
+from memoradb.core.garbage import free_unshared
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.values import Value
@@ -150,6 +151,7 @@ class Context:
     _held_bytes: int = field(default=0, repr=False)
     _disk_bytes: int = field(default=0, init=False, repr=False)
     _spills: tuple[Spill, ...] = field(default=(), init=False, repr=False)
+    _long_lists: list[list[Value]] | None = field(default=None, init=False, repr=False)
     memo: Memo = field(default_factory=Memo, init=False, repr=False)
     """A cache that kernels and operators use across batches; see ``kernels.per_string``."""
 
@@ -263,6 +265,12 @@ class Context:
         """Create a memory reservation, for use as ``with context.held() as memory``."""
         return Held(self)
 
+    def free_later(self, lists: list[list[Value]]) -> None:
+        """Keep long lists until the next call or the statement's end, to free them gradually once they are unused."""
+        if self._long_lists:
+            free_unshared(self._long_lists)
+        self._long_lists = (self._long_lists or []) + lists
+
     def spill(self) -> Spill:
         """Create a spill file, for use in a ``with`` block. It is closed at the latest with the statement."""
         found = Spill(self.temporary_files, self)
@@ -302,6 +310,8 @@ class Context:
         self._spills = ()
         if self.own is not None:
             self.own.rollback()  # a no-op after a commit
+        if self._long_lists:
+            free_unshared(self._long_lists)
 
     @property
     def held_bytes(self) -> int:

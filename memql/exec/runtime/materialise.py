@@ -2,11 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from sys import getsizeof
 from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import Column, ConstantColumn, Kind, PathColumn, StringColumn, TypedColumn
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import (
+    Column,
+    ConstantColumn,
+    Kind,
+    ListColumn,
+    PathColumn,
+    RaggedColumn,
+    StringColumn,
+    TypedColumn,
+)
+from memoradb.core.footprint import NUMBER_BYTES
+from memoradb.core.paced import steps
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView
@@ -18,6 +32,39 @@ PATHS_MIN: Final = 16
 """The minimum number of paths for columnar reads; used only on snapshots, where nothing can be deleted."""
 
 _PLAIN = frozenset((type(None), bool, int, float, str, bytes))
+
+_CHARGED_BYTES: Final = 64 << 10
+"""The bytes of values built between checks of the statement's limits; about a hundred nodes."""
+
+_ELEMENT_BYTES: Final = 400
+"""The size of a node or relationship with its id, labels and map, excluding property values."""
+
+_COPIED_ITEMS: Final = 16_384
+"""The number of list items copied in one step."""
+
+
+class Meter:
+    """Counts the bytes of the values built. At intervals it charges them with ``hold`` and checks for cancellation."""
+
+    __slots__ = ("_bytes", "_hold")
+
+    def __init__(self, hold: Callable[[int], None] | None = None) -> None:
+        self._hold = hold
+        self._bytes = 0
+
+    def add(self, bytes: int) -> None:
+        """Count ``bytes`` more."""
+        self._bytes += bytes
+        if self._bytes > _CHARGED_BYTES:
+            check_cancelled()
+            if self._hold is not None:
+                self._hold(self._bytes)
+            self._bytes = 0
+
+    def counted(self, element: Node | Relationship) -> Value:
+        """Count ``element`` and return it."""
+        self.add(_ELEMENT_BYTES + sum(map(getsizeof, element.properties.values())))
+        return element
 
 
 def node_value(slot: int, view: GraphView) -> Node:
@@ -45,39 +92,48 @@ def relationship_value(slot: int, view: GraphView) -> Relationship:
     )
 
 
-def value_of(value: Value, view: GraphView) -> Value:
+def value_of(value: Value, view: GraphView, meter: Meter | None = None) -> Value:
     """Return ``value`` with all node, relationship and path references materialised, recursively."""
     kind = type(value)
     if kind in _PLAIN:
         return value
+    meter = meter or Meter()
     if kind is list:
-        return [value_of(v, view) for v in value]
+        if len(value) > _COPIED_ITEMS:
+            out: list[Value] = []
+            for some in steps(value, _COPIED_ITEMS):
+                out += value_of(some, view, meter)
+            return out
+        meter.add(56 + 8 * len(value))
+        return [v if type(v) in _PLAIN else value_of(v, view, meter) for v in value]
     if kind is dict:
-        return {k: value_of(v, view) for k, v in value.items()}
+        meter.add(64 + 32 * len(value))
+        return {k: v if type(v) in _PLAIN else value_of(v, view, meter) for k, v in value.items()}
     if kind is NodeRef:
-        return node_value(value.slot, view)
+        return meter.counted(node_value(value.slot, view))
     if kind is RelationshipRef:
-        return relationship_value(value.slot, view)
+        return meter.counted(relationship_value(value.slot, view))
     if kind is PathRef:
         return Path(
-            tuple(node_value(n, view) for n in value.nodes),
-            tuple(relationship_value(r, view) for r in value.relationships),
+            tuple(meter.counted(node_value(n, view)) for n in value.nodes),
+            tuple(meter.counted(relationship_value(r, view)) for r in value.relationships),
         )
     return value
 
 
-def materialise(column: Column, view: GraphView) -> list[Value]:
+def materialise(column: Column, view: GraphView, meter: Meter | None = None) -> list[Value]:
     """Convert a column to client values. A node or relationship column reads each distinct element once."""
     if isinstance(column, TypedColumn):
         if column.kind not in (Kind.NODE, Kind.RELATIONSHIP):
             return column.values()
         read = node_value if column.kind == Kind.NODE else relationship_value
+        meter = meter or Meter()
         known: dict[int, Value] = {}
         out: list[Value] = []
         for slot in column.data.tolist():
             value = known.get(slot)
             if value is None:
-                value = known[slot] = read(slot, view)
+                value = known[slot] = meter.counted(read(slot, view))
             out.append(value)
         if column.mask is not None:
             for i in np.flatnonzero(column.mask).tolist():
@@ -90,15 +146,29 @@ def materialise(column: Column, view: GraphView) -> list[Value]:
 
         return path_values(column, view)
     if isinstance(column, ConstantColumn):
-        return [value_of(column.value, view)] * column.length
-    return [v if type(v) in _PLAIN else value_of(v, view) for v in column.values()]
+        return [value_of(column.value, view, meter)] * column.length
+    meter = meter or Meter()
+    if isinstance(column, RaggedColumn):
+        meter.add(NUMBER_BYTES * len(column.child))
+        if len(column.child) > _COPIED_ITEMS:
+            return RaggedColumn(column.offsets, _materialised(column.child, view, meter), column.mask).values()
+    return [v if type(v) in _PLAIN else value_of(v, view, meter) for v in column.values()]
 
 
-def shown(column: Column, view: GraphView) -> Column | list[Value]:
+def _materialised(column: Column, view: GraphView, meter: Meter) -> Column:
+    """Materialise a column of any length in steps."""
+    items: list[Value] = []
+    for start in range(0, len(column), _COPIED_ITEMS):
+        check_cancelled()
+        items += materialise(column.slice(start, start + _COPIED_ITEMS), view, meter)
+    return ListColumn(items)
+
+
+def shown(column: Column, view: GraphView, meter: Meter) -> Column | list[Value]:
     """Prepare a result column: return long columns of stable scalars unchanged and materialise the rest."""
     if len(column) >= SHOWN_ROWS_MIN:
         if isinstance(column, TypedColumn) and column.kind not in (Kind.NODE, Kind.RELATIONSHIP):
             return column
         if isinstance(column, StringColumn) and isinstance(column.dictionary.strings(), list):
             return column
-    return materialise(column, view)
+    return materialise(column, view, meter)

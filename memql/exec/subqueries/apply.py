@@ -20,6 +20,7 @@ from ...kernels.compile import compile_expression
 from ...plan.expr import Expr
 from ...plan.nodes import ApplyKind
 from ...plan.printer import show, show_variable
+from ..rows.weights import unweighted
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import multiplied
@@ -48,9 +49,8 @@ class Apply(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         slices = OutputSlices(self.inner, context)
-        for batch in context.batches(self.outer, frame.whole() if self.updating else frame):
-            if self.updating:
-                batch = batch.expanded()
+        outer = context.batches(self.outer, frame.whole() if self.updating else frame)
+        for batch in unweighted(outer, context) if self.updating else outer:
             for piece in self._pieces(batch, slices):
                 if piece.length == 1:
                     yield from self._joined(piece, context, stream=True)
@@ -113,7 +113,7 @@ class Apply(Operator):
                 if self.kind is ApplyKind.OPTIONAL:
                     yield self._miss(piece)
                 return
-            out = self._join(piece, concat_batches(held), self.kind is ApplyKind.OPTIONAL)
+            out = self._join(piece, concat_batches(held, context.check), self.kind is ApplyKind.OPTIONAL)
             for start in range(0, out.length, context.rows_max):
                 yield out.slice(start, start + context.rows_max)
 
@@ -166,9 +166,9 @@ class Foreach(Operator):
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         source = compile_expression(self.source)
         outer = tuple(a for a in self.arguments if a != self.variable)
-        for batch in context.batches(self.input, frame.whole()):
-            batch = batch.expanded()
+        for batch in unweighted(context.batches(self.input, frame.whole()), context):
             for i in range(batch.length):
+                context.check()
                 row = batch.slice(i, i + 1)
                 items = source(row, context).item(0)
                 if items is None:

@@ -20,6 +20,7 @@ from memoradb.core.values import Value
 from ...aggregates.sums import Count
 from ...plan.expr import Subquery
 from ...syntax.ast_expr import SubqueryKind
+from ..rows.weights import unweighted
 from ..runtime.operator import Frame, Operator
 from .output_slices import OutputSlices
 from .uncorrelated import Once
@@ -119,8 +120,7 @@ def _collect(plan: Operator, expr: Subquery, piece: Batch, context: Context) -> 
     owners: list[IntArray] = []
     rows = 0
     with context.held() as memory:
-        for inner in context.batches(plan, argument_frame(piece, expr.arguments)):
-            inner = inner.expanded()
+        for inner in unweighted(context.batches(plan, argument_frame(piece, expr.arguments)), context):
             rows += inner.length
             memory.add(_COLLECTED_BYTES * inner.length)
             parts.append(inner.columns[expr.result])

@@ -17,6 +17,7 @@ from msgspec import field
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, concat
 from memoradb.core.errors import MemQLError
+from memoradb.core.paced import paced
 from memoradb.core.semantics import equals, equivalence_key
 from memoradb.core.values import Value
 
@@ -24,6 +25,7 @@ from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr, MapOf
 from ...plan.nodes import NewNode, NewRelationship, UpdateItem
 from ...plan.printer import show_variable
+from ..rows.weights import unweighted
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..subqueries.expressions import argument_frame
@@ -65,8 +67,7 @@ class Merge(Operator):
                 self._keys.extend(compile_expression(value) for _, value in element.properties.entries)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        for batch in context.batches(self.input, frame.whole()):
-            batch = batch.expanded()
+        for batch in unweighted(context.batches(self.input, frame.whole()), context):
             one_by_one = self.per_row or any(holds_elements(batch.columns[name]) for name in self.subjects)
             if one_by_one or batch.length == 1:
                 out = concat_batches([self._row(batch.slice(i, i + 1), context) for i in range(batch.length)])
@@ -79,6 +80,7 @@ class Merge(Operator):
     # --- row by row
 
     def _row(self, row: Batch, context: Context) -> Batch:
+        context.check()
         self._check(row, context)
         found = list(context.batches(self.match, argument_frame(row, self.arguments)))
         if found:
@@ -148,7 +150,7 @@ class Merge(Operator):
         numbers: dict[Any, int] = {}
         groups: list[int] = []
         first: list[int] = []
-        for i, row in enumerate(zip(*columns, strict=True)):
+        for i, row in enumerate(zip(*map(paced, columns), strict=True)):
             number = numbers.setdefault(_key(row, i), len(first))
             if number == len(first):
                 first.append(i)

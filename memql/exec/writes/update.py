@@ -25,6 +25,7 @@ from memoradb.core.columns import (
     relationship_column,
 )
 from memoradb.core.errors import MemQLError, TypeMismatch
+from memoradb.core.paced import paced
 from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Element
@@ -34,6 +35,7 @@ from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr, Literal, MapOf, Variable
 from ...plan.nodes import NewNode, NewRelationship, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
 from ...plan.printer import show, show_variable
+from ..rows.weights import unweighted
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots
@@ -57,13 +59,14 @@ def compile_properties(expr: Expr | None) -> _PropertyColumns:
         maps = evaluate(batch, context).values()
         keys: dict[str, None] = {}
         for value in maps:
+            context.check()
             if value is None:
                 continue
             if not isinstance(value, (dict, NodeRef, RelationshipRef)):
                 raise TypeMismatch(f"Properties are given by a map, not {type_name(value)}.")
             keys.update(dict.fromkeys(properties_of(context, value)))
-        plain = [{} if v is None else properties_of(context, v) for v in maps]
-        return {key: ListColumn([m.get(key) for m in plain]) for key in keys}
+        plain = [{} if v is None else properties_of(context, v) for v in paced(maps)]
+        return {key: ListColumn([m.get(key) for m in paced(plain)]) for key in keys}
 
     return columns
 
@@ -80,9 +83,11 @@ class Creation:
         writer, columns = context.writer, dict(batch.columns)
         batch = Batch(columns, batch.length, batch.row, batch.weight)
         for node, properties in self._nodes:
+            context.check()
             slots = writer.create_nodes(batch.length, node.labels, properties(batch, context))
             columns[node.variable] = node_column(slots)
         for new, properties in self._relationships:
+            context.check()
             sources, targets = _ends(columns, new.source), _ends(columns, new.target)
             slots = writer.create_relationships(new.type, sources, targets, properties(batch, context))
             columns[new.variable] = relationship_column(slots)
@@ -136,8 +141,7 @@ WRITE_ROWS: Final = 8_192
 
 def _in_pieces(batches: Iterator[Batch], context: Context) -> Iterator[Batch]:
     """Expand weights and yield slices of up to ``WRITE_ROWS`` rows, checking for cancellation before each."""
-    for batch in batches:
-        batch = batch.expanded()
+    for batch in unweighted(batches, context):
         for start in range(0, batch.length, WRITE_ROWS):
             context.check()
             yield batch.slice(start, start + WRITE_ROWS)
@@ -162,7 +166,7 @@ def holds_elements(column: Column) -> bool:
         maps = values if len(kinds) == 1 else [v for v in values if type(v) is dict]
         inner = set(map(type, chain.from_iterable(map(dict.values, maps))))
         kinds = kinds - {dict} if inner <= _SCALARS else kinds
-    return not kinds <= _SCALARS and any(map(_is_or_holds_element, values))
+    return not kinds <= _SCALARS and any(map(_is_or_holds_element, paced(values)))
 
 
 _SCALARS: Final = frozenset((type(None), bool, int, float, str, bytes))
@@ -173,7 +177,7 @@ def _is_or_holds_element(value: Value) -> bool:
     if kind is dict:
         return any(map(_is_or_holds_element, value.values()))
     if kind is list:
-        return any(map(_is_or_holds_element, value))
+        return any(map(_is_or_holds_element, paced(value)))
     return kind is NodeRef or kind is RelationshipRef or kind is PathRef
 
 
@@ -206,6 +210,7 @@ def compile_items(items: tuple[UpdateItem, ...]) -> tuple[Effect, ...]:
 def apply_items(batch: Batch, effects: tuple[Effect, ...], context: Context) -> None:
     """Apply each compiled SET or REMOVE item, in order, to all rows of ``batch``."""
     for effect in effects:
+        context.check()
         effect(batch, context)
 
 
@@ -260,6 +265,7 @@ def _rows(slots: IntArray, positions: IntArray | None) -> Iterator[tuple[int, in
 def _set_dynamic(column: Column, keys: Column, values: Column, context: Context) -> None:
     for element, slots, positions in _split(column):
         for slot, position in _rows(slots, positions):
+            context.check()
             key = keys.item(position)
             if type(key) is not str:
                 raise TypeMismatch(f"A property is named by a string, not {type_name(key)}.")
@@ -271,6 +277,7 @@ def _set_all(column: Column, values: Column, merge: bool, context: Context) -> N
     maps = values.values()
     for element, slots, positions in _split(column):
         for slot, position in _rows(slots, positions):
+            context.check()
             value = maps[position]
             if value is None:
                 if merge:
@@ -280,6 +287,7 @@ def _set_all(column: Column, values: Column, merge: bool, context: Context) -> N
             if merge:
                 one = np.array([slot], np.int64)
                 for key, new in properties.items():
+                    context.check()
                     context.writer.set_property(element, one, key, ListColumn([new]))
             else:
                 context.writer.replace_properties(element, slot, properties)
@@ -355,15 +363,25 @@ class Delete(Operator):
                     slots, _ = element_slots(column, column.kind)
                     (nodes if column.kind == Kind.NODE else relationships).update(slots.tolist())
                 else:
-                    for value in column.values():
+                    for value in paced(column.values()):
                         _gather(value, nodes, relationships)
             writer = context.writer
-            writer.delete_relationships(np.array(sorted(relationships), np.int64))
-            writer.delete_nodes(np.array(sorted(nodes), np.int64), self.detach)
+            for slots in _ascending(relationships, context):
+                writer.delete_relationships(slots)
+            for slots in _ascending(nodes, context):
+                writer.delete_nodes(slots, self.detach)
             yield batch
 
     def describe(self) -> str:
         return ("DETACH " if self.detach else "") + ", ".join(map(show, self.targets))
+
+
+def _ascending(slots: set[int], context: Context) -> Iterator[IntArray]:
+    """Yield the slots in order, in arrays of up to ``WRITE_ROWS``."""
+    ordered = np.sort(np.fromiter(slots, np.int64, len(slots)))
+    for start in range(0, len(ordered), WRITE_ROWS):
+        context.check()
+        yield ordered[start : start + WRITE_ROWS]
 
 
 def _gather(value: Value, nodes: set[int], relationships: set[int]) -> None:
@@ -378,7 +396,7 @@ def _gather(value: Value, nodes: set[int], relationships: set[int]) -> None:
             nodes.update(value.nodes)
             relationships.update(value.relationships)
         case list():
-            for item in value:
+            for item in paced(value):
                 _gather(item, nodes, relationships)
         case dict():
             for item in value.values():

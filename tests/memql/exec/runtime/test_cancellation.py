@@ -1,6 +1,6 @@
 """Expensive statements check for cancellation between bounded chunks of work, and stop when cancelled.
 
-The tests count checks relative to chunks of ``BOUND`` rows instead of measuring time. ``bench/cancellation.py``
+The tests count checks relative to chunks of ``BOUND`` rows instead of measuring time. ``bench/served.py``
 measures the latency.
 """
 
@@ -9,11 +9,12 @@ from collections.abc import Iterator
 import pytest
 
 import memoradb
+from memoradb.core import paced
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled, DeadlineExceeded
 from memoradb.memql.kernels import compile as compiled
-from memoradb.memql.kernels import grouping, per_string
+from memoradb.memql.kernels import per_string
 from memoradb.memql.session import Options
 
 ROWS = 3_000
@@ -79,7 +80,7 @@ def database() -> Iterator[memoradb.Database]:
 def small_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
     """Shrink the chunk sizes that do not follow the batch size."""
     monkeypatch.setattr(compiled, "CHECKED_ROWS", BOUND)
-    monkeypatch.setattr(grouping, "KEYED_ROWS", BOUND)
+    monkeypatch.setattr(paced, "STEP_VALUES", BOUND)
     monkeypatch.setattr(per_string, "RUN_STRINGS", BOUND)
 
 
