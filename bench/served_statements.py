@@ -86,7 +86,7 @@ STATEMENTS: Final = {
     "path: trails": "MATCH p = (:Person {id: 7})-[*]-() RETURN max(size([n IN nodes(p) | n.age]))",
     "path: reachable pairs": "MATCH (a:Person)-[*1..8]->(b) WITH DISTINCT a, b RETURN count(*)",
     "path: all shortest": f"{_PAIRS} MATCH p = allShortestPaths((a)-[*]-(b)) RETURN count(p)",
-    "procedure: cheapest paths": f"{_PAIRS} CALL db.path.kCheapest(a, b, 1000, 'cost') YIELD cost RETURN max(cost)",
+    "procedure: cheapest paths": f"{_PAIRS} CALL db.path.kCheapest(a, b, 1000, 'cost') YIELD path RETURN count(*)",
     "procedure: changes": "CALL db.changes(null) YIELD after RETURN count(after)",
     "parameter: integers": "RETURN size($integers)",
     "parameter: membership": "MATCH (n:Person) WHERE n.score IN $floats RETURN count(n)",
