@@ -39,7 +39,7 @@ install = $(PIP) -e '.[hnsw,$(1)]' $(2) || { \
 	$(PIP) -e '.[$(1)]' $(2); }
 endif
 
-.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-point bench-storage bench-against bench-language bench-memory bench-simulator sweep-storage sweep-sharing clean
+.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-point bench-storage bench-against bench-language bench-memory bench-served bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
@@ -90,6 +90,9 @@ bench-language: $(VENV)/.test
 # LOCOMO and BEAM are clones of the repositories named in bench/memory_data.py. Data sets not given are skipped.
 bench-memory: $(VENV)/.test
 	$(BIN)/python bench/memory.py --locomo '$(LOCOMO)' --beam '$(BEAM)' --kit '$(KIT)'
+
+bench-served: $(VENV)/.test
+	$(BIN)/python bench/served.py --only '$(ONLY)'
 
 bench-simulator: $(VENV)/.test
 	$(BIN)/python bench/simulator.py

@@ -6,9 +6,11 @@ import gc
 import sys
 from collections.abc import Generator
 from contextlib import contextmanager
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from .clock import Clock
+
+T = TypeVar("T")
 
 DEFERRED_MIN: Final = 10_000
 """Minimum number of objects for which suspending the collector pays off."""
@@ -81,12 +83,23 @@ class ShortCollections:
 @contextmanager
 def short_collections(clock: Clock) -> Generator[None]:
     """Apply ``ShortCollections`` during a ``with`` block."""
+    gc.freeze()  # modules alone take tens of milliseconds to scan
     gc.callbacks.append(callback := ShortCollections(clock))
     try:
         yield
     finally:
         gc.callbacks.remove(callback)
         gc.unfreeze()
+
+
+class GradualList(list[T]):
+    """A list of large items that are freed one at a time, so that other threads can run in between."""
+
+    __slots__ = ()
+
+    def __del__(self) -> None:
+        while self:
+            self.pop()
 
 
 def free_gradually(owned: list[Any] | dict[Any, Any]) -> None:

@@ -8,6 +8,7 @@ from typing import Final, Literal, TypeAlias
 import numpy as np
 from msgspec import Struct, field
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, DatabaseClosed
 from memoradb.core.origin import Origin
@@ -56,6 +57,7 @@ def changes_of(changeset: Changeset, uuid: str) -> list[Change]:
     found: dict[tuple[Element, int], Change] = {}
 
     def change(element: Element, identity: int, kind: ChangeKind = "changed") -> Change:
+        check_cancelled()
         known = found.get((element, identity))
         if known is None:
             name: ElementKind = "node" if element is Element.NODE else "relationship"

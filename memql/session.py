@@ -13,6 +13,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from traceback import clear_frames
 from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
@@ -22,13 +23,16 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ArgumentError,
     Cancelled,
+    DeadlineExceeded,
     MemoraDBError,
     MemQLError,
     ParameterMissing,
+    QueryMemoryExceeded,
     SemanticError,
     SnapshotTooOld,
     WriteConflict,
 )
+from memoradb.core.garbage import GradualList
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spans import Span
@@ -375,6 +379,9 @@ class QueryEngine:
             if context.own is not None:
                 result.summary.counters = _commit(context.own, result, options).counters
             return result
+        except (Cancelled, DeadlineExceeded, QueryMemoryExceeded) as error:
+            clear_frames(error.__traceback__)  # otherwise whoever keeps the error keeps the operators' memory
+            raise
         finally:
             context.close()
 
@@ -421,7 +428,7 @@ class QueryEngine:
     def _drain(
         self, physical: PhysicalPlan, context: Context, columns: tuple[str, ...]
     ) -> tuple[list[list[Shown]], int]:
-        pieces: list[list[Shown]] = []
+        pieces: list[list[Shown]] = GradualList()
         count = 0
         meter = Meter(context.hold)
         for batch in unweighted(context.batches(physical.root, Frame.top()), context):

@@ -17,7 +17,7 @@ import numpy as np
 from memoradb.core.arrays import true_positions
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, FloatArray, IntArray, Kind, StringColumn, TypedColumn
-from memoradb.core.garbage import free_gradually
+from memoradb.core.garbage import GradualList
 from memoradb.core.limits import GROUPING_ROWS_MIN
 from memoradb.core.paced import paced, paced_sorted, step_size, steps
 from memoradb.core.semantics import equivalence_key, order_key
@@ -216,16 +216,14 @@ def ranks(column: Column) -> IntArray:
     if all(type(v) is str for v in values):
         keys: list[Any] = values  # comparing strings directly is much faster than comparing order keys
     else:
-        keys = list(map(order_key, paced(values)))
+        keys = GradualList(map(order_key, paced(values)))
     size = step_size(values)
     order = paced_sorted(list(range(len(keys))), keys.__getitem__, size)
     ordered = list(map(keys.__getitem__, order))
     changes = map(ne, chain.from_iterable(steps(ordered[1:], size)), ordered)
     out = np.zeros(len(keys), np.int64)
     out[order[1:]] = np.fromiter(changes, np.int64).cumsum()
-    if keys is not values:
-        ordered.clear()
-        free_gradually(keys)
+    del changes, ordered  # so that ``keys`` holds the last references
     return out
 
 

@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, lift
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.values import Value
@@ -258,8 +259,9 @@ class OverlayView:
     def degrees(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
         if self._has_base_adjacency:
             return self.base.degrees(sources, types, direction)
-        found = self.expand(sources, types, direction)
-        return np.bincount(found.source_position, minlength=len(sources)).astype(np.int64)
+        nodes = distinct(sources)  # a hub can occur in every row
+        found = self.expand(nodes, types, direction)
+        return np.bincount(found.source_position, minlength=len(nodes)).take(nodes.searchsorted(sources))
 
     def degree_max(self, types: Sequence[str] | None, direction: Direction) -> int | None:
         return self.base.degree_max(types, direction) if self._has_base_adjacency else None

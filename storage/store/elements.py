@@ -284,8 +284,9 @@ class Elements:
     def degrees(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
         found = self._sums(sources, None, types, direction)
         if found is None:
-            neighbours = self.expand(sources, types, direction)
-            return np.bincount(neighbours.source_position, minlength=len(sources)).astype(np.int64)
+            nodes = distinct(sources)  # a hub can occur in every row
+            neighbours = self.expand(nodes, types, direction)
+            return np.bincount(neighbours.source_position, minlength=len(nodes)).take(nodes.searchsorted(sources))
         return found
 
     def degree_max(self, types: Sequence[str] | None, direction: Direction) -> int | None:

@@ -18,6 +18,7 @@ from msgspec import Struct
 from pyroaring import BitMap
 
 from memoradb.core.arrays import run_of, slots_of
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, IntArray
 
 from ..distributions import DegreeSummary, ValueSummary, places_of, summary_of, summary_of_degrees
@@ -161,7 +162,12 @@ class ViewStatistics:
         return total * len(kept) // len(nodes), nodes.take(kept)
 
     def _degrees(self, slots: IntArray, follows: Follows) -> IntArray:
-        return self._view.degrees(slots, follows.types or None, follows.direction)
+        found = np.empty(len(slots), np.int64)
+        for start in range(0, len(slots), SAMPLE_ROWS):  # the view may have to expand the nodes
+            check_cancelled()
+            part = slice(start, start + SAMPLE_ROWS)
+            found[part] = self._view.degrees(slots[part], follows.types or None, follows.direction)
+        return found
 
     def _gather(self, element: Element, slots: IntArray, key: str) -> Column:
         return self._view.property(element, slots, key)

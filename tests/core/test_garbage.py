@@ -1,9 +1,11 @@
-"""Deferred garbage collection always restores the collector's previous state."""
+"""Deferred and short garbage collections, and gradual freeing."""
 
 import gc
 
 import pytest
 
+from memoradb.core import garbage
+from memoradb.core.clock import ManualClock
 from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
 
 
@@ -29,3 +31,33 @@ def test_who_has_turned_collection_off_finds_it_off():
         assert not gc.isenabled()
     finally:
         gc.enable()
+
+
+def test_survivors_of_a_slow_pass_are_frozen_for_a_bounded_time():
+    clock = ManualClock()
+    callback = garbage.ShortCollections(clock)
+
+    def frozen_after(pause_ns: int, pass_ns: int) -> bool:
+        clock.advance(pause_ns)
+        callback("start", {})
+        clock.advance(pass_ns)
+        callback("stop", {})
+        return gc.get_freeze_count() > 0
+
+    slow = garbage.SLOW_PASS_NS + 1
+    gc.unfreeze()
+    try:
+        assert not frozen_after(0, 1)
+        assert frozen_after(0, slow) and frozen_after(0, 1)
+        assert not frozen_after(garbage.QUIET_NS, 1)
+        assert frozen_after(0, slow) and frozen_after(garbage.FROZEN_NS_MAX, slow)
+        assert not frozen_after(0, 1)
+    finally:
+        gc.unfreeze()
+
+
+def test_only_unshared_containers_are_emptied():
+    shared = [1, 2]
+    containers = [[3], shared, {4: 5}]
+    garbage.free_unshared(containers)
+    assert containers == [shared] == [[1, 2]]

@@ -141,6 +141,7 @@ def _found(side: _Side, types: tuple[str, ...], top: int, context: Context) -> I
                 relationships = found.relationship
                 hits = _by_search(keys, near << 32 | far)
             for pairs, edges in hits:
+                context.check()
                 yield rows.take(pairs), relationships.take(edges)
 
 
@@ -173,7 +174,8 @@ def _by_search(keys: IntArray, wanted: IntArray) -> Iterator[tuple[IntArray, Int
     keys = keys.take(by_key)
     first = np.searchsorted(keys, wanted, "left")
     counts = np.searchsorted(keys, wanted, "right") - first
-    total = int(counts.sum())
-    if total:
-        inner = np.arange(total) - np.repeat(np.cumsum(counts) - counts, counts)
-        yield np.repeat(np.arange(len(wanted)), counts), by_key.take(np.repeat(first, counts) + inner)
+    for start, stop in degree_slices(counts, CELLS):  # parallel relationships multiply the matches
+        some = counts[start:stop]
+        if total := int(some.sum()):
+            inner = np.arange(total) - np.repeat(np.cumsum(some) - some, some)
+            yield np.repeat(np.arange(start, stop), some), by_key.take(np.repeat(first[start:stop], some) + inner)

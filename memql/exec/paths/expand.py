@@ -298,6 +298,7 @@ class ProjectEndpoints(Operator):
             starts: list[int] = []
             ends: list[int] = []
             for i, value in enumerate(values):
+                context.check()
                 for start, end in self._ends(value, context):
                     if sources is not None and sources[i] != NodeRef(start):
                         continue

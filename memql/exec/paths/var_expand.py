@@ -7,6 +7,7 @@ relationship, so each new hop is compared with every earlier one.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 import numpy as np
 from msgspec import Struct
@@ -27,6 +28,9 @@ from ..runtime.traversal import (
     relationship_conflicts,
     with_nodes,
 )
+
+CHUNK_HOPS: Final = 1 << 18
+"""The maximum number of hops in a chunk, so that longer trails come in smaller chunks."""
 
 
 class _Chunk(Struct):
@@ -112,15 +116,20 @@ class VarLengthExpand(Operator):
 
     def _longer(self, batch: Batch, chunk: _Chunk, context: Context) -> Iterator[_Chunk]:
         degrees = context.view.degrees(chunk.node, self.types or None, self.direction)
-        for start, stop in degree_slices(degrees, context.expand_rows_max):
-            found = context.view.expand(chunk.node[start:stop], self.types or None, self.direction)
-            positions = found.source_position + start
-            size = context.expand_rows_max
-            for first in range(0, len(positions), size):  # only a single high-degree node needs several chunks
-                piece = slice(first, first + size)
-                step = self._step(batch, chunk, positions[piece], found.node[piece], found.relationship[piece], context)
-                if step is not None:
-                    yield step
+        size = max(1, min(context.expand_rows_max, CHUNK_HOPS // (chunk.hops.shape[1] + 1)))
+        with context.held() as memory:
+            memory.add(chunk.hops.nbytes)
+            for start, stop in degree_slices(degrees, size):
+                context.check()
+                found = context.view.expand(chunk.node[start:stop], self.types or None, self.direction)
+                positions = found.source_position + start
+                for first in range(0, len(positions), size):  # only a single high-degree node needs several chunks
+                    piece = slice(first, first + size)
+                    step = self._step(
+                        batch, chunk, positions[piece], found.node[piece], found.relationship[piece], context
+                    )
+                    if step is not None:
+                        yield step
 
     def _step(
         self,
@@ -204,12 +213,13 @@ class VarLengthExpand(Operator):
 def gathered(batches: Iterator[Batch], rows_max: int) -> Iterator[Batch]:
     """Coalesce small batches to amortise the per-batch overhead of later operators."""
     held: list[Batch] = []
-    rows = 0
+    rows = hops = 0
     for batch in batches:
-        if held and (rows + batch.length > rows_max or 4 * batch.length > rows_max):
+        if held and (rows + batch.length > rows_max or 4 * batch.length > rows_max or hops > CHUNK_HOPS):
             yield concat_batches(held)
-            held, rows = [], 0
+            held, rows, hops = [], 0, 0
         held.append(batch)
         rows += batch.length
+        hops += sum(len(c.child) for c in batch.columns.values() if isinstance(c, RaggedColumn))
     if held:
         yield concat_batches(held)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from memoradb.core.batch import Batch
+from memoradb.core.garbage import GradualList
 
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
@@ -17,7 +18,7 @@ class Eager(Operator):
     input: Operator
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        held: list[Batch] = []
+        held: list[Batch] = GradualList()
         rest: list[Place] = []
         with context.held() as memory, context.spill() as spill:
             for batch in context.batches(self.input, frame.whole()):

@@ -19,6 +19,7 @@ import numpy as np
 
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import Column, IntArray, ListColumn
+from memoradb.core.garbage import GradualList
 from memoradb.core.limits import SORT_RUN_ROWS
 from memoradb.core.paced import paced_sorted
 from memoradb.core.semantics import order_key
@@ -202,7 +203,7 @@ class ExternalSort:
         self._memory = context.held()
         self._loose: list[Batch] = []
         self._loose_rows = self._loose_bytes = 0
-        self._runs: list[MemoryRun] = []
+        self._runs: list[MemoryRun] = GradualList()
         self._runs_bytes = 0
         self._levels: list[list[DiskRun]] = []
 
@@ -210,9 +211,7 @@ class ExternalSort:
         return self
 
     def __exit__(self, *_: object) -> None:
-        while self._runs:  # one at a time, so that other threads can run
-            self._runs.pop()
-        self._loose, self._levels = [], []
+        self._loose, self._runs, self._levels = [], [], []
         self._memory.__exit__()
 
     def add(self, batch: Batch) -> None:
@@ -245,7 +244,7 @@ class ExternalSort:
     def _write(self) -> None:
         """Merge all in-memory runs into one run on disk."""
         self._keep(self._written(self._runs), 0)
-        self._runs, self._runs_bytes = [], 0
+        self._runs, self._runs_bytes = GradualList(), 0
         self._memory.keep_only(0)
 
     def _keep(self, run: DiskRun, level: int) -> None:

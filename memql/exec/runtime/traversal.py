@@ -13,6 +13,7 @@ from pyroaring import BitMap
 from memoradb.core.arithmetic import checked
 from memoradb.core.arrays import distinct, run_starts
 from memoradb.core.batch import Batch
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import (
     BoolArray,
     Column,
@@ -111,6 +112,7 @@ def relationship_conflicts(batch: Batch, name: str, relationships: IntArray, pos
     values = column.values()
     found = np.zeros(len(relationships), np.bool_)
     for i, (position, slot) in enumerate(zip(positions.tolist(), relationships.tolist(), strict=True)):
+        check_cancelled()
         held = values[position]
         items = held if isinstance(held, list) else [held]
         found[i] = any(isinstance(r, RelationshipRef) and r.slot == slot for r in items)

@@ -17,7 +17,9 @@ from typing import Any
 import click
 
 import memoradb
+from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory, StorageError
+from memoradb.core.garbage import short_collections
 from memoradb.core.printable import printable
 from memoradb.database import open_here
 from memoradb.server.app import Server, listening_sockets
@@ -69,7 +71,8 @@ def run_server(settings: Settings) -> None:
     if settings.values["sample"] is not None:
         fill(data)
     given = [name for name in ("durability", "history", "memory_limit") if settings.sources[name] != "default"]
-    asyncio.run(_serve(data, config, listeners, {name: settings.values[name] for name in given}))
+    with short_collections(SystemClock()):
+        asyncio.run(_serve(data, config, listeners, {name: settings.values[name] for name in given}))
 
 
 def fill(data: str) -> None:

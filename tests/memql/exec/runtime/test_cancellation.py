@@ -4,6 +4,8 @@ The tests count checks relative to chunks of ``BOUND`` rows instead of measuring
 measures the latency.
 """
 
+import itertools
+import tracemalloc
 from collections.abc import Iterator
 
 import pytest
@@ -12,7 +14,7 @@ import memoradb
 from memoradb.core import paced
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import Cancelled, DeadlineExceeded
+from memoradb.core.errors import Cancelled, DeadlineExceeded, QueryMemoryExceeded
 from memoradb.memql.kernels import compile as compiled
 from memoradb.memql.kernels import per_string
 from memoradb.memql.session import Options
@@ -111,3 +113,67 @@ def test_a_deadline_ends_a_statement_as_a_cancellation_does(database: memoradb.D
     clock.advance(2)
     with pytest.raises(DeadlineExceeded):
         database.execute(READS["a long list"], options=Options(cancellation=cancellation))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"{_ROWS} RETURN x ORDER BY toString(x)",
+        f"{_ROWS} RETURN x ORDER BY [x % 7, x] LIMIT 5",
+        f"{_ROWS} RETURN DISTINCT [x]",
+        f"{_ROWS} RETURN max([x])",
+        f"{_ROWS} RETURN x % 2, percentileDisc(x, 0.5)",
+        f"{_ROWS} RETURN stDev(x)",
+        f"{_ROWS} RETURN sum(DISTINCT x)",
+        "MATCH (a:Fan) RETURN collect(a)",
+        "MATCH (a:Fan) SET a += {z: 1}",
+        "MATCH (a:Fan)-->(h) SET h.z = h.x + a.x",
+        "CALL db.changes(null) YIELD kind RETURN count(*)",
+    ],
+)
+def test_work_within_one_batch_can_be_cancelled(text: str, database: memoradb.Database):
+    database.query_engine.prepare(text, database.storage.snapshot())  # planning has checks of its own
+    with pytest.raises(Cancelled):
+        database.execute(text, options=Options(cancellation=Looks(20)))
+
+
+_BILLIONS = "MATCH (h:Hub)<--() MATCH (h)<--() MATCH (h)<--()"
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"{_BILLIONS} RETURN h.x",
+        f"{_BILLIONS} RETURN collect(h.x)[0]",
+        f"RETURN COLLECT {{ {_BILLIONS} RETURN h.x }}[0]",
+        "MATCH (a:Fan) RETURN a",
+        "MATCH (a:Fan) RETURN collect(a)",
+    ],
+)
+def test_repeated_rows_and_returned_elements_count_as_memory(text: str, database: memoradb.Database):
+    with pytest.raises(QueryMemoryExceeded):
+        database.execute(text, options=Options(memory_bytes_max=1 << 20))
+
+
+def test_an_endless_procedure_meets_both_limits():
+    with memoradb.open(None) as database:
+        database.register_procedure("endless", [], [("n", "INTEGER")], lambda: ({"n": n} for n in itertools.count()))
+        with pytest.raises(QueryMemoryExceeded):
+            database.execute("CALL endless()", options=Options(memory_bytes_max=1 << 20))
+        with pytest.raises(Cancelled):
+            database.execute("CALL endless()", options=Options(cancellation=Looks(50)))
+
+
+def test_a_kept_error_does_not_keep_the_statements_memory(database: memoradb.Database):
+    tracemalloc.start()
+    try:
+        with pytest.raises(QueryMemoryExceeded) as kept:
+            database.execute(f"{_BILLIONS} RETURN collect(h.x)[0]", options=Options(memory_bytes_max=16 << 20))
+        assert kept.value and tracemalloc.get_traced_memory()[0] < 4 << 20
+    finally:
+        tracemalloc.stop()
+
+
+def test_a_long_collected_list_is_whole_for_all_its_readers(database: memoradb.Database):
+    text = "UNWIND range(1, 140000) AS x WITH collect(x) AS a UNWIND a AS y RETURN collect(y + a[-1])"
+    assert database.execute(text).rows[0][0] == list(range(140_001, 280_001))
