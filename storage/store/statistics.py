@@ -33,6 +33,9 @@ if TYPE_CHECKING:
 EXACT_ROWS: Final = 1 << 17
 """Maximum number of nodes or values measured without sampling. Costs 1-2 ms, once per generation."""
 
+COUNTED_ROWS: Final = 1 << 13
+"""Nodes whose degrees are counted between cancellation checks."""
+
 SAMPLE_ROWS: Final = 1 << 15
 """Sample size for inputs larger than ``EXACT_ROWS``."""
 
@@ -163,9 +166,9 @@ class ViewStatistics:
 
     def _degrees(self, slots: IntArray, follows: Follows) -> IntArray:
         found = np.empty(len(slots), np.int64)
-        for start in range(0, len(slots), SAMPLE_ROWS):  # the view may have to expand the nodes
+        for start in range(0, len(slots), COUNTED_ROWS):  # the view may have to expand the nodes
             check_cancelled()
-            part = slice(start, start + SAMPLE_ROWS)
+            part = slice(start, start + COUNTED_ROWS)
             found[part] = self._view.degrees(slots[part], follows.types or None, follows.direction)
         return found
 
