@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Final
 
 from memoradb.core.version import __version__
 
+from ..metrics import collect, prometheus_text
 from .base import Handler
 
 PROMETHEUS: Final = "text/plain; version=0.0.4; charset=utf-8"
@@ -20,15 +20,17 @@ class HealthHandler(Handler):
 
     async def get(self) -> None:
         storage = self.endpoint.core.database.storage
+        is_healthy = storage.failure is None  # the reason names paths, so it is not public
         self.answer(
             {
-                "status": "healthy",
+                "status": "healthy" if is_healthy else "unhealthy",
                 "version": __version__,
                 "cluster": {"mode": "single", "role": "leader", "nodes": 1},
                 "position": storage.position,
                 "nodes": storage.statistics.nodes(),
                 "relationships": storage.statistics.relationships(),
-            }
+            },
+            200 if is_healthy else 503,
         )
 
 
@@ -36,35 +38,12 @@ class MetricsHandler(Handler):
     """GET /api/v1/metrics: JSON, or Prometheus text if the ``Accept`` header requests it."""
 
     async def get(self) -> None:
-        served, storage = self.endpoint.core.served, self.endpoint.core.database.storage
-        horizon = await self.session.call(lambda: storage.history.horizon)  # does file I/O
-        numbers: dict[str, int | float] = {
-            **storage.metrics(),
-            **self.endpoint.core.database.query_engine.metrics(),
-            "history_horizon": horizon,
-            "statements": served.statements,
-            "statements_running": self.endpoint.core.running,
-            "statements_on_loop": served.on_loop,
-            "statement_errors": served.errors,
-            "statement_time_ms": served.time_ns / 1e6,
-            "transactions_open": len(self.endpoint.core.transactions),
-        }
+        history = self.endpoint.core.database.storage.history
+        metrics = collect(self.endpoint, await self.session.call(lambda: history.horizon))
         if any(form in self.request.headers.get("Accept", "") for form in ("text/plain", "openmetrics")):
-            self.send_bytes(prometheus_text(numbers, served.by_protocol), PROMETHEUS)
+            self.send_bytes(prometheus_text(metrics), PROMETHEUS)
         else:
-            self.answer({**numbers, "statements_by_protocol": dict(served.by_protocol)})
-
-
-def prometheus_text(numbers: Mapping[str, int | float], by_protocol: Mapping[str, int]) -> bytes:
-    """Format metrics in the Prometheus exposition format, version 0.0.4.
-
-    >>> print(prometheus_text({"nodes": 3}, {"http": 2}).decode(), end="")
-    memoradb_nodes 3
-    memoradb_statements_by_protocol{protocol="http"} 2
-    """
-    lines = [f"memoradb_{name} {value}" for name, value in numbers.items()]
-    lines += [f'memoradb_statements_by_protocol{{protocol="{name}"}} {n}' for name, n in sorted(by_protocol.items())]
-    return "".join(f"{line}\n" for line in lines).encode()
+            self.answer(metrics)
 
 
 class SnapshotHandler(Handler):

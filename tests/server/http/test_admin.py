@@ -1,5 +1,6 @@
 """Health, metrics, snapshots."""
 
+import re
 from pathlib import Path
 
 import memoradb
@@ -39,7 +40,7 @@ def test_metrics_come_as_prometheus_text_where_that_is_asked_for(served: Served)
     assert int(lines["memoradb_statements"]) >= 1
     assert int(lines['memoradb_statements_by_protocol{protocol="http"}']) >= 1
     shown = served.request("GET", "/api/v1/metrics").json()
-    assert {f"memoradb_{name}" for name in shown if name != "statements_by_protocol"} <= lines.keys()
+    assert {f"memoradb_{name}" for name in shown if "_by_" not in name} <= lines.keys()
     assert {"history_horizon", "history_view_hit_rate", "plan_cache_hit_rate", "undo_bytes"} <= shown.keys()
 
 
@@ -59,3 +60,10 @@ def test_a_snapshot_on_disk_is_there_at_the_next_start(tmp_path: Path) -> None:
     assert list((tmp_path / "data" / "metadata").iterdir())
     with memoradb.open(tmp_path / "data") as database:
         assert database.execute("MATCH (n:Kept) RETURN count(n)").value() == 1
+
+
+def test_the_monitoring_page_names_exactly_the_metrics_that_exist(tmp_path: Path) -> None:
+    page = (Path(__file__).parents[3] / "docs/operations/monitoring.md").read_text()
+    names = re.findall(r"\w+", " ".join(re.findall(r"^\|(.*)\| (?:counter|gauge) \|", page, re.MULTILINE)))
+    with serve(path=tmp_path) as served:
+        assert sorted(served.request("GET", "/api/v1/metrics").json()) == sorted(names)

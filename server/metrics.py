@@ -1,0 +1,56 @@
+"""Collect a server's metrics, and format them for Prometheus. docs/operations/monitoring.md defines each name."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from typing import TypeAlias
+
+from memoradb.core.printable import printable
+
+from .endpoint import Endpoint
+
+Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
+"""Values by name. A name that ends in ``_by_LABEL`` has one count per value of that label."""
+
+
+def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
+    """Return all metrics. The caller reads ``history_horizon`` in a worker, since that reads files."""
+    core = endpoint.core
+    served, storage = core.served, core.database.storage
+    return {
+        **storage.metrics(),
+        **core.database.query_engine.metrics(),
+        "healthy": int(storage.failure is None),
+        "history_horizon": history_horizon,
+        "statements": served.statements,
+        "statements_running": core.running,
+        "statements_on_loop": served.on_loop,
+        "statements_slow": endpoint.log.slow,
+        "statement_errors": served.errors,
+        "statement_log_dropped": endpoint.log.dropped,
+        "statement_time_ms": served.time_ns / 1e6,
+        "transactions_open": len(core.transactions),
+        "statements_by_protocol": dict(served.by_protocol),
+        "statements_by_principal": dict(served.by_principal),
+    }
+
+
+def prometheus_text(metrics: Metrics) -> bytes:
+    r"""Format metrics in the Prometheus exposition format, version 0.0.4.
+
+    >>> print(prometheus_text({"nodes": 3, "statements_by_principal": {'a"\n': 2}}).decode(), end="")
+    memoradb_nodes 3
+    memoradb_statements_by_principal{principal="a\"\\u000a"} 2
+    """
+    lines: list[str] = []
+    for name, value in metrics.items():
+        if isinstance(value, dict):
+            counts: Counter[str] = Counter()  # two names may look alike once escaped, and a series must be unique
+            for key, count in value.items():
+                counts[printable(key, keep="").replace("\\", "\\\\").replace('"', '\\"')] += count
+            label = name.rpartition("_by_")[2]
+            lines += [f'{name}{{{label}="{key}"}} {count}' for key, count in sorted(counts.items())]
+        else:
+            lines.append(f"{name} {value}")
+    return "".join(f"memoradb_{line}\n" for line in lines).encode()
