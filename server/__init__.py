@@ -9,6 +9,7 @@ Start with ``app``, which starts and stops the listeners according to ``config``
 - ``changes``, ``summary`` and ``retried`` provide the change feed, statement summaries and results of retried writes.
 - ``proxy`` serves the ports when another process has the database open.
 - ``replica`` connects storage and consensus into one member of a Raft group.
+- ``settings``, ``tokens``, ``statement_log`` and ``metrics`` are what an operator configures and watches.
 """
 
 if __name__ != "memoradb.server":

@@ -2,8 +2,9 @@
 
     client  <--->  proxy: the public ports  <--->  upstream: a ``Server`` on private ports, in the database's process
 
-The proxy forwards raw bytes, so it works for every protocol. A control connection carries its configuration and lets
-each process detect the other's exit.
+The proxy forwards raw bytes, so it works for every protocol. A control connection carries lines of JSON: the
+``ServerConfig`` upstream, and back an ``Upstream``, entries of the statement log, and last the database's failure as a
+string, if it has one. It also lets each process detect the other's exit.
 """
 
 from __future__ import annotations
@@ -21,20 +22,13 @@ from memoradb.database import Database
 from .app import Server, listening_socket
 from .config import ServerConfig
 from .endpoint import Endpoint
+from .statement_log import append
 
 LOOPBACK: Final = "127.0.0.1"
 PIECE_BYTES: Final = 64 << 10
 
-
-class Wanted(msgspec.Struct):
-    """The configuration that the proxy requests for the upstream server."""
-
-    token: str | None
-    query_timeout_ms: int
-    has_ports: list[bool]
-    """Whether HTTP, the wire protocol and MCP are enabled, in that order."""
-    mcp_tools: str = "core"
-    mcp_read_only: bool = False
+CONTROL_BYTES_MAX: Final = 16 << 20
+"""Maximum bytes buffered on the control connection."""
 
 
 class Contents(msgspec.Struct):
@@ -61,25 +55,30 @@ class Upstream(msgspec.Struct):
 async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
     """Run an upstream server for the proxy on ``connection`` until either side stops."""
     reader, writer = await asyncio.open_connection(sock=connection)
-    wanted = msgspec.json.decode(await reader.readline(), type=Wanted)
-    listeners = [listening_socket(LOOPBACK, 0) for has_port in wanted.has_ports if has_port]
+    config = msgspec.json.decode(await reader.readline(), type=ServerConfig)
+    public = (config.http_port, config.wire_port, config.mcp_port)
+    listeners = [listening_socket(LOOPBACK, 0) for port in public if port]
     free = iter(listeners)
-    ports = [next(free).getsockname()[1] if has_port else 0 for has_port in wanted.has_ports]
-    config = ServerConfig(
-        LOOPBACK,
-        *ports,
-        token=wanted.token,
-        query_timeout_ms=wanted.query_timeout_ms,
-        mcp_tools=wanted.mcp_tools,
-        mcp_read_only=wanted.mcp_read_only,
-    )
+    ports = [next(free).getsockname()[1] if port else 0 for port in public]
+    loop = asyncio.get_running_loop()
+
+    def send_log(lines: bytes) -> None:
+        if writer.is_closing() or writer.transport.get_write_buffer_size() > CONTROL_BYTES_MAX:
+            raise BlockingIOError
+        loop.call_soon_threadsafe(writer.write, lines)
+
     server = Server(endpoint.core.database, config, listeners)
     await server.start()
     try:
         writer.write(msgspec.json.encode(Upstream(ports, contents_of(endpoint.core.database))) + b"\n")
+        if config.log_file is None:
+            server.endpoint.log.write = send_log  # the operator watches the proxy's standard error
         await reader.read()
     finally:
         await server.stop()
+        await asyncio.sleep(0)  # send the log's last entries
+        if failure := endpoint.core.database.storage.failure:
+            writer.write(msgspec.json.encode(failure) + b"\n")
         writer.close()
 
 
@@ -89,7 +88,7 @@ async def forward(
     listeners: Sequence[socket],
     announce: Callable[[Contents], None],
     stopped: asyncio.Event,
-) -> None:
+) -> str | None:
     """Forward client connections until the upstream process exits or ``stopped`` is set.
 
     Args:
@@ -98,14 +97,15 @@ async def forward(
         listeners: sockets for the non-zero ports. They are left open.
         announce: called once clients can connect.
         stopped: requests a shutdown, with the usual grace period for running statements.
+
+    Returns:
+        Why the database stopped accepting writes, if it did.
     """
-    reader, writer = await asyncio.open_connection(sock=connection)
-    has_ports = [bool(port) for port in (config.http_port, config.wire_port, config.mcp_port)]
-    wanted = Wanted(config.token, config.query_timeout_ms, has_ports, config.mcp_tools, config.mcp_read_only)
-    writer.write(msgspec.json.encode(wanted) + b"\n")
+    reader, writer = await asyncio.open_connection(sock=connection, limit=CONTROL_BYTES_MAX)
+    writer.write(msgspec.json.encode(config) + b"\n")
     line = await reader.readline()
     if not line:
-        return
+        return None
     upstream = msgspec.json.decode(line, type=Upstream)
     # Duplicate the sockets, because asyncio closes the ones it listens on.
     forwarding = [
@@ -113,17 +113,28 @@ async def forward(
         for listener, port in zip(listeners, filter(None, upstream.ports), strict=True)
     ]
     announce(upstream.contents)
-    ended, stop = asyncio.ensure_future(reader.read()), asyncio.ensure_future(stopped.wait())
+    ended, stop = asyncio.ensure_future(_print_log(reader)), asyncio.ensure_future(stopped.wait())
     try:
         await asyncio.wait((ended, stop), return_when=asyncio.FIRST_COMPLETED)
         for server in forwarding:
             server.close()
         if stopped.is_set():
             writer.write_eof()
-            await ended
+        return await ended
     finally:
         stop.cancel()
         writer.close()
+
+
+async def _print_log(reader: asyncio.StreamReader) -> str | None:
+    """Print the upstream's statement log until it disconnects. Return the failure that it reported, if any."""
+    with suppress(ConnectionError):
+        while (line := await reader.readline()).endswith(b"\n"):
+            if line.startswith(b'"'):
+                return msgspec.json.decode(line, type=str)
+            with suppress(OSError):
+                await asyncio.to_thread(append, None, line)
+    return None
 
 
 def _to(port: int) -> Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]:

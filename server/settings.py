@@ -83,7 +83,7 @@ _DECLARED: Final = (
     Setting("sample", None, "Fill a new database with this sample graph first: python.", choices=("python",)),
     Setting("timeout_ms", _SERVER.query_timeout_ms, "Time limit for each statement."),
     Setting("grace_seconds", _SERVER.grace_seconds, "How long running statements may continue at shutdown."),
-    Setting("body_bytes_max", _SERVER.body_bytes_max, "Maximum size of an HTTP request body."),
+    Setting("body_bytes_max", _SERVER.body_bytes_max, "Maximum size of an HTTP request body.", bounds=(1, 1 << 30)),
     Setting(
         "durability",
         "strict",

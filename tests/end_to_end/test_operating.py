@@ -1,0 +1,57 @@
+"""What an operator sees of a server, whether it holds the database or proxies for another process."""
+
+import json
+import shutil
+from contextlib import closing, nullcontext
+from http.client import HTTPConnection
+from pathlib import Path
+
+import pytest
+
+import memoradb
+from memoradb.core.errors import AuthenticationError, StorageError
+from memoradb.server.tokens import add_token, revoke_token
+from tests.end_to_end.processes import Ports, served
+
+
+def status(ports: Ports, path: str) -> int:
+    with closing(HTTPConnection("127.0.0.1", ports.http, timeout=60)) as connection:
+        connection.request("GET", f"/api/v1/{path}")
+        return connection.getresponse().status
+
+
+@pytest.mark.parametrize("proxies", [False, True])
+def test_settings_and_tokens_apply_to_a_running_server(tmp_path: Path, proxies: bool) -> None:
+    data, file, ports = tmp_path / "data", tmp_path / "m.toml", Ports()
+    file.write_text("slow_statement_ms = 0")
+    with memoradb.open(data) if proxies else nullcontext(), served(data, ports, "--config", file) as server:
+        with memoradb.connect(ports.wire_url, token=add_token(str(data), "ada")) as client:
+            client.execute("MATCH (n) RETURN n")
+            revoke_token(str(data), "ada")
+            with pytest.raises(AuthenticationError):
+                client.execute("RETURN 1")
+        assert status(ports, "metrics") == 401
+        server.wait_for('"plan"')
+        assert server.terminate() == 0
+    (entry,) = (json.loads(line) for line in server.lines if line.startswith("{"))
+    assert entry["principal"] == "ada"
+    assert "NodeScan" in entry["plan"]
+
+
+@pytest.mark.parametrize("proxies", [False, True])
+def test_a_server_reports_recovery_and_the_loss_of_its_directory(tmp_path: Path, proxies: bool) -> None:
+    data, ports = tmp_path / "data", Ports()
+    with memoradb.open(tmp_path / "original") as database:
+        database.execute("CREATE (:A)")
+        shutil.copytree(tmp_path / "original", data, ignore=shutil.ignore_patterns("lock"))
+    with memoradb.open(data) if proxies else nullcontext(), served(data, ports) as server:
+        assert ("Recovering: 100 %" in server.output) != proxies
+        shutil.rmtree(data)
+        assert (status(ports, "health"), status(ports, "metrics")) == (503, 200)
+        with memoradb.connect(ports.wire_url) as client:
+            assert client.execute("MATCH (n) RETURN count(n)").value() == 1
+            with pytest.raises(StorageError):
+                client.execute("CREATE (:B)")
+        assert server.terminate() == 1
+    assert "Traceback" not in server.output
+    assert not data.exists()
