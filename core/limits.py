@@ -23,7 +23,7 @@ STATEMENT_RELATIONSHIPS_MAX: Final = 400
 """Maximum relationships in all MATCH clauses of a statement. Bounds the plan's depth, and with it recursion."""
 
 TOKENS_MAX: Final = 200_000
-"""Maximum tokens in a statement. Bounds parse time to a few hundred milliseconds."""
+"""Maximum tokens in a statement. Bounds parse time, which is linear, to about a second."""
 
 PARAMETERS_MAX: Final = 100_000
 """Maximum parameters of a statement."""

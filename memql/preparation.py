@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError, MemQLError, QueryTooComplex
 from memoradb.core.limits import NESTING_DEPTH_MAX, PLAN_CACHE_TEXT_BYTES
-from memoradb.core.spans import Span, position_of
+from memoradb.core.spans import Position, Span, position_of
 from memoradb.core.values import Value
 from memoradb.storage.view import GraphView
 
@@ -114,13 +114,11 @@ class Preparation(Struct):
                 compiled = self._compile(lifted.key, view, types, {**given, **lifted.parameters}, corrections)
             except (Cancelled, DeadlineExceeded):
                 raise
-            except QueryTooComplex as error:
-                error.span = error.span and places_in_text(text)(error.span)
-                raise error.relocated(lifted.key, text) from None
-            except MemoraDBError:
-                if lifted.key == text:
-                    raise
-                # Compile the original text, so that the error points into it. If that succeeds, use its plan.
+            except MemoraDBError as error:
+                if not lifted.parameters or isinstance(error, QueryTooComplex):
+                    error.span = error.span and places_in_text(text)(error.span)
+                    raise error.relocated(lifted.key, text) from None
+                # Lifting may have caused the error or changed its wording, so compile the original text.
                 prepared = _prepared(text, self._compile(text, view, {}, given), {}, False)
                 plans.by_text.put(text, version, prepared)
                 return prepared
@@ -204,12 +202,17 @@ def _prepared(text: str, plan: PhysicalPlan, literals: Mapping[str, Value], fing
     """Attach a plan to ``text``, resolving the positions of its remarks in that text."""
     notifications = []
     place = places_in_text(text) if fingerprinted and plan.logical.remarks else None
+    position = Position(0, 1, 1)
     for remark in plan.logical.remarks:
         check_cancelled()
         spans = (remark.span, *remark.quoted)
         at, *quoted = spans if place is None else map(place, spans)
         parts = [" ".join(text[s.start : s.end].split()) for s in quoted]
-        notifications.append((remark, Notification.of(remark, position_of(text, at.start), parts)))
+        # Remarks are in source order, so only the text since the last one is scanned.
+        step = position_of(text[position.offset : at.start], at.start - position.offset)
+        column = step.column if step.line > 1 else position.column + step.offset
+        position = Position(at.start, position.line + step.line - 1, column)
+        notifications.append((remark, Notification.of(remark, position, parts)))
     return Prepared(plan, literals, fingerprinted, notifications)
 
 

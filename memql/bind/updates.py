@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct, field
 
+from memoradb.core.cancellation import check_cancelled, checked
 from memoradb.core.errors import QueryTooComplex, SemanticError, UnsupportedFeature, VariableAlreadyBound
 from memoradb.core.limits import PATTERN_ELEMENTS_MAX
 from memoradb.storage.view import Direction
@@ -59,7 +60,7 @@ class WriteBuilder:
             made.path(pattern)
         # A Create makes its nodes first. Start a new one when a property reads a pending relationship or path.
         pending = _Pending()
-        for step in made.steps:
+        for step in checked(made.steps):
             if pending.is_read_by(step):
                 plan, pending = pending.on(plan), _Pending()
             pending.add(step)
@@ -213,9 +214,8 @@ def _create(
     """
     properties = [x.properties for x in (*new_nodes, *new_relationships) if x.properties is not None]
     if isinstance(plan, nodes.Create) and not any(map(b.subqueries_in, properties)):
-        earlier = {r.variable for r in plan.relationships}
         reads = frozenset[str]().union(*(b.free_variables(n.properties) for n in new_nodes if n.properties is not None))
-        if not reads & earlier:
+        if not reads or reads.isdisjoint(r.variable for r in plan.relationships):
             return nodes.Create(plan.input, plan.nodes + new_nodes, plan.relationships + new_relationships)
     return nodes.Create(plan, new_nodes, new_relationships)
 
@@ -224,8 +224,8 @@ class _Pending(Struct):
     """The parts of a CREATE that are built in one step: first nodes, then relationships, then paths."""
 
     nodes: list[nodes.NewNode] = field(default_factory=list)
-    relationships: list[nodes.NewRelationship] = field(default_factory=list)
-    paths: list[_NewPath] = field(default_factory=list)
+    relationships: dict[str, nodes.NewRelationship] = field(default_factory=dict)
+    paths: dict[str, b.Expr] = field(default_factory=dict)
 
     def add(self, step: _Step) -> None:
         """Add a node, relationship or path."""
@@ -233,23 +233,21 @@ class _Pending(Struct):
             case nodes.NewNode():
                 self.nodes.append(step)
             case nodes.NewRelationship():
-                self.relationships.append(step)
+                self.relationships[step.variable] = step
             case _:
-                self.paths.append(step)
+                self.paths[step[0]] = step[1]
 
     def is_read_by(self, step: _Step) -> bool:
         """Return whether ``step`` reads a pending relationship or path that would be built after it."""
         if not isinstance(step, (nodes.NewNode, nodes.NewRelationship)) or step.properties is None:
             return False
-        late = {name for name, _ in self.paths}
-        if isinstance(step, nodes.NewNode):
-            late |= {r.variable for r in self.relationships}
-        return bool(late & b.free_variables(step.properties))
+        late = self.relationships if isinstance(step, nodes.NewNode) else ()
+        return any(name in self.paths or name in late for name in b.free_variables(step.properties))
 
     def on(self, plan: LogicalNode) -> LogicalNode:
         """Add plan nodes for the pending elements and paths on top of ``plan``."""
-        plan = _create(plan, tuple(self.nodes), tuple(self.relationships))
-        return nodes.Projection(plan, tuple(self.paths), True) if self.paths else plan
+        plan = _create(plan, tuple(self.nodes), tuple(self.relationships.values()))
+        return nodes.Projection(plan, tuple(self.paths.items()), True) if self.paths else plan
 
 
 _NewPath = tuple[str, b.Expr]
@@ -274,6 +272,7 @@ class _NewElements:
         self.undirected = False
 
     def path(self, pattern: p.PathPattern) -> None:
+        check_cancelled()
         if len(pattern.elements) > PATTERN_ELEMENTS_MAX:
             raise QueryTooComplex(
                 f"One pattern of {self._clause} has at most {PATTERN_ELEMENTS_MAX:,} nodes and relationships.",

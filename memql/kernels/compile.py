@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar, assert_never
 import numpy as np
 
 from memoradb.core.batch import Batch
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import (
     Column,
     ConstantColumn,
@@ -60,6 +61,7 @@ def compile_all(exprs: Sequence[e.Expr]) -> list[Evaluator]:
 
 def compile_expression(expr: e.Expr) -> Evaluator:
     """Return a function that evaluates ``expr`` on every row of a batch."""
+    check_cancelled()
     shared = SHARED.get()
     if shared is not None and (key := key_of(expr)) in shared and key is not None:
         known = shared[key]

@@ -201,6 +201,7 @@ def _aggregate(item: nodes.Aggregate) -> str:
 
 def _plain(value: object) -> str:
     """Format one field of a logical node. Inputs give an empty string, because they get their own lines."""
+    check_cancelled()
     if isinstance(value, e.EXPRESSION_CLASSES):
         return show(value)  # pyright: ignore[reportArgumentType]
     if isinstance(value, nodes.SortKey):

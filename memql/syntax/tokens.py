@@ -68,8 +68,8 @@ _TOKEN: Final = re.compile(
   | (?P<DOTDOT>\.\.)
   | (?P<NUMBER>(?:0[xX][0-9a-zA-Z_]+|0[oO]?[0-9][0-9a-zA-Z_]*+(?![.\w])|\.\d[\d_]*(?:[eE][+-]?\d+)?
         |\d[\d_]*(?:\.\d[\d_]*)?(?:[eE][+-]?\d+)?)\w*)
-  | (?P<PARAM>\$(?:(?:`[^`]*+`)+|\w+))
-  | (?P<IDENT>[^\W\d]\w*|(?:`[^`]*+`)+)
+  | (?P<PARAM>\$(?:(?>(?:`[^`]*+`){1,256})+|\w+))
+  | (?P<IDENT>[^\W\d]\w*|(?>(?:`[^`]*+`){1,256})+)  # atomic runs keep the backtracking stack small
   | (?P<OP>::|\+=|=~|<>|<=|>=|\|\||/(?!\*)|[()\[\]{},:.=<>+\-*%^!&|;$])
     """,
     re.VERBOSE,
@@ -165,7 +165,7 @@ def tokenize(text: str) -> list[Token]:
     return tokens
 
 
-_INTEGER: Final = re.compile(r"(?>0[xX][0-9a-fA-F]+(?:_[0-9a-fA-F]+)*|0[oO][0-7]+(?:_[0-7]+)*|\d+(?:_\d+)*)")
+_INTEGER: Final = re.compile(r"(?!.*?__)(?:0[xX](?!_)[0-9a-fA-F_]++|0[oO](?!_)[0-7_]++|\d[\d_]*+)(?<!_)")
 _FLOAT: Final = re.compile(r"(?:\d[\d_]*+)?\.\d[\d_]*+(?:[eE][+-]?\d++)?|\d[\d_]*+[eE][+-]?\d++")
 
 
