@@ -115,7 +115,7 @@ class Preparation(Struct):
             except (Cancelled, DeadlineExceeded):
                 raise
             except MemoraDBError as error:
-                if not lifted.parameters or isinstance(error, QueryTooComplex):
+                if (lifted.key and not lifted.parameters) or isinstance(error, QueryTooComplex):
                     error.span = error.span and places_in_text(text)(error.span)
                     raise error.relocated(lifted.key, text) from None
                 # Lifting may have caused the error or changed its wording, so compile the original text.
