@@ -18,7 +18,16 @@ FILE_VARIABLE: Final = "MEMORADB_CONFIG"
 _OF_TESTS: Final = ("campaign_", "each_rule_", "factorised_", "isolation_", "rewrite_", "scrambled_", "simulate_")
 """Prefixes of the variables that tune the test suite."""
 
-_TRUTH: Final = dict.fromkeys(("true", "yes", "on", "1"), True) | dict.fromkeys(("false", "no", "off", "0"), False)
+_TRUTH: Final = {
+    "true": True,
+    "yes": True,
+    "on": True,
+    "1": True,
+    "false": False,
+    "no": False,
+    "off": False,
+    "0": False,
+}
 
 
 class Setting(NamedTuple):
