@@ -81,7 +81,10 @@ def value_bytes(value: Value, stored: bool = False) -> int:
 
 def stored_values_bytes(values: Sequence[Value]) -> int:
     """Return the total size of property values, without sampling."""
-    if _STRINGS.issuperset(map(type, values)):
+    kinds = set(map(type, values))
+    if kinds == {str}:
+        return sum(map(str.__sizeof__, values))  # equal to ``getsizeof``, and several times faster
+    if kinds <= _STRINGS:
         return sum(map(getsizeof, values))
     return sum(map(value_bytes, values, repeat(True)))
 

@@ -112,9 +112,10 @@ CHECKPOINT_LOG_BYTES: Final = 256 << 20
 """Bytes of log since the last checkpoint that trigger the next one."""
 
 CHECKPOINT_LOG_RECORDS: Final = 131_072
-"""Log positions since the last checkpoint that trigger the next one. A small transaction replays in 5 to 6 us, so
-crash recovery or reading a past state needs at most about 0.8 s of replay.
-"""
+"""Log positions since the last checkpoint that trigger the next one. A small transaction replays in 5 to 6 us."""
+
+CHECKPOINT_REPLAY_MS: Final = 1_000
+"""Estimated milliseconds of replay since the last checkpoint, index upkeep included, that trigger the next one."""
 
 HISTORY_VIEW_BYTES: Final = 256 << 20
 """Maximum bytes of cached past states, not counting memory mapped from files."""

@@ -11,6 +11,7 @@ length, bounds the nesting depth, and raises ``CorruptionError`` for malformed d
 from __future__ import annotations
 
 import struct
+from itertools import pairwise
 from typing import Any, Final
 
 import numpy as np
@@ -438,6 +439,24 @@ def decode_column(data: bytes | memoryview) -> Column:
     return column
 
 
+def _decode_strings(reader: _Reader, count: int) -> Column:
+    lengths = np.frombuffer(reader.raw(count * 4), "<i4")
+    offsets: list[int] = [0, *np.maximum(lengths, 0).cumsum(dtype=np.int64).tolist()]
+    raw = reader.raw(offsets[-1])
+    items: list[Value]
+    if raw.isascii():  # byte offsets equal character offsets, so one call decodes all strings
+        text = raw.decode("ascii")
+        items = [text[a:b] for a, b in pairwise(offsets)]
+    else:
+        try:
+            items = [raw[a:b].decode("utf-8", "surrogatepass") for a, b in pairwise(offsets)]
+        except UnicodeDecodeError:
+            raise CorruptionError("Encoded text is not UTF-8.") from None
+    for row in np.flatnonzero(lengths < 0).tolist():
+        items[row] = None
+    return ListColumn(items)
+
+
 def _column(reader: _Reader) -> Column:
     form = reader.raw(1)[0]
     if form in (_COLUMN_INTEGER, _COLUMN_FLOAT, _COLUMN_BOOLEAN):
@@ -452,17 +471,7 @@ def _column(reader: _Reader) -> Column:
         return TypedColumn(kind, array.astype(native), mask)
     if form == _COLUMN_STRING:
         count = reader.varint()
-        lengths = np.frombuffer(reader.raw(count * 4), "<i4").tolist()
-        items: list[Value] = []
-        for length in lengths:
-            if length < 0:
-                items.append(None)
-            else:
-                try:
-                    items.append(reader.raw(length).decode("utf-8", "surrogatepass"))
-                except UnicodeDecodeError:
-                    raise CorruptionError("Encoded text is not UTF-8.") from None
-        return ListColumn(items)
+        return _decode_strings(reader, count)
     if form == _COLUMN_VECTOR:
         count, size = reader.varint(), reader.varint()
         if size < 1:

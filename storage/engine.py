@@ -45,7 +45,6 @@ from .log.writer import LogWriter
 from .memory_limit import MemoryPool
 from .opening.directory import open_directory
 from .opening.recovery import Progress, recover
-from .overlay import Overlay
 from .store.apply import apply
 from .store.graph_store import GraphStore
 from .store.index_builder import IndexBuilder
@@ -53,6 +52,7 @@ from .store.replay import Replay
 from .store.snapshot import Snapshot
 from .transactions.disk_space import DiskSpace
 from .transactions.gil_handoff import GilHandoff
+from .transactions.new_indexes import NewIndexes
 from .transactions.preemptible import PreemptibleTransaction
 from .transactions.sequencer import LocalSequencer, MemorySequencer, Sequencer
 from .transactions.transaction import Committed, ExplicitTransaction, Isolation, Transaction, check_begin
@@ -223,7 +223,10 @@ class Engine:
         uuid, lock = open_directory(vfs, path, create, new_uuid, note=note, lock=lock)
         try:
             vfs.make_directory(f"{path}/log")
+            clock = clock or SystemClock()
+            began = clock.monotonic_ns()
             store, reader, checkpoint = recover(vfs, path, uuid, progress)
+            recovery_ns = clock.monotonic_ns() - began
             writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path)
             sequencer = LocalSequencer(writer)
             engine = Engine(
@@ -244,8 +247,12 @@ class Engine:
             raise
         if background and engine._idle is not None and engine.checkpointer is not None:
             store.builder = IndexBuilder(store, engine.writer_lock)
+            store.builder.on_built = engine.checkpointer.index_built
             engine._idle.start()
             engine.checkpointer.start()
+            if store.position > checkpoint:
+                engine.checkpointer.add_replay(recovery_ns)
+                engine.checkpointer.touch()
             engine._gil_handoff = GilHandoff(engine._clock) if writer.is_relaxed else None
         return engine
 
@@ -422,7 +429,12 @@ class Engine:
             # Even without changes, the result depends on the state that was read, so wait for that to commit.
             position = overlay.base.position
             if not changeset.is_empty:
+                began = self._clock.monotonic_ns()
+                indexes = None
+                if changeset.create_indexes and not changeset.size:
+                    indexes = NewIndexes(overlay.base, changeset)
                 payload = b"" if isinstance(self._sequencer, MemorySequencer) else encode(changeset)
+                prepared_ns = self._clock.monotonic_ns() - began
                 must_lock = not transaction.keep_lock()
                 if must_lock:
                     self.writer_lock.acquire(transaction.check_waiting)
@@ -430,7 +442,7 @@ class Engine:
                 try:
                     if must_lock:
                         transaction.check_committable()
-                    position, number = self._write(transaction, overlay, changeset, payload)
+                    position, number = self._write(transaction, changeset, payload, indexes, prepared_ns)
                 finally:
                     CURRENT.reset(previous)
                     if must_lock:
@@ -440,24 +452,36 @@ class Engine:
         return Committed(position, number, overlay.counters)
 
     def _write(
-        self, transaction: Transaction, overlay: Overlay, changeset: Changeset, payload: bytes
+        self,
+        transaction: Transaction,
+        changeset: Changeset,
+        payload: bytes,
+        indexes: NewIndexes | None,
+        prepared_ns: int,
     ) -> tuple[int, int]:
         """Validate, log and apply under the writer lock. Return (log position, transaction number)."""
         self._check_writable()
-        check_commit(self.store, transaction, changeset)
+        check_commit(self.store, transaction, changeset if indexes is None else indexes.catch_up())
         past, sequencer = self._past, self._sequencer
         if self.space is not None:
             self.space.admit(changeset, len(payload))
         with self._timing:
             time_us = max(self._clock.now_ns() // 1_000, self._passed_us + 1)
             position = self._appended = sequencer.append(payload, time_us)
-        self._apply(changeset, position)
+        began = self._clock.monotonic_ns()
+        try:
+            apply(self.store, changeset, position, indexes and indexes.built)
+        except BaseException as error:
+            self._failed = error  # fully logged but partly applied: only reopening repairs the store
+            raise
+        if self.checkpointer is not None:
+            self.checkpointer.add_replay(prepared_ns + self._clock.monotonic_ns() - began)
         number = sequencer.transaction
         if past is not None:
             past.append(position, number, time_us, changeset)
         elif self._log_records is not None:
             self._log_records.append(position, number, time_us, payload)
-        self.memory.committed(overlay.memory, self.store)
+        self.memory.committed(transaction.overlay.memory, self.store)
         self.commits += 1
         return position, number
 
@@ -489,13 +513,6 @@ class Engine:
                 hint="Open the database again in the child.",
             )
 
-    def _apply(self, changeset: Changeset, position: int) -> None:
-        try:
-            apply(self.store, changeset, position)
-        except BaseException as error:
-            self._failed = error  # fully logged but partly applied: only reopening repairs the store
-            raise
-
     def _publish(self, position: int) -> None:
         """Wait until ``position`` is committed, then publish it."""
         if self.store.snapshot().position >= position:
@@ -514,7 +531,7 @@ class Engine:
         Raises:
             CorruptionError: a changeset cannot be decoded. The database refuses writes until it is reopened.
         """
-        with self.writer_lock:
+        with uninterrupted(), self.writer_lock:
             self._check_writable()
             replay, size = Replay(self.store, keep_undo=True), 0
             if self._log_records is not None:
@@ -566,7 +583,9 @@ class Engine:
         """
         if self.checkpointer is not None:
             self._check_writable()
-            self.checkpointer.checkpoint()
+            self.writer_lock.surrender()  # a checkpoint in progress may be waiting for the calling statement
+            token = CURRENT.get()
+            self.checkpointer.checkpoint(check_cancelled if token is None else token.check)
 
     def rest(self) -> None:
         """Expire transactions and run the idle maintenance that ``IdleWatch`` otherwise does in a thread."""
@@ -607,7 +626,8 @@ class Engine:
         try:
             # Do not hold the writer lock here: a checkpoint in another thread may be waiting for it.
             if not self._closed and self.failure is None:
-                self.checkpoint()
+                with uninterrupted():
+                    self.checkpoint()
         finally:
             with self.writer_lock:
                 closed, self._closed = self._closed, True

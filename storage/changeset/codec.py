@@ -10,6 +10,7 @@ from collections.abc import Mapping
 import numpy as np
 from msgspec import structs
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import CorruptionError
 from memoradb.core.serde import decode as decode_value
@@ -30,6 +31,7 @@ def _ids(ids: IntArray) -> bytes:
 
 
 def _columns(columns: Mapping[str, Column]) -> Value:
+    check_cancelled()
     return {key: encode_column(column) for key, column in columns.items()}
 
 
@@ -71,6 +73,7 @@ def _read_ids(data: Value) -> IntArray:
 
 
 def _read_columns(value: Value) -> dict[str, Column]:
+    check_cancelled()
     return {key: decode_column(data) for key, data in value.items()}
 
 

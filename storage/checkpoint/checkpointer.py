@@ -9,15 +9,16 @@
 The work is done in small steps that yield the GIL. A crash at any point leaves the previous checkpoint intact, plus
 orphaned files that the next checkpoint deletes.
 
-Log growth triggers a checkpoint. It runs in a background thread after ``start``, otherwise in the committing thread.
+The size of the log and the cost of replaying it trigger a checkpoint. It runs in a background thread after ``start``,
+otherwise in the committing thread.
 """
 
 from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Generator
+from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core import limits
@@ -55,6 +56,8 @@ WORK_NS: Final = 500_000
 """Minimum nanoseconds of work between two pauses."""
 PAUSE_MAX_NS: Final = 5_000_000
 """Maximum pause in nanoseconds, equal to the interpreter's thread switch interval."""
+COMMIT_OVERHEAD_NS: Final = 30_000
+"""The part of a commit's work that replay saves by merging changesets."""
 SPACING_BYTES: Final = 64 << 20
 """Bytes of log between old checkpoints that are retained. Bounds the replay needed to read a past state."""
 SPACING_TRANSACTIONS: Final = 50_000
@@ -113,6 +116,10 @@ class Checkpointer:
         self._stopping = threading.Event()
         self._thread: threading.Thread | None = None
         self._is_urgent = False
+        self._replay_ns = 0
+        """Estimated time to replay the commits since the latest checkpoint began."""
+        self._lacks_index = False
+        """Whether an index was built since the latest checkpoint began."""
         self.count = 0
         self.failures = 0
 
@@ -131,7 +138,19 @@ class Checkpointer:
         return (
             self._writer.bytes - self._bytes_at_last > limits.CHECKPOINT_LOG_BYTES
             or self._store.position - self._position_at_last > limits.CHECKPOINT_LOG_RECORDS
+            or self._replay_ns > limits.CHECKPOINT_REPLAY_MS * 1_000_000
+            or self._lacks_index
         )
+
+    def add_replay(self, work_ns: int) -> None:
+        """Count the time spent encoding and applying a commit, which recovery would spend again. Writer only."""
+        if work_ns > COMMIT_OVERHEAD_NS:
+            self._replay_ns += work_ns - COMMIT_OVERHEAD_NS
+
+    def index_built(self) -> None:
+        """Request a checkpoint after a background build, which recovery would otherwise repeat."""
+        self._lacks_index = True
+        self._wanted.set()
 
     def touch(self) -> None:
         """After a commit, write a checkpoint if one is due, or wake the background thread to do so.
@@ -160,6 +179,7 @@ class Checkpointer:
             self.checkpoint()
         except (StorageError, SnapshotTooOld):
             self.failures += 1
+            self._replay_ns, self._lacks_index = 0, False
             self._bytes_at_last = self._writer.bytes
             self._position_at_last = self._store.position
 
@@ -192,22 +212,35 @@ class Checkpointer:
 
     # --- writing
 
-    def checkpoint(self) -> Manifest | None:
+    @contextmanager
+    def _turn(self, check: Callable[[], None]) -> Generator[None]:
+        while not self._working.acquire(timeout=PAUSE_MAX_NS / 1e9):
+            check()
+        try:
+            yield
+        finally:
+            self._working.release()
+
+    def checkpoint(self, check: Callable[[], None] = lambda: None) -> Manifest | None:
         """Durably checkpoint the latest state and return its manifest, or None if nothing has changed.
+
+        ``check`` may raise to abandon the checkpoint before its manifest is written.
 
         Raises:
             DiskFull: there is no space; the log still holds all data.
             ReadOnlyDatabase: the log writer has stopped.
             SnapshotTooOld: concurrent writes exceeded the undo limit.
         """
-        with uninterrupted(), self._working:
+        with uninterrupted(), self._turn(check):
             is_short, self._is_urgent = self._is_urgent, False
             self._writer.check_in_place()
-            if self._checkpointed == self._store.position and not is_short:
+            if self._checkpointed == self._store.position and not is_short and not self._lacks_index:
                 return None
             self._fold(at_rest=True)
             with self._lock:
                 pin = Pin(self._store)
+                replay_ns, lacked_index = self._replay_ns, self._lacks_index
+                self._replay_ns, self._lacks_index = 0, False
                 place, at = self._writer.place_at(pin.snapshot.position)
                 members = self._members()
                 bytes_then = self._writer.bytes
@@ -215,11 +248,13 @@ class Checkpointer:
                 self._writer.sync()
                 self._publish(pin.snapshot.position)
                 log_bytes = self._log_bytes + bytes_then - self._bytes_counted
-                written = self._write(pin, place, at, members, log_bytes)
+                written = self._write(pin, place, at, members, log_bytes, check)
                 self._writer.check_in_place()
             except BaseException:
                 with self._lock:
                     pin.release()
+                    self._replay_ns += replay_ns
+                    self._lacks_index |= lacked_index
                 raise
             for step in installing(pin, written.sections, is_short):
                 with self._lock:
@@ -235,8 +270,14 @@ class Checkpointer:
             give_back_freed_memory()  # the deltas and arrays that files have replaced
             return written.manifest
 
-    def _write(self, pin: Pin, place: LogPlace, at: GroupState | None, members: str, log_bytes: int) -> Written:
+    def _write(
+        self, pin: Pin, place: LogPlace, at: GroupState | None, members: str, log_bytes: int, check: Callable[[], None]
+    ) -> Written:
         snapshot = pin.snapshot
+
+        def rest() -> None:
+            check()
+            self._give_way()
 
         def state_hash() -> str:
             small = snapshot.nodes_top + snapshot.relationships_top <= STATE_HASH_ELEMENTS
@@ -250,7 +291,7 @@ class Checkpointer:
             place,
             at,
             state_hash=state_hash,
-            rest=self._give_way,
+            rest=rest,
             log_bytes=log_bytes,
             members=members,
         )

@@ -8,6 +8,7 @@ from itertools import count
 from typing import Final
 
 from memoradb.core.cache import Cache, LruPolicy
+from memoradb.core.cancellation import check_cancelled, uninterrupted
 from memoradb.core.errors import ArgumentError, HistoryUnavailable
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 
@@ -20,6 +21,12 @@ from .change_index import ChangeIndex
 from .records import Answered, Commit, Entry, Records
 from .replay_cursor import ReplayCursor
 from .versions import Version, version_at, versions
+
+WAIT_SECONDS: Final = 0.02
+"""Interval between cancellation checks while another thread rebuilds the wanted state."""
+
+REPLAYS_MAX: Final = 4
+"""Maximum number of states rebuilt at once. Each may be as large as the graph."""
 
 
 class History:
@@ -52,7 +59,9 @@ class History:
         self._forgets = forgets
         self._views: Cache[int, ReplayCursor] = Cache(LruPolicy(bytes_max))
         self._numbers = count(1)
-        self._making = threading.Lock()
+        self._making = threading.Condition()
+        self._advancing: dict[int, ReplayCursor] = {}
+        """The cursors that are replaying, by the position that each is to reach."""
         self._cursors: dict[int, int] = {}
         """Maps a log position to the number of the cursor that holds its snapshot. Copy-on-write."""
         self._change_index = ChangeIndex(records, vfs, directory)
@@ -81,12 +90,29 @@ class History:
         if found is not None and not self._forgets:
             return found
         self._check(position, present.position)
+        while True:
+            with uninterrupted(), self._making:
+                found = self._held(position)
+                if found is not None:
+                    return found
+                if position not in self._advancing and len(self._advancing) < REPLAYS_MAX:
+                    cursor = self._advancing[position] = self._cursor_near(position) or self._new_cursor(position)
+                    cursor.is_at_rest = False
+                    break
+                self._making.wait(WAIT_SECONDS)
+            check_cancelled()
+        try:
+            return self._reach(cursor, position, present)
+        finally:
+            with self._making:
+                del self._advancing[position]
+                self._making.notify_all()
+
+    def _reach(self, cursor: ReplayCursor, position: int, present: Snapshot) -> Snapshot:
+        """Replay without holding a lock, since the statement may be paused or cancelled, and cache the state."""
+        found, replayed = cursor.reach(position, self._records, lambda store: _name_schema(store, present))
         with self._making:
-            found = self._held(position)
-            if found is not None:
-                return found
-            cursor = self._cursor_near(position) or self._new_cursor(position)
-            found, replayed = cursor.reach(position, self._records, lambda store: _name_schema(store, present))
+            cursor.is_at_rest = True
             self.replayed += replayed
             self._views.put(cursor.number, cursor, cursor.bytes)
             kept = set(self._views.keys())
@@ -102,7 +128,9 @@ class History:
             return None
         found = cursor.snapshot(position)
         if cursor.is_to_be_measured():  # columns load lazily, so the store may have grown
-            self._views.put(cursor.number, cursor, cursor.bytes)
+            with self._making:
+                if cursor.is_at_rest:
+                    self._views.put(cursor.number, cursor, cursor.bytes)
         return found
 
     def _check(self, position: int, newest: int) -> None:
@@ -123,7 +151,7 @@ class History:
         best, shortest = None, self._records.distance(position)
         for number in self._views.keys():  # noqa: SIM118
             cursor = self._views.peek(number)
-            if cursor is not None and 0 <= position - cursor.position < shortest:
+            if cursor is not None and cursor.is_at_rest and 0 <= position - cursor.position < shortest:
                 best, shortest = number, position - cursor.position
         return None if best is None else self._views.get(best)
 

@@ -10,6 +10,7 @@ from typing import Final
 
 from msgspec import Struct
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import CorruptionError, HistoryUnavailable, StorageError
 from memoradb.core.limits import HISTORY_MARK_RECORDS
 
@@ -184,6 +185,7 @@ class LogRecords:
         unmarked = 0
         try:
             for record in reader.records(upto=upto):
+                check_cancelled()
                 unmarked += 1
                 if unmarked >= HISTORY_MARK_RECORDS:
                     self.remember(reader.place)

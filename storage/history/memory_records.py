@@ -10,6 +10,7 @@ from itertools import islice
 
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.footprint import column_bytes
 from memoradb.core.limits import HISTORY_MEMORY_BYTES
@@ -76,6 +77,7 @@ class MemoryRecords:
 
     def entries(self, after: int, upto: int) -> Iterator[Entry]:
         while after < upto:
+            check_cancelled()
             with self._lock:
                 if after < self._start.position:
                     raise HistoryUnavailable(

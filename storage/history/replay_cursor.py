@@ -33,6 +33,8 @@ class ReplayCursor:
         self._lock = threading.Lock()
         self._snapshots: OrderedDict[int, Snapshot] = OrderedDict()
         self._uses = 0
+        self.is_at_rest = True
+        """False during a replay, and for good after an interrupted one. Cached snapshots stay valid either way."""
 
     @property
     def position(self) -> int:
@@ -41,9 +43,8 @@ class ReplayCursor:
 
     @property
     def bytes(self) -> int:
-        """Estimated memory use of the store, excluding mapped files."""
-        with self._lock:
-            return EMPTY_STORE_BYTES + self._store.memory_bytes
+        """Estimated memory use of the store, excluding mapped files. The cursor must be at rest."""
+        return EMPTY_STORE_BYTES + self._store.memory_bytes
 
     def is_to_be_measured(self) -> bool:
         """Count a use and return whether to re-measure the store: on the 1st, 2nd, 4th, ... use."""
@@ -67,20 +68,17 @@ class ReplayCursor:
         ``position`` must not be behind the cursor. ``prepare`` can set the store's schema version before the snapshot
         is taken.
         """
+        replayed = 0
+        replay = Replay(self._store, keep_undo=bool(self._snapshots))
+        for entry in records.entries(self._store.position, position):
+            replay.add(entry.position, entry.payload)
+            replayed += 1
+        replay.flush()
+        prepare(self._store)
+        self._store.refresh()
+        found = self._store.snapshot()
+        found.position = max(found.position, position)
         with self._lock:
-            found = self._snapshots.get(position)
-            if found is not None:
-                return found, 0
-            replayed = 0
-            replay = Replay(self._store, keep_undo=bool(self._snapshots))
-            for entry in records.entries(self._store.position, position):
-                replay.add(entry.position, entry.payload)
-                replayed += 1
-            replay.flush()
-            prepare(self._store)
-            self._store.refresh()
-            found = self._store.snapshot()
-            found.position = max(found.position, position)
             self._snapshots[position] = found
             while len(self._snapshots) > SNAPSHOTS_MAX:
                 self._snapshots.popitem(last=False)

@@ -9,6 +9,7 @@ import numpy as np
 from msgspec import Struct
 from msgspec.structs import replace
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
@@ -65,6 +66,7 @@ def versions(commits: Iterable[Commit], element: Element, identity: int, first: 
         yield first
     current = first
     for commit in commits:
+        check_cancelled()
         after = _after(commit, element, identity, current)
         if after is not None:
             yield after

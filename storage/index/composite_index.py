@@ -15,6 +15,7 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.arrays import distinct
+from memoradb.core.cancellation import checked
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn
 from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
@@ -88,10 +89,12 @@ class CompositeIndex(RebuiltIndex):
                 self._keys = keys
                 self._elements = len(keys)
                 return
-            for slot, key in zip(slots.tolist(), keys, strict=True):
+            for slot, key in zip(checked(slots.tolist()), keys, strict=True):
                 self._insert(slot, key)
             return
-        for slot, row in zip(slots.tolist(), zip(*(column.values() for column in values), strict=True), strict=True):
+        for slot, row in zip(
+            checked(slots.tolist()), zip(*(column.values() for column in values), strict=True), strict=True
+        ):
             if row[0] is not None:
                 self._insert_values(slot, row)
 

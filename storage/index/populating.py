@@ -8,15 +8,18 @@ earlier never see it.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+import numpy as np
+from msgspec import Struct
+
 from memoradb.core.arrays import slots_of
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columns import Column, IntArray, lift
 from memoradb.core.values import Value
 
 from ..disk.section import Section
-from ..view import Element, IndexState
+from ..view import Element, IndexDefinition, IndexState
 from .index import Index
 
 if TYPE_CHECKING:
@@ -26,9 +29,33 @@ if TYPE_CHECKING:
 ROWS: Final = 4_096
 """Elements indexed per step. A step takes a few milliseconds, after which other threads can run."""
 
+ADDED_ROWS: Final = 256
+"""Number of queued insertions at which a new batch begins."""
 
 CHANGE_BYTES: Final = 400
 """Estimated bytes per queued change."""
+
+
+class _Added(Struct):
+    """Consecutive insertions, collected so that the target indexes them in one call."""
+
+    slots: list[int]
+    values: list[list[Value]]
+    position: int
+
+
+_Replaced = tuple[int, Sequence[Value] | None, Sequence[Value] | None, int]
+"""The arguments of ``Index.replace``."""
+
+
+def covered_in(snapshot: Snapshot, definition: IndexDefinition) -> IntArray:
+    """Return the sorted slots of the elements that have one of an index's labels or types."""
+    if definition.element is Element.RELATIONSHIP:
+        return np.sort(snapshot.relationships(definition.labels))
+    covered = snapshot.nodes_with_label(definition.labels[0])
+    for label in definition.labels[1:]:
+        covered = covered | snapshot.nodes_with_label(label)
+    return slots_of(covered)
 
 
 class PopulatingIndex:
@@ -41,7 +68,9 @@ class PopulatingIndex:
         self.done = 0
         self.failure = ""
         """The error that ended the build."""
-        self._waiting: deque[Callable[[], None]] = deque()
+        self._waiting: deque[_Added | _Replaced] = deque()
+        self.backlog = 0
+        """The number of queued element changes."""
 
     @property
     def state(self) -> IndexState:
@@ -52,7 +81,7 @@ class PopulatingIndex:
     @property
     def memory_bytes(self) -> int:
         """Estimated bytes used by the target index and the queued changes."""
-        return self.target.memory_bytes + CHANGE_BYTES * len(self._waiting)
+        return self.target.memory_bytes + CHANGE_BYTES * self.backlog
 
     # --- called by the writer
 
@@ -66,13 +95,23 @@ class PopulatingIndex:
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         """Queue an insertion for the target index."""
-        if not self.failure:
-            self._waiting.append(lambda: self.target.add(slots, values, position))
+        waiting = self._waiting
+        if self.failure:
+            return
+        last = waiting[-1] if waiting else None
+        if not isinstance(last, _Added) or len(last.slots) >= ADDED_ROWS:
+            # One position serves the batch, since no reader of an earlier state will see the target.
+            waiting.append(last := _Added([], [[] for _ in values], position))
+        last.slots += slots.tolist()
+        for items, column in zip(last.values, values, strict=True):
+            items.extend(column.values())
+        self.backlog += len(slots)
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
         """Queue an update for the target index."""
         if not self.failure:
-            self._waiting.append(lambda: self.target.replace(slot, old, new, position))
+            self._waiting.append((slot, old, new, position))
+            self.backlog += 1
 
     def prune(self, oldest: int | None) -> None:
         """Do nothing: the target is pruned only after it goes online."""
@@ -101,12 +140,12 @@ class PopulatingIndex:
     def fail(self, failure: str) -> None:
         """Mark the build as failed and discard the queued changes."""
         self.failure = failure
-        self._waiting.clear()
+        self._waiting, self.backlog = deque(), 0
 
     def restart(self, target: Index) -> None:
         """Restart with an empty ``target``, to be filled from a current snapshot. Requires the writer lock."""
         self.target = target
-        self.done = 0
+        self.done = self.backlog = 0
         self._waiting.clear()
 
     def fill(self, snapshot: Snapshot) -> Iterator[int]:
@@ -116,13 +155,7 @@ class PopulatingIndex:
             SnapshotTooOld: concurrent writes caused the snapshot to expire.
         """
         definition = self.definition
-        if definition.element is Element.NODE:
-            covered = snapshot.nodes_with_label(definition.labels[0])
-            for label in definition.labels[1:]:
-                covered = covered | snapshot.nodes_with_label(label)
-            slots = slots_of(covered)
-        else:
-            slots = snapshot.relationships(definition.labels)
+        slots = covered_in(snapshot, definition)
         self.total = len(slots)
         for start in range(0, len(slots), ROWS):
             part = slots[start : start + ROWS]
@@ -131,10 +164,13 @@ class PopulatingIndex:
             self.done += len(part)
             yield len(part)
 
-    def catch_up(self, changes_max: int | None = None) -> bool:
-        """Apply up to ``changes_max`` queued changes to the target; return whether the queue is empty."""
-        told = 0
-        while self._waiting and (changes_max is None or told < changes_max):
-            self._waiting.popleft()()
-            told += 1
-        return not self._waiting
+    def catch_up(self, backlog_max: int = 0) -> None:
+        """Apply queued changes to the target until at most ``backlog_max`` remain. Requires the writer lock."""
+        while self.backlog > backlog_max:
+            change = self._waiting.popleft()
+            if isinstance(change, _Added):
+                self.target.add(np.array(change.slots, np.int64), list(map(lift, change.values)), change.position)
+                self.backlog -= len(change.slots)
+            else:
+                self.target.replace(*change)
+                self.backlog -= 1

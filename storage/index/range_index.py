@@ -19,6 +19,7 @@ import numpy as np
 from msgspec import Struct, field
 
 from memoradb.core.arrays import distinct
+from memoradb.core.cancellation import checked
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
 from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
@@ -133,7 +134,7 @@ class RangeIndex(RebuiltIndex):
                 self._add_some(slots, [column])
         else:
             by_type: dict[type, list[int]] = {}
-            for row, value in enumerate(column.items):
+            for row, value in enumerate(checked(column.items)):
                 by_type.setdefault(type(value), []).append(row)
             by_type.pop(type(None), None)
             for rows in by_type.values():
@@ -160,7 +161,7 @@ class RangeIndex(RebuiltIndex):
             for value, found in groups:
                 self._insert_all(value, found)
             return
-        for slot, value in zip(slots.tolist(), values[0].values(), strict=True):
+        for slot, value in zip(checked(slots.tolist()), values[0].values(), strict=True):
             if value is not None and value == value:
                 self._insert(slot, value)
 

@@ -14,6 +14,7 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import run_starts, slots_of
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray, StringColumn
 from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.values import Value
@@ -73,6 +74,7 @@ class TextIndex(RebuiltIndex):
         self._all |= bitmap_of(holders)
         starts = np.cumsum(counts) - counts
         for first, last in _portions(strings):
+            check_cancelled()
             grams, numbers = trigrams(strings[first:last])
             numbers += first
             # Pair each trigram of a string with every slot that has the string.

@@ -35,14 +35,16 @@ Row = list[Value] | None
 """An element's indexed values in key order, or None if it is not indexed."""
 
 
-def declare(store: GraphStore, definition: IndexDefinition, position: int) -> PopulatingIndex | None:
-    """Add an index to the store. Return a placeholder if it needs a background build; otherwise build it now."""
+def declare(
+    store: GraphStore, definition: IndexDefinition, position: int, built: Index | None = None
+) -> PopulatingIndex | None:
+    """Add an index to the store. Return a placeholder if it needs a background build."""
     building = None
-    if store.builder is not None and not definition.kind.is_constraint and definition.keys:
+    if built is None and store.builder is not None and not definition.kind.is_constraint and definition.keys:
         if store.builder.takes(len(store.covered_slots(definition))):
             index = store.make_index(definition)
             building = PopulatingIndex(index) if index.state.is_online else None
-    index = building or store.filled_index(definition, position)
+    index = built if built is not None else building or store.filled_index(definition, position)
     store.indexes = {**store.indexes, definition.name: index}
     store.schema_version += 1
     return building

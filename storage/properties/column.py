@@ -99,6 +99,10 @@ def _present(present: BoolArray, slots: IntArray, run: slice | None) -> BoolArra
     return None if there.all() else there
 
 
+UNDO_ROWS = 1 << 15
+"""Old values recorded per step, so that no single call holds the GIL for long."""
+
+
 class PropertyColumn(ReadLater):
     """The values of one property, indexed by slot. Slots at or beyond ``length`` are null."""
 
@@ -304,9 +308,11 @@ class PropertyColumn(ReadLater):
 
     def put_all(self, slots: IntArray, values: Column, position: int) -> None:
         """Overwrite distinct slots that readers can see, recording their old values first."""
-        listed, old = slots.tolist(), self._gather(slots).values()
-        self.overwrites.add_all(listed, old, position)
-        self._undo_log.note_all(self, listed, old, position)
+        for start in range(0, len(slots), UNDO_ROWS):
+            part = slots[start : start + UNDO_ROWS]
+            listed, old = part.tolist(), self._gather(part).values()
+            self.overwrites.add_all(listed, old, position)
+            self._undo_log.note_all(self, listed, old, position)
         self.last_change = position
         self.overwrite(slots, values)
 

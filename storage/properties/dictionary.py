@@ -9,13 +9,14 @@ from __future__ import annotations
 import sys
 import threading
 import zlib
-from collections.abc import Callable, Iterator, Sequence
-from itertools import pairwise
+from collections.abc import Iterator, Sequence
+from itertools import compress, pairwise, repeat
 from typing import Any, Final, overload
 
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import ENTRY_BYTES
 
@@ -82,6 +83,9 @@ class PackedStrings(Sequence[str]):
     def __getitem__(self, index: slice) -> list[str]: ...
     def __getitem__(self, index: int | slice) -> str | list[str]:
         if isinstance(index, slice):
+            start, stop, step = index.indices(len(self))
+            if step == 1 and self.packed <= start <= stop:
+                return self.fresh[start - self.packed : stop - self.packed]
             return [self[i] for i in range(*index.indices(len(self)))]
         if index >= self.packed:
             return self.fresh[index - self.packed]
@@ -153,6 +157,14 @@ class _Lookup:
                     return code
                 place += 1
         return -1
+
+    def find_packed(self, strings: list[str]) -> dict[str, int]:
+        """Return the codes of those ``strings`` that are file-backed."""
+        if not len(self._hashes):
+            return {}
+        hashed = np.array([zlib.crc32(s.encode("utf-8", "surrogatepass")) for s in strings], np.uint32)
+        likely = self._hashes.take(np.searchsorted(self._hashes, hashed), mode="clip") == hashed
+        return {s: code for s in compress(strings, likely.tolist()) if (code := self.find(s)) >= 0}
 
 
 class StringDictionary:
@@ -230,12 +242,33 @@ class StringDictionary:
 
     def intern_all(self, strings: Sequence[str | None]) -> list[int]:
         """Return the code of each string, assigning new codes as needed. None maps to -1."""
-        get: Callable[[str | None], int | None] = self._index().codes.get  # pyright: ignore[reportAssignmentType]
-        known = list(map(get, strings))
-        if None not in known:
-            return known  # pyright: ignore[reportReturnType]
+        codes: list[int] = []
+        for start in range(0, len(strings), PART):
+            check_cancelled()
+            codes += self._intern_part(strings[start : start + PART])
+        return codes
+
+    def _intern_part(self, strings: Sequence[Any]) -> Sequence[Any]:
+        lookup = self._index()
+        known = list(map(lookup.codes.get, strings))
+        unknown = known.count(None)
+        if not unknown:
+            return known
         pairs = zip(strings, known, strict=True)
-        return [c if c is not None else -1 if s is None else self.intern(s) for s, c in pairs]
+        missing = dict.fromkeys(strings if unknown == len(strings) else [s for s, code in pairs if code is None])
+        missing.pop(None, None)
+        found = lookup.find_packed(list(missing))
+        new = [string for string in missing if string not in found] if found else list(missing)
+        held = self._strings
+        codes = range(len(held), len(held) + len(new))
+        fresh = held.fresh if isinstance(held, PackedStrings) else held
+        assert isinstance(fresh, list)
+        fresh.extend(new)  # first, as in ``intern``
+        lookup.codes.update(zip(new, codes, strict=True))
+        self._string_bytes += _bytes_of(new)
+        if len(new) == len(strings):
+            return codes
+        return list(map(lookup.codes.get, strings, map(found.get, strings, repeat(-1))))
 
     def ranks(self) -> IntArray:
         found = self._ranks
@@ -294,4 +327,4 @@ class StringDictionary:
 def _bytes_of(strings: Sequence[str]) -> int:
     """Return the total size of the strings held in memory."""
     held = strings.fresh if isinstance(strings, PackedStrings) else strings
-    return sum(map(sys.getsizeof, held))
+    return sum(map(str.__sizeof__, held))  # equal to ``getsizeof``, and several times faster

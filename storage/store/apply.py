@@ -7,17 +7,20 @@ undo is recorded before each column write, bitmaps are copy-on-write, and the ne
 from __future__ import annotations
 
 import itertools
+from collections.abc import Mapping
 
 import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import WriteConflict
 
 from ..changeset import Changeset, NewNodes, NewRelationships
 from ..graph.bitmaps import bitmap_of
 from ..index import upkeep
+from ..index.index import Index
 from ..view import Direction, Element
 from .constraints import check as check_constraints
 from .graph_store import GraphStore
@@ -29,8 +32,12 @@ PUT_TOGETHER_MIN = 16
 """Minimum number of values for which a property update is vectorized."""
 
 
-def apply(store: GraphStore, changeset: Changeset, position: int) -> None:
-    """Apply ``changeset`` at log position ``position``. Readers see it only after it is published."""
+def apply(store: GraphStore, changeset: Changeset, position: int, built: Mapping[str, Index] | None = None) -> None:
+    """Apply ``changeset`` at log position ``position``. Readers see it only after it is published.
+
+    ``built`` holds new indexes that are already filled, by name. Cancellation leaves the store partly changed, so
+    commits suspend it.
+    """
     store.prune_if_due()
     for index in store.indexes.values():
         if not index.is_settled and upkeep.touches(changeset, index.definition):
@@ -47,6 +54,7 @@ def apply(store: GraphStore, changeset: Changeset, position: int) -> None:
         if new.count == 1:
             _add_relationship(store, new, position)
             continue
+        check_cancelled()
         ids = np.arange(new.first_id, new.first_id + new.count)
         sources, targets = store.nodes.slots_of(new.sources), store.nodes.slots_of(new.targets)
         start = store.relationships.count
@@ -64,7 +72,7 @@ def apply(store: GraphStore, changeset: Changeset, position: int) -> None:
     if len(changeset.delete_nodes):
         _delete_nodes(store, store.nodes.slots_of(changeset.delete_nodes), position)
     created = changeset.create_indexes
-    building = [upkeep.declare(store, definition, position) for definition in created] if created else ()
+    building = [upkeep.declare(store, d, position, (built or {}).get(d.name)) for d in created] if created else ()
     if changeset.notes:
         store.notes = {n: v for n, v in (store.notes | dict(changeset.notes)).items() if v is not None}
     store.applied(position, changeset.size)
@@ -74,6 +82,7 @@ def apply(store: GraphStore, changeset: Changeset, position: int) -> None:
 
 
 def _add_nodes(store: GraphStore, new: NewNodes, position: int) -> None:
+    check_cancelled()
     start = store.nodes.count
     # Sort the keys as the log does, so that replay creates the columns in the same order.
     for key, column in sorted(new.properties.items()):

@@ -16,6 +16,7 @@ from msgspec import Struct, field
 from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, ListColumn, lift
 from memoradb.core.errors import ConstraintError, ExistenceViolation, TypeViolation, UniqueViolation
 from memoradb.core.property_type import PropertyType
@@ -37,6 +38,9 @@ NAMED_MAX = 3
 
 VALUE_CHARACTERS_MAX = 80
 """Maximum length of a value quoted in an error message."""
+
+PIECE_ROWS = 8_192
+"""Elements checked per step."""
 
 _UniqueIndex: TypeAlias = RangeIndex | CompositeIndex
 
@@ -128,6 +132,15 @@ def _check_new(definition: IndexDefinition, parts: Sequence[Rows]) -> None:
         raise failed from None
 
 
+def _pieces(parts: Sequence[Rows]) -> Iterator[Rows]:
+    """Split the rows into pieces, with a cancellation check before each."""
+    for part in parts:
+        for start in range(0, len(part.ids), PIECE_ROWS):
+            check_cancelled()
+            stop = min(start + PIECE_ROWS, len(part.ids))
+            yield Rows(part.ids[start:stop], [column.slice(start, stop) for column in part.columns])
+
+
 def _check_parts(definition: IndexDefinition, parts: Sequence[Rows]) -> None:
     """Check existence and type requirements, which do not depend on other elements."""
     if definition.kind in (IndexKind.EXISTENCE, IndexKind.KEY):
@@ -141,7 +154,7 @@ def _check_parts(definition: IndexDefinition, parts: Sequence[Rows]) -> None:
                 )
     elif definition.kind is IndexKind.TYPE:
         wanted = property_type(definition)
-        for part in parts:
+        for part in _pieces(parts):
             column = part.columns[0]
             if wanted.admits_column(column):
                 continue
@@ -175,7 +188,7 @@ def _check_unique(
 ) -> None:
     """Check for duplicates within ``parts`` and against the other elements in ``index``."""
     seen: dict[Any, int] = {}
-    for part in parts:
+    for part in _pieces(parts):
         keys = _own_keys(part.columns)
         if keys is not None and len(set(keys)) == len(keys) and seen.keys().isdisjoint(keys):
             if index is None or index.lacks(keys):
@@ -213,7 +226,7 @@ def _is_plainly_unique(definition: IndexDefinition, index: Index, changeset: Cha
             found = _own_keys(columns) if len(columns) == len(wanted) else None
             if found is None:
                 return False
-            keys = [*keys, *found] if keys else found
+            keys += found
     if not keys:
         return True
     assert isinstance(index, (RangeIndex, CompositeIndex))

@@ -20,7 +20,7 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import Column, ConstantColumn, IntArray
-from memoradb.core.errors import StorageError
+from memoradb.core.errors import StorageError, TransactionError
 from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.limits import DELTA_EDGES_MAX
 from memoradb.core.values import Value
@@ -51,6 +51,8 @@ if TYPE_CHECKING:
 PRUNE_CHANGES = 1_024
 """Minimum number of changed elements between two passes that prune undo."""
 
+Rows = tuple[IntArray, list[Column]]
+"""Slots and their indexed values, one column per key."""
 
 _Key = TypeVar("_Key")
 _Item = TypeVar("_Item")
@@ -314,23 +316,23 @@ class GraphStore:
         index.fill_later(lambda: self.indexed_values(definition))
         self.indexes = {**self.indexes, definition.name: index}
 
-    def filled_index(self, definition: IndexDefinition, position: int) -> Index:
+    def filled_index(self, definition: IndexDefinition, position: int, rows: Rows | None = None) -> Index:
         """Build a complete index. Failures are handled as in ``make_index``."""
         index = self.make_index(definition)
         try:
-            self.fill_index(index, position)
+            self.fill_index(index, position, rows)
             index.seal()
-        except (StorageError, OSError):
-            raise  # unreadable data is a storage failure, not an index failure
+        except (StorageError, OSError, TransactionError):
+            raise  # neither unreadable data nor cancellation is a failure of the index
         except Exception as error:
             if definition.kind.is_constraint:
                 raise
             return failed(definition, error)
         return index
 
-    def fill_index(self, index: Index, position: int) -> None:
-        """Add all covered live elements to a new index."""
-        slots, values = self.indexed_values(index.definition)
+    def fill_index(self, index: Index, position: int, rows: Rows | None = None) -> None:
+        """Add ``rows``, by default all covered live elements, to a new index."""
+        slots, values = rows or self.indexed_values(index.definition)
         if len(slots):
             index.add(slots, values, position)
 
@@ -346,7 +348,7 @@ class GraphStore:
         slots = np.flatnonzero(np.isin(table.type_code[: table.count], codes))
         return slots.compress(~mask_of(table.dead, table.count).take(slots)) if len(table.dead) else slots
 
-    def indexed_values(self, definition: IndexDefinition) -> tuple[IntArray, list[Column]]:
+    def indexed_values(self, definition: IndexDefinition) -> Rows:
         """Return the slots that an index covers and their latest values, one column per key."""
         slots = self.covered_slots(definition)
         columns, null = self.columns[definition.element], ConstantColumn(None, len(slots))

@@ -15,6 +15,7 @@ from memoradb.core.errors import SnapshotTooOld
 
 from ..index.index import Index
 from ..index.populating import PopulatingIndex
+from ..index.rebuilt import RebuiltIndex
 from ..vector.vector_index import VectorIndex
 
 if TYPE_CHECKING:
@@ -27,8 +28,11 @@ ONLINE_ROWS_MIN: Final = 20_000
 ATTEMPTS: Final = 3
 """Maximum build attempts if snapshots expire. The last attempt holds the writer lock."""
 
-CATCH_UP: Final = 1_000
-"""Number of queued changes applied between two cancellation checks."""
+CATCH_UP: Final = 500
+"""Number of changed elements by which the backlog shrinks each time the builder takes the writer lock."""
+
+TURN_SECONDS: Final = 0.000_2
+"""Pause between two steps of catching up, in which a waiting writer gets the lock."""
 
 PATIENCE_SECONDS: Final = 0.005
 """Delay between attempts to publish a finished index while commits are in flight."""
@@ -48,6 +52,8 @@ class IndexBuilder:
         self._completed = threading.Condition()
         self.pace: Callable[[int], None] = lambda _: None
         """Called with the element count after each build step. It may block to throttle the build."""
+        self.on_built: Callable[[], None] = lambda: None
+        """Called when an index of a kind that checkpoints store has come online."""
 
     def takes(self, rows: int) -> bool:
         """Return whether an index over ``rows`` elements should be built in the background."""
@@ -111,10 +117,15 @@ class IndexBuilder:
                 except SnapshotTooOld:
                     continue
         del snapshot  # allow its undo to be pruned
-        index.target.seal()
-        while not index.catch_up(CATCH_UP):
-            if not self._is_wanted(index):
-                return
+        if isinstance(index.target, VectorIndex):
+            index.target.seal(lambda: self._is_wanted(index))
+        # Each step also applies all that arrived since the last one, so no writer can outrun the builder.
+        for backlog in range(index.backlog - CATCH_UP, 0, -CATCH_UP):
+            with self._write_lock:
+                if not self._is_wanted(index):
+                    return
+                index.catch_up(backlog)
+            self._stopping.wait(TURN_SECONDS)
         self._put_in_place(index)
 
     def _is_wanted(self, index: Index) -> bool:
@@ -130,6 +141,8 @@ class IndexBuilder:
             index.catch_up()
             store.indexes = {**store.indexes, name: index.target}
             store.schema_version += 1
+            if not isinstance(index.target, RebuiltIndex):
+                self.on_built()
         while not self._stopping.wait(0):
             with self._write_lock:
                 store.refresh()

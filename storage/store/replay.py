@@ -15,6 +15,7 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ListColumn
 from memoradb.core.columns import IntArray as Ints
 from memoradb.core.errors import CorruptionError
@@ -62,6 +63,7 @@ class Replay:
         Raises:
             Unreadable: this or a queued changeset cannot be decoded. The store stops before that changeset.
         """
+        check_cancelled()
         if isinstance(payload, bytes):
             try:
                 _, payload = split(payload)  # the origin does not affect the graph
@@ -77,7 +79,7 @@ class Replay:
                 batch.add_large(changeset, len(payload))
             else:
                 self.flush()
-                self._apply(position, payload)
+                self._apply(position, changeset or payload)
                 return
             self._pending.append((position, payload))
             if batch.count >= BATCH_RECORDS or batch.bytes >= BATCH_BYTES:
@@ -109,6 +111,7 @@ class Replay:
         self._store.publish(position)
 
     def _apply(self, position: int, payload: bytes | Changeset) -> None:
+        check_cancelled()
         try:
             changeset = payload if isinstance(payload, Changeset) else decode(payload)
         except CorruptionError as error:
@@ -125,6 +128,7 @@ def apply_merged(store: GraphStore, merged: Merged, position: int, keep_undo: bo
     _create_nodes(store, merged.nodes)
     _create_relationships(store, merged.relationships)
     for (element, key), assigned in merged.assigned.items():
+        check_cancelled()
         column, slots = store.column(element, key), store.table(element).slots_of(assigned.ids)
         if keep_undo:
             column.put_all(slots, assigned.values, position)
@@ -207,6 +211,7 @@ def _joined(parts: list[Ints]) -> Ints:
 
 def _create_values(store: GraphStore, element: Element, start: int, new: Created) -> None:
     for key, pieces in new.values.items():
+        check_cancelled()
         there = [piece for piece in pieces if piece.code != "-"]
         if there:
             low = min(int(piece.rows[0]) for piece in there)

@@ -234,6 +234,7 @@ class SnapshotStatistics(ViewStatistics):
         return found
 
     def _between(self, source: str | None, type: str, target: str | None) -> int:
+        check_cancelled()
         state = self._snapshot.adjacency_state(type)
         if state is None:
             return 0
@@ -425,6 +426,7 @@ class SnapshotStatistics(ViewStatistics):
             return known[1]
         if key in self._own:
             return self._own[key]
+        check_cancelled()
         made = make()
         if self._shares and (known is None or known[0] < generation):
             if len(shared) >= MEASURES_MAX:

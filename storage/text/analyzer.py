@@ -11,9 +11,10 @@ import itertools
 import re
 import threading
 import unicodedata
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import lru_cache
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError
 from memoradb.core.serde import encode
@@ -54,12 +55,24 @@ def _stemmers() -> _Stemmers:
 
 @lru_cache(maxsize=65_536)
 def _stem(word: str) -> str:
+    check_cancelled()
     return _stemmers().english.stemWord(word)
+
+
+LONG_TEXT = 4_096
+"""Characters above which a text is split word by word, so that other threads run and a statement can stop."""
+
+
+def _checked_words(text: str) -> Iterator[str]:
+    for found in _WORD.finditer(text):
+        check_cancelled()
+        yield found.group()
 
 
 def _words(text: str) -> list[str]:
     found: list[str] = []
-    for word in _WORD.findall(unicodedata.normalize("NFKC", text)):
+    text = unicodedata.normalize("NFKC", text)
+    for word in _WORD.findall(text) if len(text) <= LONG_TEXT else _checked_words(text):
         folded = word.casefold()
         found.append(folded)
         parts = [part for run in _RUNS.findall(word) for part in _at_capitals(run)] if _is_compound(word) else ()

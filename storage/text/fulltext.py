@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.cancellation import uninterrupted
+from memoradb.core.cancellation import check_cancelled, uninterrupted
 from memoradb.core.columns import Column, FloatArray, IntArray
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.growth import grown
@@ -79,6 +79,7 @@ class FulltextIndex:
     def _add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         lists = [column.values() for column in values]
         for i, slot in enumerate(slots.tolist()):
+            check_cancelled()
             self._insert(slot, [items[i] for items in lists], position)
 
     def _insert(self, slot: int, values: Sequence[Value], position: int) -> None:
@@ -257,6 +258,7 @@ class _Search:
 
     def run(self, query: Query) -> tuple[NDArray[np.bool_], FloatArray]:
         """Return a mask of the rows that match ``query``, and every row's score."""
+        check_cancelled()
         if isinstance(query, Term):
             return self._term(query)
         return self._group(query)
@@ -297,6 +299,7 @@ class _Search:
         matches = np.zeros(self._count, np.bool_)
         scores = np.zeros(self._count)
         for (word,) in groups:
+            check_cancelled()
             frequency = self._frequency(word, term.field)
             hit = frequency > 0
             matches |= hit
@@ -323,6 +326,7 @@ class _Search:
         for number in self._index.field_number(term.field):
             tables = [self._index._postings[number].places(word) for word in words]
             for row, starts in tables[0].items():
+                check_cancelled()
                 if row >= self._count:
                     continue
                 others = [set(t.get(row, ())) for t in tables[1:]]

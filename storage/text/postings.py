@@ -14,6 +14,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
+from memoradb.core.cancellation import check_cancelled, checked
 from memoradb.core.columns import FloatArray, IntArray, ListColumn, ragged_positions
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.serde import decode_column, encode_column
@@ -114,16 +115,17 @@ class FieldPostings:
         """Return the token positions of ``term``, keyed by row."""
         base, fresh = self._base, self._fresh.get(term)
         part = base.part(term)
+        check_cancelled()
         found: dict[int, tuple[int, ...]] = {}
         for row, at, stop in zip(
-            base.rows[part].tolist(),
+            checked(base.rows[part].tolist()),
             base.starts[part].tolist(),
             base.starts[part.start + 1 : part.stop + 1].tolist(),
             strict=True,
         ):
             found[row] = tuple(base.places[at:stop].tolist())
         if fresh is not None:
-            found.update(zip(list(fresh.rows), fresh.places, strict=False))
+            found.update(zip(checked(list(fresh.rows)), fresh.places, strict=False))
         return found
 
     def terms_with_prefix(self, prefix: str) -> list[str]:

@@ -16,6 +16,7 @@ from typing import TypeAlias
 
 from msgspec import Struct
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError
 
 DEPTH_MAX = 50
@@ -66,6 +67,7 @@ def _tokens(text: str) -> list[tuple[str, str, int]]:
     position = 0
     text = text.rstrip()
     while position < len(text):
+        check_cancelled()
         token = _TOKEN.match(text, position)
         if token is None or token.end() == position:
             raise ArgumentError(
@@ -84,6 +86,7 @@ def _group(tokens: list[tuple[str, str, int]], at: int, depth: int) -> tuple[Gro
     items: list[list[object]] = []  # [operator before, sign, query]
     operator = "OR"
     while at < len(tokens):
+        check_cancelled()
         kind, value, where = tokens[at]
         if kind == "mark" and value == ")":
             break

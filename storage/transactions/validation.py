@@ -126,6 +126,10 @@ class Since:
 
     def index_changes(self, place: Place) -> Iterator[Changed]:
         """Yield (old values, new values) for each element whose entry in an index over ``place`` changed."""
+        return ((old, new) for _, old, new in self.touched(place) if not _same(old, new))
+
+    def touched(self, place: Place) -> Iterator[tuple[int, list[Value] | None, list[Value] | None]]:
+        """Yield (slot, old values, new values) for each element that may have changed within ``place``."""
         element, names, keys = place
         changed = BitMap.union(_NONE, *(self.written(element, key) for key in keys))
         if element is Element.NODE:
@@ -134,8 +138,8 @@ class Since:
             changed = changed | self.deleted(element) | bitmap_of(self.created_relationships)
         slots = slots_of(changed)
         if len(slots):
-            pairs = zip(_values(self.base, place, slots), _values(self.head, place, slots), strict=True)
-            yield from ((old, new) for old, new in pairs if not _same(old, new))
+            old, new = _values(self.base, place, slots), _values(self.head, place, slots)
+            yield from zip(slots.tolist(), old, new, strict=True)
 
     def violates(self, place: Place, values: set[object]) -> bool:
         """Return whether a commit added any of these ``index_key`` values to the index."""

@@ -78,6 +78,11 @@ class WriterLock:
             self._owner = None
             self._offer[get_ident()] = object()
 
+    def surrender(self) -> None:
+        """Release the lock if the calling thread has offered it."""
+        if self._offer.pop(get_ident(), None):
+            self.release()
+
     def keep(self) -> bool:
         """Withdraw the calling thread's offer, if any. Return whether it holds the lock."""
         me = get_ident()

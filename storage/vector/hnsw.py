@@ -15,6 +15,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.values import Value
 
 SEED = 100
@@ -61,6 +62,7 @@ class HnswGraph:
         try:
             index.init_index(max_elements=len(rows), ef_construction=ef_construction, M=m, random_seed=SEED)
             for start in range(0, len(rows), PIECE_ROWS):
+                check_cancelled()
                 if not is_wanted():
                     return None
                 part = rows[start : start + PIECE_ROWS]

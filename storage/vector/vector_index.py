@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Sequence
+from itertools import compress
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -19,6 +20,7 @@ from msgspec import Struct
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, FloatArray, IntArray
 from memoradb.core.errors import ArgumentError
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes
@@ -40,6 +42,12 @@ EXACT_CANDIDATES_MAX = 5_000
 EXACT_FRACTION = 0.05
 SCANNED_A_HIT = 100
 """Cost of one graph result in scanned rows; measured at 90 to 110 for both 128 and 384 dimensions."""
+
+ADDED_NUMBERS = 1 << 16
+"""Vector components converted per step."""
+
+SCORED_NUMBERS = 1 << 21
+"""Vector components scored between cancellation checks."""
 
 
 class _Graph(Struct, frozen=True):
@@ -110,9 +118,39 @@ class VectorIndex:
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         self._read_pending()
+        items, step = values[0].values(), max(1, ADDED_NUMBERS // max(1, self.dimensions))
+        for start in range(0, len(slots), step):
+            check_cancelled()
+            part = slots[start : start + step], items[start : start + step]
+            if not self._add_together(*part, position):
+                self._add_singly(*part, position)
+
+    def _add_together(self, slots: IntArray, values: Sequence[Value], position: int) -> bool:
+        """Add values as one matrix, with the same rows as ``_vector`` gives. Return False if they form none."""
+        if len(values) == 1:
+            return False
+        items = [value.elements if isinstance(value, Vector) else value for value in values]
+        fits = [isinstance(item, (list, tuple)) and len(item) == self.dimensions for item in items]
+        try:
+            matrix = np.array(list(compress(items, fits)), np.float64)
+        except (TypeError, ValueError):
+            return False
+        if matrix.ndim != 2:
+            return False
+        good = np.isfinite(matrix).all(axis=1)
+        matrix, slots = matrix[good], slots.compress(fits)[good]
+        if self.similarity == "cosine":
+            norms = np.sqrt(matrix[:, None, :] @ matrix[:, :, None])[:, 0]
+            good = norms[:, 0] != 0.0
+            matrix, slots = matrix[good] / norms[good], slots[good]
+        if len(slots):
+            self._append(matrix.astype(np.float32), slots.tolist(), position)
+        return True
+
+    def _add_singly(self, slots: IntArray, values: Sequence[Value], position: int) -> None:
         rows: list[NDArray[np.float32]] = []
         kept: list[int] = []
-        for slot, value in zip(slots.tolist(), values[0].values(), strict=True):
+        for slot, value in zip(slots.tolist(), values, strict=True):
             if value is None:
                 continue
             vector = self._vector(value)
@@ -217,7 +255,11 @@ class VectorIndex:
     def _ranked(self, rows: IntArray, vector: NDArray[np.float32], k: int) -> Scored:
         """Score ``rows`` exactly and return the best ``k``."""
         whole = len(rows) == self.count  # all rows in order: no need to copy them
-        scores = self._scores(self._matrix[: len(rows)] if whole else self._matrix.take(rows, axis=0), vector)
+        scores, step = np.empty(len(rows)), max(1, SCORED_NUMBERS // max(1, self.dimensions))
+        for start in range(0, len(rows), step):
+            check_cancelled()
+            part = slice(start, min(start + step, len(rows)))
+            scores[part] = self._scores(self._matrix[part] if whole else self._matrix.take(rows[part], axis=0), vector)
         if len(rows) > 4 * k:
             part = np.argpartition(-scores, k - 1)
             edge = scores[part[k - 1]]
@@ -316,6 +358,7 @@ def _found(graph: _Graph, vector: NDArray[np.float32], k: int, visible: NDArray[
     living = int(np.count_nonzero(visible[: graph.top]))
     fetch = int(k * 1.5 * graph.hnsw.count / max(living, 1)) + 10
     while fetch * SCANNED_A_HIT < living:
+        check_cancelled()
         found = graph.hnsw.search(vector, fetch, max(2 * fetch, 40))
         if found is None:
             return None
