@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from contextvars import ContextVar
+from typing import Final
+
 from msgspec import Struct, structs
 
 from .errors import LimitError, TypeMismatch
@@ -38,6 +41,10 @@ class Origin(Struct, frozen=True):
         """Return a copy in which the fields that are set in ``other`` take precedence."""
         known = {name: value for name, value in structs.asdict(other).items() if value is not None}
         return structs.replace(self, **known)
+
+
+PROGRAM: Final[ContextVar[str | None]] = ContextVar("program", default=None)
+"""The running command, such as ``memoradb import``: the default principal of its writes, and its name as a client."""
 
 
 def _check(name: str, text: object) -> None:

@@ -30,7 +30,7 @@ from memoradb.core.errors import (
     ReadOnlyDatabase,
 )
 from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES
-from memoradb.core.origin import Origin
+from memoradb.core.origin import PROGRAM, Origin
 
 from .changeset import Changeset, encode
 from .checkpoint.checkpointer import Checkpointer
@@ -335,16 +335,12 @@ class Engine:
             ConfigurationError: the isolation level or timeout is invalid.
         """
         transaction = self._begin_locked(Transaction) if exclusive else self._begin_explicit(isolation, timeout_ms)
-        if origin is not None:
-            transaction.origin = origin
-        return transaction
+        return _with_origin(transaction, origin)
 
     def begin_preemptible(self, origin: Origin | None = None) -> PreemptibleTransaction:
         """Begin a transaction that is exclusive until it keeps other writers waiting."""
         transaction = self._begin_locked(PreemptibleTransaction)
-        if origin is not None:
-            transaction.origin = origin
-        return transaction
+        return _with_origin(transaction, origin)
 
     def _begin_locked(self, kind: type[_T]) -> _T:
         if self._closed:
@@ -638,3 +634,11 @@ class Engine:
                     finally:
                         if self._lock is not None:
                             self._lock.release()
+
+
+def _with_origin(transaction: _T, origin: Origin | None) -> _T:
+    if origin is not None:
+        transaction.origin = origin
+    elif (program := PROGRAM.get()) is not None:
+        transaction.origin = Origin(program)
+    return transaction

@@ -11,6 +11,7 @@ from typing import Any, Final
 import orjson
 
 from memoradb.core.errors import MemoraDBError, ProtocolError, RemoteProtocolError
+from memoradb.core.origin import PROGRAM
 from memoradb.result import Result
 from memoradb.storage.transactions.transaction import Isolation
 
@@ -32,9 +33,9 @@ class HttpClient(Transactions):
         self._open: set[str] = set()
         """Ids of this client's open transactions."""
         self._is_closed = False
-        self._headers = {"Content-Type": MSGPACK, "Accept": MSGPACK}
+        self._headers = {"Content-Type": MSGPACK, "Accept": MSGPACK, "User-Agent": PROGRAM.get() or "memoradb-python"}
         if token is not None:
-            self._headers["Authorization"] = f"Bearer {token}"
+            self._headers["Authorization"] = f"Bearer {token}".encode().decode("latin-1")  # sent as UTF-8
 
     def execute(
         self,

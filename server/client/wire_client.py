@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, RemoteProtocolError, TransactionLost
-from memoradb.core.origin import Origin
+from memoradb.core.origin import PROGRAM, Origin
 from memoradb.core.values import Value
 from memoradb.memql.parameters import normalise
 from memoradb.memql.result import StatementResult
@@ -93,7 +93,7 @@ class WireClient(Transactions):
         self._first = self._number + 1
         """The number of this connection's first request."""
         try:
-            self._send(Hello(self._token, "memoradb-python"))
+            self._send(Hello(self._token, PROGRAM.get() or "memoradb-python"))
             match self._receive():
                 case Welcome():
                     pass

@@ -70,9 +70,11 @@ class Served:
     def mcp_url(self) -> str:
         return f"http://127.0.0.1:{self.config.mcp_port}/mcp"
 
-    def request(self, method: str, path: str, body: Any = None, headers: Mapping[str, str] | None = None) -> Answer:
+    def request(
+        self, method: str, path: str, body: Any = None, headers: Mapping[str, str] | None = None, port: int = 0
+    ) -> Answer:
         """One HTTP request; a body that is not bytes is sent as JSON."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.config.http_port, timeout=30)
+        connection = http.client.HTTPConnection("127.0.0.1", port or self.config.http_port, timeout=30)
         try:
             raw = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
             connection.request(method, path, raw, dict(headers or {}))

@@ -29,6 +29,12 @@ def commands() -> None:
       memoradb query --url memoradb://127.0.0.1:7688 "MATCH (n) RETURN count(n)"
       memoradb shell --data ./other-data
     """  # noqa: D301 - click wants the backspace character itself
+    context = click.get_current_context()
+    if context.invoked_subcommand in ("query", "shell", "memory", "import", "export"):
+        from memoradb.core.origin import PROGRAM
+
+        previous = PROGRAM.set(f"memoradb {context.invoked_subcommand}")
+        context.call_on_close(lambda: PROGRAM.reset(previous))
 
 
 @commands.command()

@@ -43,16 +43,12 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
     """Build the subcommand for an operation."""
 
     def run(data: str | None, url: str | None, token: str | None, form: str, **given: Any) -> None:
-        from memoradb.core.origin import Origin
-        from memoradb.memql.options import Options
-
         from .output import show
         from .target import opened
 
         inputs = {name: value for name, value in given.items() if value not in (None, ())}
         with opened(data, url, token) as database:
-            named: dict[str, Any] = {} if url else {"options": Options(origin=Origin("memoradb memory"))}
-            result = database.execute(operation.statement, operation.statement_parameters(inputs), **named)
+            result = database.execute(operation.statement, operation.statement_parameters(inputs))
             show(result, form, hide_empty=True)
             if operation.writes and form == "table" and result.summary.transaction:
                 click.echo(f"`memoradb memory undo {result.summary.transaction}` takes it back.")

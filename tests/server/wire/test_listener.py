@@ -282,3 +282,19 @@ def test_the_decoder_of_a_client_notices_damage_too() -> None:
     decoder = FrameDecoder()
     with pytest.raises(RemoteProtocolError):
         decoder.receive(damaged(4, 0x5A))
+
+
+@pytest.mark.parametrize("second", [Run(1, "RETURN 1"), Begin(1), Commit(1, 0), Changes(1, 0), Hello()])
+def test_a_pending_id_or_hello_sent_again_is_the_clients_fault(served: Served, second: Message) -> None:
+    with Talk(served) as talk:
+        talk.send(Run(1, LONG), second)
+        assert talk.refusal().error["type"] == "RemoteProtocolError"
+    eventually(lambda: served.running == 0)
+
+
+def test_an_open_transaction_is_neither_replaced_nor_reached_from_another_connection(served: Served) -> None:
+    with Talk(served) as talk, Talk(served) as other:
+        steps = [(talk, Begin(1), Done), (talk, Begin(1), Failure), (other, Commit(2, 1), Failure)]
+        for sender, message, answer in [*steps, (talk, Commit(2, 1), Done)]:
+            sender.send(message)
+            assert isinstance(sender.receive(), answer)

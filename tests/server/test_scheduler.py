@@ -1,0 +1,81 @@
+"""Turns and pauses of long tasks, on manual clocks."""
+
+import sys
+from collections import Counter
+
+import pytest
+
+from memoradb.core.clock import ManualClock
+from memoradb.core.errors import DeadlineExceeded
+from memoradb.server.scheduler import LEASE_NS, LONG_NS, STAND_BACK_RATIO, TURN_NS, Scheduler, Task, Turns
+from memoradb.storage.transactions.writer_lock import WriterLock
+
+
+class Machine:
+    def __init__(self) -> None:
+        self.clock, self.cpu, self.lock = ManualClock(), ManualClock(), WriterLock()
+        self.scheduler = Scheduler(self.lock, self.clock, self.cpu.monotonic_ns)
+
+    def task(self, client: str = "a") -> Task:
+        return Task(self.scheduler, client, self.clock)
+
+    def work(self, task: Task, ns: int) -> int:
+        """Compute for ``ns``, then check. Return the length of the pause."""
+        self.clock.advance(ns)
+        self.cpu.advance(ns)
+        before = self.clock.monotonic_ns()
+        task.check()
+        return self.clock.monotonic_ns() - before
+
+
+def test_clients_get_equal_turns_and_a_new_task_overtakes_without_starving_old_ones() -> None:
+    machine, turns = Machine(), Turns()
+    old, new, other = [machine.task() for _ in range(50)], machine.task(), machine.task("b")
+    for task in (*old, new, other):
+        task.used_ns = 0 if task is new else 10**12
+        turns.add(task)
+    taken, task = Counter(), other
+    for _ in range(200):
+        task = turns.take(after=task.client)
+        taken[task] += 1
+        turns.add(task)
+    assert taken == {other: 100, new: 50, **dict.fromkeys(old, 1)}
+
+
+def test_a_long_task_stands_back_for_short_work_but_not_for_ever() -> None:
+    machine, interval = Machine(), sys.getswitchinterval()
+    long = machine.task()
+    with machine.scheduler.working(long), machine.scheduler.working(machine.task()):
+        assert machine.work(long, LONG_NS // 2) == 0
+        assert machine.work(long, LONG_NS) == STAND_BACK_RATIO * LONG_NS
+        assert machine.work(long, LEASE_NS) == 0
+    assert sys.getswitchinterval() == interval
+
+
+def test_the_holder_of_the_writer_lock_does_not_pause_while_writers_wait() -> None:
+    machine = Machine()
+    long = machine.task()
+    with machine.scheduler.working(long), machine.scheduler.working(machine.task()), machine.lock:
+        assert machine.work(long, LONG_NS) > 0
+        machine.lock.waiting.add(0)
+        assert machine.work(long, LONG_NS) == 0
+
+
+def test_a_blocked_task_loses_its_turn() -> None:
+    machine = Machine()
+    blocked, other = machine.task(), machine.task()
+    with machine.scheduler.working(blocked):
+        machine.work(blocked, LONG_NS)
+        with machine.scheduler.working(other):
+            assert machine.work(other, TURN_NS + LEASE_NS + 1) == 0
+
+
+def test_a_task_that_only_waits_stays_short_and_keeps_its_deadline() -> None:
+    machine = Machine()
+    task = machine.task()
+    task.end_by(1_000 * TURN_NS)
+    with machine.scheduler.working(task), pytest.raises(DeadlineExceeded):
+        for _ in range(1_000):
+            machine.clock.advance(TURN_NS)
+            machine.work(task, 50_000)
+    assert not task.is_long
