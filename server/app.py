@@ -52,6 +52,7 @@ class NotFoundHandler(Handler):
     def prepare(self) -> None:
         super().prepare()
         if not self._finished:
+            self.set_header("Connection", "close")
             hint = "The routes are POST /query and those below /api/v1, such as GET /api/v1/health."
             self.fail(RemoteProtocolError(f"There is nothing at {self.request.path}.", hint=hint), 404)
 

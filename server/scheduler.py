@@ -147,6 +147,8 @@ class Scheduler:
         self._turns = Turns()
         self._holder: Task | None = None
         self._turn_end_ns = 0
+        self._overdue: set[Task] = set()
+        """The tasks that lost their turn and have not checked since."""
 
     def note_activity(self) -> None:
         """Ask long tasks to stand back for a moment, because an event loop is handling a request."""
@@ -205,14 +207,14 @@ class Scheduler:
     def _await_turn(self, task: Task) -> None:
         wake = task.wake = task.wake or threading.Event()
         with self._lock:
+            self._overdue.discard(task)
             self._turns.add(task)
             if self._holder is task or self._holder is None:
                 self._pass_turn()
         try:
             while True:
                 with self._lock:
-                    if self._clock.monotonic_ns() > self._turn_end_ns + LEASE_NS and task in self._turns:
-                        self._pass_turn()
+                    self._expire_turn()
                     if task not in self._turns:
                         return
                     wake.clear()
@@ -222,8 +224,16 @@ class Scheduler:
             self._leave(task)
             raise
 
+    def _expire_turn(self) -> None:
+        # Overdue tasks may be computing. Back off, or they would slow each other down until all were running at once.
+        lease_ns = LEASE_NS << min(2 * len(self._overdue), 4)
+        if self._holder is not None and self._clock.monotonic_ns() > self._turn_end_ns + lease_ns:
+            self._overdue.add(self._holder)
+            self._pass_turn()
+
     def _leave(self, task: Task) -> None:
         with self._lock:
+            self._overdue.discard(task)
             self._turns.discard(task)
             if self._holder is task:
                 self._pass_turn()

@@ -42,6 +42,7 @@ class Handler(BodyHandler):
             self.check_origin()
             self.authenticate()
         except MemoraDBError as error:
+            self.set_header("Connection", "close")  # Tornado disconnects, because the body is unread
             self.fail(error, 403 if isinstance(error, RemoteProtocolError) else None)
             return
         self.expect_body(self.endpoint.config.body_bytes_max)

@@ -74,8 +74,10 @@ def test_a_task_that_only_waits_stays_short_and_keeps_its_deadline() -> None:
     machine = Machine()
     task = machine.task()
     task.end_by(1_000 * TURN_NS)
-    with machine.scheduler.working(task), pytest.raises(DeadlineExceeded):
-        for _ in range(1_000):
+    with machine.scheduler.working(task):
+        for _ in range(900):
             machine.clock.advance(TURN_NS)
             machine.work(task, 50_000)
+        with pytest.raises(DeadlineExceeded):
+            machine.work(task, 100 * TURN_NS)
     assert not task.is_long
