@@ -7,11 +7,26 @@ from collections.abc import Mapping
 from typing import TypeAlias
 
 from memoradb.core.printable import printable
+from memoradb.core.version import __version__
 
 from .endpoint import Endpoint
 
 Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
 """Values by name. A name that ends in ``_by_LABEL`` has one count per value of that label."""
+
+
+def health(endpoint: Endpoint) -> dict[str, object]:
+    """Return the public health report. It omits the reason for a failure, which names paths."""
+    endpoint.core.scheduler.note_activity()
+    storage = endpoint.core.database.storage
+    return {
+        "status": "healthy" if storage.failure is None else "unhealthy",
+        "version": __version__,
+        "cluster": {"mode": "single", "role": "leader", "nodes": 1},
+        "position": storage.position,
+        "nodes": storage.statistics.nodes(),
+        "relationships": storage.statistics.relationships(),
+    }
 
 
 def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:

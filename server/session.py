@@ -32,6 +32,7 @@ from memoradb.storage.view import GraphView
 
 from .changes import Page, page, wait_for_changes
 from .endpoint import POLL_SECONDS, Endpoint
+from .metrics import Metrics, collect
 from .retried import kept_answer
 from .scheduler import Task
 from .transactions import Owner
@@ -302,6 +303,13 @@ class Session:
         await wait_for_changes(storage, after, wait_ms, lambda: self.is_closed or self._endpoint.is_draining)
         self._admit(continues=True)
         return await self.call(lambda: present(page(storage, after, limit)))
+
+    # --- administration
+
+    async def metrics(self) -> Metrics:
+        """Return the server's metrics."""
+        self._admit(continues=True)
+        return collect(self._endpoint, await self.call(lambda: self._engine.storage.history.horizon))
 
     async def checkpoint(self) -> tuple[int, bool]:
         """Write a checkpoint. Return the log position, and whether the database is on disk."""

@@ -167,17 +167,10 @@ def test_commands_write_under_their_names(tmp_path: Path) -> None:
 def test_no_handler_reaches_the_database_past_its_session() -> None:
     root = Path(memoradb.server.__file__).parent
     handlers = [root / "items.py", *(file for part in ("http", "wire", "mcp") for file in (root / part).glob("*.py"))]
+    forbidden = {"core", "database", "storage", "query_engine", "engine", "workers"}
     for file in handlers:
         for node in ast.walk(ast.parse(file.read_text("utf-8"))):
             if isinstance(node, ast.Attribute):
-                assert node.attr not in {
-                    "core",
-                    "_core",
-                    "database",
-                    "storage",
-                    "query_engine",
-                    "_engine",
-                    "workers",
-                }, file
+                assert node.attr.lstrip("_") not in forbidden, file
             elif isinstance(node, ast.ImportFrom):
                 assert node.module not in {"core", "memoradb.database", "memoradb.storage.engine"}, file
