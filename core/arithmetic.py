@@ -8,8 +8,11 @@ from __future__ import annotations
 import math
 from typing import NoReturn
 
+from .allocation import SHORT_LIST, SHORT_TEXT, joined_list
+from .coercion import to_string
 from .errors import ArithmeticOverflow, DivisionByZero, TypeMismatch
 from .semantics import type_name
+from .strings import concatenated
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from .values import INTEGER_MAX, INTEGER_MIN, Value
 
@@ -34,23 +37,17 @@ def add(a: Value, b: Value) -> Value:
     ta, tb = type(a), type(b)
     if ta is int and tb is int:
         return checked(a + b)
-    if ta is list:
-        return a + b if tb is list else [*a, b]
-    if tb is list:
-        return [a, *b]
+    if ta is str and tb is str:
+        return a + b if len(a) + len(b) <= SHORT_TEXT else concatenated(a, b)
+    if ta is list or tb is list:
+        a, b = a if ta is list else [a], b if tb is list else [b]
+        return a + b if len(a) + len(b) <= SHORT_LIST else joined_list((a, b), "Concatenation")
     if (ta is int or ta is float) and (tb is int or tb is float):
         return a + b
-    if ta is str:
-        if tb is str:
-            return a + b
-        if tb is int or tb is float or tb is bool:
-            from .coercion import to_string
-
-            return a + str(to_string(b))
+    if ta is str and (tb is int or tb is float or tb is bool):
+        return concatenated(a, to_string(b))
     if tb is str and (ta is int or ta is float or ta is bool):
-        from .coercion import to_string
-
-        return str(to_string(a)) + b
+        return concatenated(to_string(a), b)
     if ta is Duration:
         if tb is Duration:
             return a.plus(b)
@@ -179,5 +176,5 @@ def concatenate(a: Value, b: Value) -> Value:
     if a is None or b is None:
         return None
     if type(a) is type(b) and type(a) in (str, list):
-        return a + b
+        return add(a, b)
     _wrong("||", a, b)

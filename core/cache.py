@@ -99,10 +99,11 @@ class Cache(Generic[K, V]):
             for gone in self._policy.add(key, size):
                 self._bytes -= self._entries.pop(gone)[1]
 
-    def get_or_load(self, key: K, load: Callable[[], tuple[V, int]]) -> V:
+    def get_or_load(self, key: K, load: Callable[[], tuple[V, int]], check: Callable[[], None] = lambda: None) -> V:
         """Return the value of ``key``; on a miss, call ``load`` for the value and its size.
 
         If several threads miss on the same key, one loads while the others wait. If it fails, the next one tries.
+        Waiting threads call ``check`` every few milliseconds.
         """
         while True:
             found = self.get(key)
@@ -116,7 +117,8 @@ class Cache(Generic[K, V]):
                 if busy is None:
                     done = self._loading[key] = threading.Event()
                     break
-            busy.wait()
+            while not busy.wait(0.005):
+                check()
         try:
             value, size = load()
             self.put(key, value, size)

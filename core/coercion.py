@@ -10,13 +10,22 @@ import re
 from typing import Final
 
 from .errors import TypeMismatch
+from .pieces import CHARACTERS
 from .semantics import type_name
 from .spatial import Point
+from .strings import trimmed
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from .values import INTEGER_MAX, INTEGER_MIN, Value
 
-_INTEGER: Final = re.compile(r"[+-]?\d+")
-_NUMBER: Final = re.compile(r"[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?")
+_INTEGER: Final = re.compile(r"[+-]?\d++")
+_NUMBER: Final = re.compile(r"[+-]?(\d++\.?\d*+|\.\d++)([eE][+-]?\d++)?")
+_TEXT_MAX: Final = 1 << 21
+"""Maximum characters in a number. A longer text cannot be parsed in one short step, and converts to null."""
+
+
+def _stripped(text: str) -> str:
+    text = trimmed(text, None, left=True, right=True)
+    return text if len(text) <= _TEXT_MAX else ""
 
 
 def _refuse(function: str, value: Value) -> TypeMismatch:
@@ -38,7 +47,7 @@ def to_integer(value: Value) -> Value:
             return None
         return min(max(int(value), INTEGER_MIN), INTEGER_MAX)
     if type(value) is str:
-        text = value.strip()
+        text = value.strip() if len(value) <= CHARACTERS else _stripped(value)
         if _INTEGER.fullmatch(text):
             # More than 19 digits never fit in 64 bits, and Python needs a second to parse a million digits.
             digits = text.lstrip("+-").lstrip("0") or "0"
@@ -60,7 +69,7 @@ def to_float(value: Value) -> Value:
     if type(value) is int:
         return float(value)
     if type(value) is str:
-        text = value.strip()
+        text = value.strip() if len(value) <= CHARACTERS else _stripped(value)
         if _NUMBER.fullmatch(text):
             return float(text)
         return {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}.get(text)
@@ -107,7 +116,8 @@ def to_boolean(value: Value) -> Value:
     if value is None or type(value) is bool:
         return value
     if type(value) is str:
-        return {"true": True, "false": False}.get(value.strip().lower())
+        text = value.strip() if len(value) <= CHARACTERS else _stripped(value)
+        return {"true": True, "false": False}.get(text.lower())
     if type(value) is int:
         return value != 0
     raise _refuse("toBoolean", value)

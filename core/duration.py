@@ -196,12 +196,12 @@ def duration_from_map(parts: dict[str, Value]) -> Duration | None:
     return Duration.cascading(months, days, seconds)
 
 
-_N = r"[+-]?\d+(?:[.,]\d+)?"
+_N = r"[+-]?\d{1,4000}+(?:[.,]\d{1,4000}+)?"  # Python refuses to parse much longer integers
 _UNITS: Final = re.compile(
     rf"([+-])?P(?:({_N})Y)?(?:({_N})M)?(?:({_N})W)?(?:({_N})D)?"
-    rf"(?:T(?:({_N})H)?(?:({_N})M)?(?:([+-]?\d*[.,]?\d+)S)?)?"
+    rf"(?:T(?:({_N})H)?(?:({_N})M)?(?:([+-]?(?:\d{{0,4000}}+[.,])?\d{{1,4000}}+)S)?)?"
 )
-_DATE_LIKE: Final = re.compile(r"P(\d{4})-?(\d\d)-?(\d\d)(?:T(\d\d):?(\d\d)(?::?(\d\d(?:[.,]\d+)?))?)?")
+_DATE_LIKE: Final = re.compile(r"P(\d{4})-?(\d\d)-?(\d\d)(?:T(\d\d):?(\d\d)(?::?(\d\d(?:[.,]\d{1,4000})?))?)?")
 
 
 def parse_duration(text: str) -> Duration:
@@ -212,7 +212,7 @@ def parse_duration(text: str) -> Duration:
         return Duration.cascading(years * 12 + months, days, hours * 3600 + minutes * 60 + seconds)
     found = _UNITS.fullmatch(text)
     if not found or not any(found.groups()[1:]) or text.endswith("T"):
-        raise ArgumentError(f"`{text}` is not a duration.", hint="For example: 'P1Y2M10DT2H30M'.")
+        raise ArgumentError(f"`{text[:200]}` is not a duration.", hint="For example: 'P1Y2M10DT2H30M'.")
     sign = -1 if found.group(1) == "-" else 1
     y, mo, w, d, h, mi, s = (sign * Fraction((g or "0").replace(",", ".")) for g in found.groups()[1:])
     return Duration.cascading(y * 12 + mo, w * 7 + d, h * 3600 + mi * 60 + s)

@@ -18,8 +18,10 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from .allocation import LEDGER
 from .batch import Batch
 from .columns import Column, ConstantColumn, ListColumn, PathColumn, RaggedColumn, StringColumn, TypedColumn
+from .pieces import spend
 from .regions import is_region
 from .temporal_columns import TemporalColumn
 from .values import NodeRef, RelationshipRef, Value
@@ -95,6 +97,8 @@ def items_bytes(items: Sequence[Value]) -> int:
     if not count:
         return 0
     sample = items if count <= _SAMPLE else items[:: -(-count // _SAMPLE)]
+    if LEDGER.get() is not None:
+        spend(len(sample) + 8)  # shared nested values are visited once per path to them
     single = {id(v): v for v in sample}
     total = sum(map(value_bytes, single.values()))
     # If the sample mostly repeats the same objects, assume that the rest does too and do not extrapolate.

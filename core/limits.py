@@ -34,10 +34,10 @@ VALUE_DEPTH_MAX: Final = 100
 """Maximum nesting of lists and maps in parameters, stored values and wire messages."""
 
 LIST_LENGTH_MAX: Final = 50_000_000
-"""Maximum elements in a list produced by ``range()`` or list arithmetic."""
+"""Maximum elements in a list made by a function or operator."""
 
 STRING_LENGTH_MAX: Final = 256 << 20
-"""Maximum characters in the result of a string function."""
+"""Maximum characters in a string made by a function or operator."""
 
 PROPERTY_KEY_MAX: Final = 65_535
 """Maximum bytes in a label, relationship type or property key."""
@@ -63,7 +63,7 @@ GROUPING_ROWS_MIN: Final = 64
 """Minimum rows for vectorised grouping, sorting and set lookup, which have a higher setup cost."""
 
 QUERY_MEMORY_BYTES: Final = 4 << 30
-"""Maximum bytes of arrays and Python objects that a statement may hold in sorts, groups, joins and barriers."""
+"""Maximum bytes that a statement may hold in sorts, groups, joins, barriers and the values of its expressions."""
 
 SPILL_SHARE: Final = 4
 """A sort, aggregation, DISTINCT or join spills to a temporary file once it holds more than 1/4 of the memory that the

@@ -16,13 +16,15 @@ conversion in ``core.coercion``.
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable
-from functools import lru_cache
+from collections.abc import Callable, Collection, Iterable
 from typing import Any, Final
 
-from .errors import ArgumentError, TypeMismatch
+from . import strings
+from .allocation import LEDGER, SHORT_LIST, require, sliced_list
+from .errors import TypeMismatch
 from .limits import PROPERTY_KEY_MAX
+from .patterns.pattern import compile_pattern
+from .pieces import CHARACTERS, ITEMS, paced, spend
 from .spatial import Point
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from .values import NodeRef, PathRef, RelationshipRef, Value
@@ -59,6 +61,11 @@ TYPE_NAMES: Final[dict[type, str]] = {
 def type_name(value: Value) -> str:
     """Return the upper-case name of a value's MemQL type."""
     return TYPE_NAMES.get(type(value), type(value).__name__.upper())
+
+
+def _walked(items: Collection[Value]) -> Iterable[Value]:
+    """Iterate over a list or map with cancellation checks, but not in a commit, which also compares values."""
+    return items if LEDGER.get() is None else paced(items)
 
 
 # --- logic -------------------------------------------------------------------
@@ -144,7 +151,9 @@ def _lists_equal(a: list[Value], b: list[Value]) -> Truth:
     if len(a) != len(b):
         return False
     unknown = False
-    for x, y in zip(a, b, strict=True):
+    for x, y in zip(a if len(a) <= SHORT_LIST else _walked(a), b, strict=True):
+        if type(x) is list or (type(x) is str and len(x) > ITEMS and LEDGER.get()):
+            spend(len(x))
         same = equals(x, y)
         if same is False:
             return False
@@ -153,11 +162,11 @@ def _lists_equal(a: list[Value], b: list[Value]) -> Truth:
 
 
 def _maps_equal(a: dict[str, Value], b: dict[str, Value]) -> Truth:
-    if a.keys() != b.keys():
+    if len(a) != len(b):
         return False
     unknown = False
-    for key, x in a.items():
-        same = equals(x, b[key])
+    for key in _walked(a):
+        same = key in b and equals(a[key], b[key])
         if same is False:
             return False
         unknown = unknown or same is None
@@ -181,7 +190,10 @@ def in_list(a: Value, items: Value) -> Truth:
     if type(items) is not list:
         raise TypeMismatch(f"IN takes a list on its right, not {type_name(items)}.")
     unknown = False
-    for item in items:
+    weight = len(a) >> 8 if type(a) is str else len(a) if type(a) is list else 0
+    for item in items if len(items) <= SHORT_LIST else paced(items):
+        if weight:
+            spend(weight)
         same = equals(a, item)
         if same:
             return True
@@ -204,7 +216,9 @@ def compare(a: Value, b: Value) -> int | None:
     if ta is str or ta is bool or ta is bytes:
         return (a > b) - (a < b)
     if ta is list:
-        for x, y in zip(a, b, strict=False):
+        for x, y in zip(a if len(a) <= SHORT_LIST else _walked(a), b, strict=False):
+            if type(x) is list or (type(x) is str and len(x) > ITEMS and LEDGER.get()):
+                spend(len(x))
             order = compare(x, y)
             if order != 0:
                 return order
@@ -266,9 +280,25 @@ _RANKS: Final[dict[type, int]] = {
 }
 _NAN_RANK: Final = 17
 _NULL_RANK: Final = 18
+_KEY_BYTES: Final = 64
 
 
-def order_key(value: Value) -> tuple[Any, ...]:
+def _keys(key: Callable[[Value, list[int]], Any], items: list[Value], built: list[int] | None) -> list[Any]:
+    """Return the key of each item. ``built`` counts the parts of the outermost key, in which shared values repeat."""
+    is_small = built is None and len(items) <= SHORT_LIST
+    built = built or [0]
+    built[0] += len(items)
+    if built[0] > ITEMS:
+        require(built[0] * _KEY_BYTES)
+    return [key(v, built) for v in (items if is_small else _walked(items))]
+
+
+def _entry_keys(key: Callable[[Value, list[int]], Any], entries: Value, built: list[int] | None) -> Iterable[Any]:
+    names = sorted(entries)
+    return zip(names, _keys(key, list(map(entries.get, names)), built), strict=True)
+
+
+def order_key(value: Value, built: list[int] | None = None) -> tuple[Any, ...]:
     """Return a sort key that implements the ascending ORDER BY order across all types.
 
     map < node < relationship < list < path < temporal < duration < point < string < boolean < number < NaN < null.
@@ -286,9 +316,9 @@ def order_key(value: Value) -> tuple[Any, ...]:
     rank = _RANKS[kind]
     if kind is list:
         # The end marker sorts below every rank, so a prefix sorts before the longer list.
-        return (rank, *[order_key(v) for v in value], (-1,))
+        return (rank, *_keys(order_key, value, built), (-1,))
     if kind is dict:
-        return (rank, *[(k, order_key(value[k])) for k in sorted(value)])
+        return (rank, *_entry_keys(order_key, value, built))
     if kind is NodeRef or kind is RelationshipRef:
         return (rank, value.slot)
     if kind is PathRef:
@@ -305,7 +335,7 @@ def order_key(value: Value) -> tuple[Any, ...]:
 # --- equivalence -------------------------------------------------------------
 
 
-def equivalence_key(value: Value) -> Any:
+def equivalence_key(value: Value, built: list[int] | None = None) -> Any:
     """Return a hashable key that is equal for two values exactly when they are equivalent.
 
     >>> equivalence_key(1) == equivalence_key(1.0), equivalence_key(True) == equivalence_key(1)
@@ -319,9 +349,9 @@ def equivalence_key(value: Value) -> Any:
     if kind is bool:
         return ("bool", value)
     if kind is list:
-        return ("list", *[equivalence_key(v) for v in value])
+        return ("list", *_keys(equivalence_key, value, built))
     if kind is dict:
-        return ("map", *[(k, equivalence_key(value[k])) for k in sorted(value)])
+        return ("map", *_entry_keys(equivalence_key, value, built))
     return value
 
 
@@ -369,7 +399,7 @@ def slice_list(subject: Value, low: Value, high: Value, has_low: bool = True, ha
     for bound, present in ((low, has_low), (high, has_high)):
         if present and type(bound) is not int:
             raise TypeMismatch(f"A list is sliced by integers, not {type_name(bound)}.")
-    return subject[low if has_low else None : high if has_high else None]
+    return sliced_list(subject, slice(low if has_low else None, high if has_high else None))
 
 
 # --- strings -----------------------------------------------------------------
@@ -387,16 +417,9 @@ def ends_with(a: Value, b: Value) -> Truth:
 
 def contains(a: Value, b: Value) -> Truth:
     """Evaluate ``a CONTAINS b``; the result is null unless both are strings."""
-    return b in a if type(a) is str and type(b) is str else None
-
-
-@lru_cache(maxsize=256)
-def compile_regex(pattern: str) -> re.Pattern[str]:
-    """Compile and cache a regular expression; raise ArgumentError if it is invalid."""
-    try:
-        return re.compile(pattern)
-    except (re.error, RecursionError, OverflowError) as error:
-        raise ArgumentError(f"Invalid regular expression {pattern!r}: {error}.") from None
+    if type(a) is not str or type(b) is not str:
+        return None
+    return b in a if len(a) <= CHARACTERS else strings.contains(a, b)
 
 
 def matches(a: Value, pattern: Value) -> Truth:
@@ -405,7 +428,7 @@ def matches(a: Value, pattern: Value) -> Truth:
         return None
     if type(pattern) is not str:
         raise TypeMismatch(f"A regular expression is a string, not {type_name(pattern)}.")
-    return compile_regex(pattern).fullmatch(a) is not None if type(a) is str else None
+    return compile_pattern(pattern).matches(a) if type(a) is str else None
 
 
 # --- storable values ---------------------------------------------------------
@@ -421,7 +444,7 @@ def check_storable(value: Value) -> None:
     if kind in _SCALARS or value is None:
         return
     if kind is list:
-        kinds = set(map(type, value))
+        kinds = set(map(type, value if len(value) <= ITEMS else _walked(value)))
         if kinds <= _SCALARS and (len(kinds) <= 1 or kinds <= _NUMBERS):
             return
         what = "a list of mixed types or with nulls, lists or maps inside"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import reprlib
 from typing import Final
 
 from msgspec import Struct
@@ -73,13 +74,14 @@ def point_from_map(parts: dict[str, Value]) -> Point | None:
         coordinates.append(float(value))
     deep = len(coordinates) == 3
     by_name = {name: srid for srid, name in CRS_NAMES.items()}
-    asked = parts.get("srid", by_name.get(str(parts.get("crs", "")).lower()))
+    crs = parts.get("crs")
+    asked = parts.get("srid", by_name.get(crs[:200].lower()) if type(crs) is str else None)
     if asked is None and "crs" in parts:
-        raise ArgumentError(f"Unknown coordinate reference system {parts['crs']!r}.")
+        raise ArgumentError(f"Unknown coordinate reference system {reprlib.repr(crs)}.")
     if asked is None:
         asked = (WGS_84_3D if deep else WGS_84) if geographic else (CARTESIAN_3D if deep else CARTESIAN)
-    if asked not in CRS_NAMES or (asked in (WGS_84_3D, CARTESIAN_3D)) != deep:
-        raise ArgumentError(f"SRID {asked} does not fit a point with {len(coordinates)} coordinates.")
+    if asked not in tuple(CRS_NAMES) or (asked in (WGS_84_3D, CARTESIAN_3D)) != deep:
+        raise ArgumentError(f"SRID {reprlib.repr(asked)} does not fit a point with {len(coordinates)} coordinates.")
     if asked in (WGS_84, WGS_84_3D) and not -90.0 <= coordinates[1] <= 90.0:
         raise ArgumentError(f"Latitude {coordinates[1]} is outside -90 to 90.")
     return Point(int(asked), tuple(coordinates))

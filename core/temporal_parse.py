@@ -28,11 +28,11 @@ _DATE: Final = re.compile(
     r"|(?P<month2>\d\d)(?P<day2>\d\d)?)?"
 )
 _TIME: Final = re.compile(r"(?P<hour>\d\d)(?::?(?P<minute>\d\d)(?::?(?P<second>\d\d)(?:[.,](?P<fraction>\d{1,9}))?)?)?")
-_ZONE: Final = re.compile(r"(?P<utc>[Zz])?(?P<offset>[+-]\d\d(?::?\d\d(?::?\d\d)?)?)?(?:\[(?P<name>[^\]]+)\])?")
+_ZONE: Final = re.compile(r"(?P<utc>[Zz])?(?P<offset>[+-]\d\d(?::?\d\d(?::?\d\d)?)?)?(?:\[(?P<name>[^\]]{1,200})\])?")
 
 
 def _bad(what: str, text: str) -> ArgumentError:
-    return ArgumentError(f"`{text}` is not a {what}.")
+    return ArgumentError(f"`{text[:200]}` is not a {what}.")
 
 
 def parse_days(text: str) -> int:
@@ -107,7 +107,7 @@ def parse_zone(text: str) -> Zone | None:
 
 def _split_zone(text: str) -> tuple[str, Zone | None]:
     """Split a time into the text of its local part and its parsed zone."""
-    place = re.search(r"[Zz+\[-]", text)
+    place = re.search(r"[Zz+\[-]", text[:200])
     if not place:
         return text, None
     return text[: place.start()], parse_zone(text[place.start() :])

@@ -81,7 +81,7 @@ def truncate(kind: str, unit: Value, value: Value, overrides: Value, now: DateTi
         ns = ns_of(value)
         ns -= ns % _TIME_UNITS[name]
     else:
-        raise ArgumentError(f"Unknown unit `{unit}`.")
+        raise ArgumentError(f"Unknown unit `{unit[:200]}`.")
     if wants_date:
         if not has_date:
             raise TypeMismatch(f"{kind}.truncate() needs a value with a date.")

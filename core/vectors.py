@@ -2,18 +2,23 @@
 
 # Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
+# pyright: reportUnnecessaryIsInstance=false
 
 from __future__ import annotations
 
 import math
+import reprlib
 import struct
 from collections.abc import Iterator, Sequence
 
 from msgspec import Struct
 from msgspec.structs import force_setattr
 
+from .allocation import new_list
 from .errors import ArgumentError, TypeMismatch
 from .limits import VECTOR_DIMENSIONS_MAX
+from .pieces import paced, slices
+from .strings import split
 from .values import Value
 
 
@@ -56,10 +61,12 @@ def as_floats(value: Value, what: str) -> Sequence[float]:
     """Convert a vector or a list of numbers to floats; raise TypeMismatch for other values."""
     items = value.elements if isinstance(value, Vector) else value
     if not isinstance(items, (list, tuple)) or not all(
-        isinstance(x, (int, float)) and not isinstance(x, bool) for x in items
+        isinstance(x, (int, float)) and not isinstance(x, bool) for x in paced(items)
     ):
         raise TypeMismatch(f"{what} takes lists of numbers.")
-    return [float(x) for x in items]
+    floats = [] if len(items) <= VECTOR_DIMENSIONS_MAX else new_list(len(items), what, 24)
+    floats += map(float, paced(items))
+    return floats
 
 
 def parse_elements(text: str) -> list[float]:
@@ -72,7 +79,7 @@ def parse_elements(text: str) -> list[float]:
     if not (inner.startswith("[") and inner.endswith("]")) or not inner[1:-1].strip():
         raise ArgumentError(f"{text[:40]!r} is not a list of numbers in brackets.")
     try:
-        return [float(part) for part in inner[1:-1].split(",")]
+        return [float(part) for part in paced(split(inner[1:-1], ","))]
     except ValueError:
         raise ArgumentError(f"{text[:40]!r} is not a list of numbers in brackets.") from None
 
@@ -91,8 +98,8 @@ def cosine_similarity(a: Value, b: Value) -> float:
     0.5
     """
     x, y = _pair(a, b, "vector.similarity.cosine()")
-    dot = math.fsum(p * q for p, q in zip(x, y, strict=True))
-    norm = math.sqrt(math.fsum(p * p for p in x)) * math.sqrt(math.fsum(q * q for q in y))
+    dot = math.fsum(p * q for p, q in zip(paced(x), y, strict=True))
+    norm = math.sqrt(math.fsum(p * p for p in paced(x))) * math.sqrt(math.fsum(q * q for q in paced(y)))
     if norm == 0.0:
         raise ArgumentError("vector.similarity.cosine() of a zero vector has no value.")
     return (1.0 + dot / norm) / 2.0
@@ -105,7 +112,7 @@ def euclidean_similarity(a: Value, b: Value) -> float:
     0.5
     """
     x, y = _pair(a, b, "vector.similarity.euclidean()")
-    return 1.0 / (1.0 + math.fsum((p - q) ** 2 for p, q in zip(x, y, strict=True)))
+    return 1.0 / (1.0 + math.fsum((p - q) ** 2 for p, q in zip(paced(x), y, strict=True)))
 
 
 def norm(a: Value, metric: Value = "EUCLIDEAN") -> float:
@@ -116,10 +123,10 @@ def norm(a: Value, metric: Value = "EUCLIDEAN") -> float:
     """
     x = as_floats(a, "vector_norm()")
     if metric == "EUCLIDEAN":
-        return math.hypot(*x)
+        return math.hypot(*(math.hypot(*some) for some in slices(x)))
     if metric == "MANHATTAN":
-        return math.fsum(map(abs, x))
-    raise ArgumentError(f"vector_norm() knows EUCLIDEAN and MANHATTAN, not {metric!r}.")
+        return math.fsum(map(abs, paced(x)))
+    raise ArgumentError(f"vector_norm() knows EUCLIDEAN and MANHATTAN, not {reprlib.repr(metric)}.")
 
 
 def distance(a: Value, b: Value, metric: Value = "EUCLIDEAN") -> float:
@@ -131,19 +138,19 @@ def distance(a: Value, b: Value, metric: Value = "EUCLIDEAN") -> float:
     x, y = _pair(a, b, "vector_distance()")
     match metric:
         case "EUCLIDEAN":
-            return math.dist(x, y)
+            return math.hypot(*map(math.dist, slices(x), slices(y)))
         case "EUCLIDEAN_SQUARED":
-            return math.fsum((p - q) ** 2 for p, q in zip(x, y, strict=True))
+            return math.fsum((p - q) ** 2 for p, q in zip(paced(x), y, strict=True))
         case "MANHATTAN":
-            return math.fsum(abs(p - q) for p, q in zip(x, y, strict=True))
+            return math.fsum(abs(p - q) for p, q in zip(paced(x), y, strict=True))
         case "COSINE":
             return 2.0 - 2.0 * cosine_similarity(a, b)
         case "DOT":
-            return -math.fsum(p * q for p, q in zip(x, y, strict=True))
+            return -math.fsum(p * q for p, q in zip(paced(x), y, strict=True))
         case "HAMMING":
-            return float(sum(p != q for p, q in zip(x, y, strict=True)))
+            return float(sum(p != q for p, q in zip(paced(x), y, strict=True)))
         case _:
             raise ArgumentError(
                 "vector_distance() knows EUCLIDEAN, EUCLIDEAN_SQUARED, MANHATTAN, COSINE, DOT and HAMMING, "
-                f"not {metric!r}."
+                f"not {reprlib.repr(metric)}."
             )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from memoradb.core.allocation import counted
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.values import Value
 from memoradb.memql.functions.registry import FunctionDefinition, FunctionRegistry
@@ -14,7 +15,7 @@ def _embed(text: Value) -> Value:
 
     if not isinstance(text, str):
         raise TypeMismatch(f"ai.embed() takes a string, not {type(text).__name__}.")
-    return embed(text)
+    return counted(vector := embed(text), 32 * len(vector))
 
 
 def register_functions(registry: FunctionRegistry) -> None:

@@ -8,7 +8,9 @@ from itertools import chain
 from typing import Any
 
 from memoradb.core import limits
+from memoradb.core.allocation import uncollected
 from memoradb.core.errors import ArithmeticOverflow, LimitError, TypeMismatch
+from memoradb.core.pieces import ITEMS, paced, slices, spend, text_pieces
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
 
 from .types import Type
@@ -52,7 +54,7 @@ def normalise_parameters(parameters: Mapping[str, Any]) -> dict[str, Value]:
             hint="Pass one list, and UNWIND it.",
         )
     plain = {}
-    for name, value in parameters.items():
+    for name, value in parameters.items() if len(parameters) <= ITEMS else paced(parameters.items()):
         if type(name) is not str and not isinstance(name, str):
             raise TypeMismatch(
                 f"Parameter names are strings, not a Python {type(name).__name__}.", detail="InvalidParameterType"
@@ -72,6 +74,7 @@ def normalise_parameters(parameters: Mapping[str, Any]) -> dict[str, Value]:
     return plain
 
 
+_PIECE = 4_096
 _SCALARS = frozenset((str, float, bool, int, type(None)))
 
 
@@ -92,6 +95,9 @@ def _plain_rows(rows: Sequence[Any]) -> bool:
     """Return whether all rows are dicts with ASCII keys and plain scalars; a fast path for typical UNWIND rows."""
     if set(map(type, rows)) != {dict}:
         return False
+    if (entries := sum(map(len, rows))) > 16 * ITEMS:
+        return False
+    spend(entries)
     names = set(chain.from_iterable(rows))
     if not all(type(name) is str and name.isascii() for name in names):
         return False
@@ -101,15 +107,29 @@ def _plain_rows(rows: Sequence[Any]) -> bool:
 def _text(value: str, where: str) -> str:
     """Return ``value``, or raise TypeMismatch if it cannot be encoded as UTF-8."""
     if not value.isascii():
+        start = 0
         try:
-            value.encode()
+            for piece in (value,) if len(value) <= ITEMS else text_pieces(value):
+                piece.encode()
+                start += len(piece)
         except UnicodeEncodeError as error:
+            start += error.start
             raise TypeMismatch(
-                f"{where} holds U+{ord(value[error.start]):04X} at {error.start}, half of a surrogate pair.",
+                f"{where} holds U+{ord(value[start]):04X} at {start}, half of a surrogate pair.",
                 hint="The text was decoded wrongly before it came here.",
                 detail="InvalidParameterType",
             ) from None
     return value
+
+
+def _items(values: Sequence[Any], first: int, where: str, depth: int) -> list[Value]:
+    """Normalise the elements of a list from position ``first`` on."""
+    spend(len(values) + 16)
+    if _is_plain(values):
+        return list(values)
+    if depth < limits.VALUE_DEPTH_MAX and _plain_rows(values):
+        return list(map(dict.copy, values))
+    return [normalise(v, f"{where}[{i}]", depth + 1) for i, v in enumerate(values, first)]
 
 
 def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
@@ -138,23 +158,25 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
             hint="A list that holds itself has no end either.",
         )
     if isinstance(value, (list, tuple)):
-        if _is_plain(value):
-            return list(value)
-        if depth < limits.VALUE_DEPTH_MAX and _plain_rows(value):
-            return list(map(dict.copy, value))
-        return [normalise(v, f"{where}[{i}]", depth + 1) for i, v in enumerate(value)]
+        if len(value) <= _PIECE:
+            return _items(value, 0, where, depth)
+        made = uncollected(len(value))
+        for some in slices(value, _PIECE):
+            made += _items(some, len(made), where, depth)
+        return made
     if isinstance(value, Mapping):
-        if kind is dict and set(map(type, value)) == {str} and all(map(str.isascii, value)):
+        spend(len(value) + 16)
+        if kind is dict and len(value) <= ITEMS and set(map(type, value)) == {str} and all(map(str.isascii, value)):
             if _is_plain(value.values()):
                 return dict(value)
-        for key in value:
+        for key in paced(value):
             if not isinstance(key, str):
                 raise TypeMismatch(
                     f"{where} has a map key that is no string but a Python {type(key).__name__}.",
                     detail="InvalidParameterType",
                 )
             _text(key, f"A key of {where}")
-        return {k: normalise(v, f"{where}.{k}", depth + 1) for k, v in value.items()}
+        return {k: normalise(v, f"{where}.{k[:200]}", depth + 1) for k, v in paced(value.items())}
     if isinstance(value, (datetime.date, datetime.time, datetime.timedelta)):
         from memoradb.core.temporal import from_python
 

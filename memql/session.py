@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
+from memoradb.core.allocation import LEDGER, Ledger, out_of_memory
 from memoradb.core.cancellation import CURRENT
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
@@ -27,7 +28,6 @@ from memoradb.core.errors import (
     MemoraDBError,
     MemQLError,
     ParameterMissing,
-    QueryMemoryExceeded,
     SemanticError,
     SnapshotTooOld,
     WriteConflict,
@@ -193,6 +193,8 @@ class QueryEngine:
                     statement, options = self._register(text, None, options, started)
                     previous = CURRENT.set(statement)
                 result = self._auto_commit(text, prepared, given, snapshot, options, statement)
+        except MemoryError:
+            raise out_of_memory() from None
         finally:
             if previous is not None:
                 CURRENT.reset(previous)
@@ -375,15 +377,29 @@ class QueryEngine:
         context.overlay = overlay
         context.unchanging = logical.read_only
         try:
-            result = self._result(text, prepared, physical, context)
+            result = self._accounted(text, prepared, physical, context)
             if context.own is not None:
                 result.summary.counters = _commit(context.own, result, options).counters
             return result
-        except (Cancelled, DeadlineExceeded, QueryMemoryExceeded) as error:
-            clear_frames(error.__traceback__)  # otherwise whoever keeps the error keeps the operators' memory
-            raise
         finally:
             context.close()
+
+    def _accounted(self, text: str, prepared: Prepared, physical: PhysicalPlan, context: Context) -> StatementResult:
+        """Run the operators with a ledger for their large values, and then free those gradually."""
+        previous = LEDGER.set(ledger := Ledger(context))
+        try:
+            return self._result(text, prepared, physical, context)
+        except (MemoraDBError, MemoryError) as error:
+            clear_frames(error.__traceback__)  # otherwise whoever keeps the error keeps the operators' memory
+            if isinstance(error.__context__, Cancelled | DeadlineExceeded):  # plan feedback was cancelled too
+                clear_frames(error.__context__.__traceback__)
+            raise
+        finally:
+            LEDGER.reset(previous)
+            if ledger.bytes:
+                context.memo.clear()
+                context.memo.evictable.clear()
+                ledger.sweep()
 
     def _result(self, text: str, prepared: Prepared, physical: PhysicalPlan, context: Context) -> StatementResult:
         """Run the operator tree to completion, and build the result with its summary."""

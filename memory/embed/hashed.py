@@ -13,9 +13,13 @@ import re
 import zlib
 from collections.abc import Sequence
 from functools import lru_cache
+from itertools import islice
 
 import numpy as np
 from numpy.typing import NDArray
+
+from memoradb.core.pieces import spend
+from memoradb.core.strings import at_word_breaks
 
 DIMENSIONS = 256
 _WORD = re.compile(r"[^\W_]+")
@@ -29,9 +33,9 @@ _STOP = frozenset(
 )
 
 
-@lru_cache(maxsize=65_536)
 def _features(word: str) -> tuple[NDArray[np.intp], NDArray[np.float64]]:
     """Return the dimensions and signed weights of a word and its n-grams, including boundary markers."""
+    spend(8 * len(word))
     marked = f"<{word}>"
     grams = [marked[i : i + n] for n in (3, 4, 5) for i in range(len(marked) - n + 1)]
     hashes = [zlib.crc32(b"w" + word.encode("utf-8", "surrogatepass"))]
@@ -41,20 +45,23 @@ def _features(word: str) -> tuple[NDArray[np.intp], NDArray[np.float64]]:
     return np.array([h & 0xFF for h in hashes], np.intp), np.array(signed)
 
 
+_cached_features = lru_cache(maxsize=65_536)(_features)
+
+
 def _vector(text: str) -> NDArray[np.float64]:
     counts: dict[str, int] = {}
-    for word in _WORD.findall(_CAMEL.sub(" ", text)):
-        word = word.lower()
-        if word not in _STOP:
-            counts[word] = counts.get(word, 0) + 1
-    if not counts:
-        return np.zeros(DIMENSIONS)
-    features = [_features(word) for word in counts]
-    places = np.concatenate([f[0] for f in features])
-    weights = np.concatenate(
-        [f[1] if n == 1 else f[1] * (1.0 + math.log(n)) for f, n in zip(features, counts.values(), strict=True)]
-    )
-    vector = np.bincount(places, weights, DIMENSIONS)
+    for piece in at_word_breaks(text):
+        for word in _WORD.findall(_CAMEL.sub(" ", piece)):
+            word = word.lower()
+            if word not in _STOP:
+                counts[word] = counts.get(word, 0) + 1
+    vector = np.zeros(DIMENSIONS)
+    rest = iter(counts.items())
+    while some := list(islice(rest, 256)):
+        features = [(_cached_features if len(word) <= 64 else _features)(word) for word, _ in some]
+        weights = [f[1] if n == 1 else f[1] * (1.0 + math.log(n)) for f, (_, n) in zip(features, some, strict=True)]
+        np.add.at(vector, np.concatenate([f[0] for f in features]), np.concatenate(weights))
+        spend(8 * len(some))
     # Use fsum for reproducibility: the summation order of a BLAS dot product depends on the machine.
     norm = math.sqrt(math.fsum((vector * vector).tolist()))
     return vector / (norm or 1.0)

@@ -17,6 +17,7 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.cache import Cache, LruPolicy
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.values import Value
@@ -72,7 +73,7 @@ class RecallIndexes:
         return self._at(view).get(space, _NOTHING)
 
     def _at(self, view: Snapshot) -> Spaces:
-        return self._states.get_or_load(view.position, lambda: (self._made(view), 1))
+        return self._states.get_or_load(view.position, lambda: (self._made(view), 1), check_cancelled)
 
     def _made(self, view: Snapshot) -> Spaces:
         """Build a snapshot's indexes from the nearest earlier cached state, or else by scanning the graph."""
@@ -112,8 +113,7 @@ class RecallIndexes:
             index = spaces.get(space) or RecallIndex()
             gone = np.setdiff1d(ids, np.array([memory.id for memory in memories], np.int64))
             if memories or len(index.rows_of(gone)):
-                with self._changing:  # index versions share their storage
-                    changed[space] = index.changed(memories, gone.tolist())
+                changed[space] = index.changed(memories, gone.tolist(), self._changing)
         return changed
 
 

@@ -7,6 +7,7 @@ unaffected and each transaction can have its own version.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from typing import Any, Final
 
@@ -16,6 +17,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.growth import grown
+from memoradb.core.pieces import ITEMS, spend
 from memoradb.core.temporal import DateTime
 
 from .passages import passages
@@ -138,14 +140,24 @@ class RecallIndex:
 
     # --- changing
 
-    def changed(self, memories: Sequence[Memory] = (), gone: Collection[int] = ()) -> RecallIndex:
-        """Return a version with ``memories`` inserted or replaced and the node ids in ``gone`` removed."""
-        storage = self._storage if self._storage.used == self.count else self._storage.branch(self.count)
+    def changed(
+        self,
+        memories: Sequence[Memory] = (),
+        gone: Collection[int] = (),
+        lock: AbstractContextManager[Any] | None = None,
+    ) -> RecallIndex:
+        """Return a version with ``memories`` inserted or replaced and the node ids in ``gone`` removed.
+
+        Versions share their storage, which ``lock`` guards. Texts are analysed before, where cancelling is safe.
+        """
+        analysed = list(map(_analysed, memories))
         old = self.rows_of(np.fromiter((*gone, *(memory.id for memory in memories)), np.int64))
-        rows, words = _passages_of(memories, storage)
-        if rows:
-            storage.append(rows, words)
-        made = self._without(old, storage, storage.used)
+        with lock or nullcontext():
+            storage = self._storage if self._storage.used == self.count else self._storage.branch(self.count)
+            rows, words = _passages_of(memories, analysed, storage)
+            if rows:
+                storage.append(rows, words)
+            made = self._without(old, storage, storage.used)
         made._link(self.count, old)
         return made
 
@@ -272,19 +284,36 @@ def _longer(links: NDArray[np.int32], count: int) -> NDArray[np.int32]:
     return longer
 
 
-def _passages_of(memories: Sequence[Memory], storage: _Storage) -> tuple[list[dict[str, int]], list[list[str]]]:
-    """Split memories into passages, and return the column values and the words of each."""
+_Passage = tuple[int, int, list[str], bool, bool]
+"""A passage's start, stop and words, whether it names a time, and whether it states a standing preference."""
+
+
+def _analysed(memory: Memory) -> list[_Passage]:
+    analysed: list[_Passage] = []
+    for start, stop in passages(memory.text):
+        spend(stop - start + 16)
+        text = memory.text[start:stop]
+        found = tokens(text)
+        lowered = set(map(str.lower, found))
+        analysed.append((start, stop, words_of(found), names_time(lowered, text), is_standing(lowered, text)))
+    return analysed
+
+
+def _passages_of(
+    memories: Sequence[Memory], analysed: list[list[_Passage]], storage: _Storage
+) -> tuple[list[dict[str, int]], list[list[str]]]:
+    """Return the column values and the words of each passage."""
     rows: list[dict[str, int]] = []
     texts: list[list[str]] = []
     sessions, labels, statuses = (storage.numbers[name] for name in ("session", "labels", "status"))
-    for memory in memories:
+    for memory, parts in zip(memories, analysed, strict=True):
         assistant = role_of(memory.speaker, memory.role) == "assistant"
         at = memory.at
         shared = {
             "memory": memory.id,
             # A memory without a session forms a session of its own.
             "session": sessions[memory.id if memory.session is None else memory.session],
-            "speaker": storage.speakers.number(memory.speaker),
+            "speaker": storage.speakers.number(memory.speaker and memory.speaker[:ITEMS]),
             "labels": labels[memory.labels],
             "status": statuses[memory.status],
             "importance": memory.importance,
@@ -297,11 +326,7 @@ def _passages_of(memories: Sequence[Memory], storage: _Storage) -> tuple[list[di
         }
         follows = -1 if memory.after is None else memory.after
         vector = -1 if memory.vector is None else storage.vectors.add(memory.vector)
-        for start, stop in passages(memory.text):
-            text = memory.text[start:stop]
-            found = tokens(text)
-            lowered = set(map(str.lower, found))
-            words = words_of(found)
+        for start, stop, words, timely, standing in parts:
             texts.append(words)
             rows.append(
                 {
@@ -311,8 +336,8 @@ def _passages_of(memories: Sequence[Memory], storage: _Storage) -> tuple[list[di
                     "length": len(words),
                     "follows": follows,
                     "vector": vector,
-                    "timely": names_time(lowered, text),
-                    "standing": not assistant and is_standing(lowered, text),
+                    "timely": timely,
+                    "standing": not assistant and standing,
                 }
             )
             follows = vector = -1

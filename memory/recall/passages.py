@@ -6,6 +6,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, TypeAlias
 
+from memoradb.core.pieces import CHARACTERS
+from memoradb.core.strings import at_word_breaks
+
 from .words import UNSPACED
 
 PASSAGE_WORDS: Final = 80
@@ -20,11 +23,11 @@ _CHARACTERS_PER_WORD: Final = 2
 Span: TypeAlias = tuple[int, int]
 """Start and end character offsets of a passage."""
 
-_LINE: Final = re.compile(r"[^\n]*\S[^\n]*")
+_LINE: Final = re.compile(r"(?m)^[^\S\n]*+\S[^\n]*")
 _SENTENCE: Final = re.compile(r"\S.*?(?:[.!?](?=\s)|[。！？]|\Z)", re.DOTALL)  # noqa: RUF001 (these end sentences too)
 _LETTERS: Final = UNSPACED.pattern[1:-2]
 _PART: Final = re.compile(
-    rf"(?:\s*(?:[{_LETTERS}]{{1,{_CHARACTERS_PER_WORD}}}|[^\s{_LETTERS}]{{1,400}})){{1,{PASSAGE_WORDS}}}"
+    rf"(?:(?:(?<!\s)\s++)?(?:[{_LETTERS}]{{1,{_CHARACTERS_PER_WORD}}}|[^\s{_LETTERS}]{{1,400}})){{1,{PASSAGE_WORDS}}}"
 )
 
 
@@ -37,6 +40,13 @@ def passages(text: str) -> list[Span]:
     >>> [len(text[start:stop].split()) for start, stop in passages(text)]
     [78, 78, 24]
     """
+    if len(text) > CHARACTERS:
+        spans: list[Span] = []
+        offset = 0
+        for piece in at_word_breaks(text, CHARACTERS):
+            spans += [(offset + start, offset + stop) for start, stop in passages(piece)]
+            offset += len(piece)
+        return spans
     if len(text) <= _WHOLE_MAX or _size(text) <= _WHOLE_MAX:
         return [(0, len(text))]
     found: list[Span] = []

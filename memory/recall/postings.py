@@ -29,9 +29,11 @@ class Postings:
 
     def add(self, first_row: int, texts: Sequence[Sequence[str]]) -> None:
         """Index the words of consecutive rows, starting at ``first_row``."""
-        every = list(itertools.chain.from_iterable(texts))
-        numbers = {word: number for number, word in enumerate(dict.fromkeys(every))}
-        words = np.fromiter(map(numbers.__getitem__, every), np.int64, len(every))
+        # Generators let other threads run between the texts.
+        every = dict.fromkeys(itertools.chain.from_iterable(text for text in texts))
+        numbers = {word: number for number, word in enumerate(every)}
+        numbered = itertools.chain.from_iterable(map(numbers.__getitem__, text) for text in texts)
+        words = np.fromiter(numbered, np.int64, sum(map(len, texts)))
         rows = np.repeat(np.arange(len(texts)), np.fromiter(map(len, texts), np.int64, len(texts)))
         keys, counts = np.unique(words * len(texts) + rows, return_counts=True)
         found = np.empty((2, len(keys)), np.int32)

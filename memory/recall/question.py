@@ -11,8 +11,11 @@ from .dates import Days, dates_in
 from .index import RecallIndex
 from .words import fold, tokens, words_of
 
+QUESTION_MAX: Final = 50_000
+"""Characters of a question that are analysed; the rest is ignored."""
+
 _WHEN: Final = re.compile(
-    r"\s*(?:when|since when|what (?:day|date|month|year)|in which (?:month|year))\b|\bhow long\b", re.IGNORECASE
+    r"(?:when|since when|what (?:day|date|month|year)|in which (?:month|year))\b|\bhow long\b", re.IGNORECASE
 )
 _REPLIES: Final = re.compile(
     r"\b(?:summar\w+|overview|recap|(?:did|had) you|you (?:said|told|gave|\w+ed)"
@@ -50,6 +53,7 @@ class Question(Struct, frozen=True):
 
 def understand(text: str, index: RecallIndex, today: int | None) -> Question:
     """Analyse a question against an index. ``today`` is in days since 1970-01-01; see ``dates_in``."""
+    text = text[:QUESTION_MAX]
     asked = tokens(text)
     named = index.speakers.named_in(asked, index.speaks)
     names = frozenset[str]().union(*named.values())

@@ -13,6 +13,9 @@ import re
 import unicodedata
 from typing import Final
 
+from memoradb.core.pieces import ITEMS, paced
+from memoradb.core.strings import at_word_breaks
+
 UNSPACED: Final = re.compile(
     "["
     "\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff"  # Thai, Lao, Burmese, Khmer
@@ -43,6 +46,8 @@ STOP: Final = frozenset(
 
 def tokens(text: str) -> list[str]:
     """Split text into runs of letters and digits, preserving case."""
+    if len(text) > ITEMS:
+        return [token for piece in at_word_breaks(text) for token in tokens(piece)]
     if text.isascii():
         return _TOKEN.findall(text)
     return _MARKED_TOKEN.findall(unicodedata.normalize("NFKC", text))
@@ -161,4 +166,4 @@ def words_of(found: list[str]) -> list[str]:
     >>> words_of(tokens("She plans Ann's party")), words_of(tokens("parseDate")), words_of(tokens("東京へ"))
     (['plan', 'ann', 'parti'], ['parsedat', 'pars', 'dat'], ['東', '京', 'へ', '東京', '京へ'])
     """
-    return list(itertools.chain.from_iterable(map(_table.__getitem__, found)))
+    return list(itertools.chain.from_iterable(map(_table.__getitem__, found if len(found) <= ITEMS else paced(found))))

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from memoradb.core import coercion
+from memoradb.core.allocation import new_list
 from memoradb.core.errors import TypeMismatch
+from memoradb.core.pieces import ITEMS, paced, rows_per_check, slices
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
@@ -32,7 +34,10 @@ for _name, _convert, _result, _text in (
         def each(x: Value) -> Value:
             if type(x) is not list:
                 raise TypeMismatch(f"{name}List() takes a list, not {type_name(x)}.")
-            return [or_null(v) for v in x]
+            made = new_list(len(x), f"{name}List()", item_bytes=56 if result is Type.STRING else 32)
+            for some in slices(x, rows_per_check((x,), ITEMS)):
+                made += map(or_null, some)
+            return made
 
         plain.__doc__ = text
         or_null.__doc__ = text + " Null also for types that cannot be converted."
@@ -71,8 +76,8 @@ def _value_type(x: Value) -> Value:
         return "NULL"
     if type(x) is not list:
         return f"{type_name(x)} NOT NULL"
-    inner = sorted({str(_value_type(v)) for v in x if v is not None}, key=_rank)
-    if any(v is None for v in x):
+    inner = sorted({str(_value_type(v)) for v in paced(x) if v is not None}, key=_rank)
+    if any(v is None for v in paced(x)):
         inner = [t.removesuffix(" NOT NULL") for t in inner] or ["NULL"]
     return f"LIST<{' | '.join(inner) or 'NOTHING'}> NOT NULL"
 

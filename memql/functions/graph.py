@@ -6,7 +6,9 @@ from typing import Any
 
 import numpy as np
 
+from memoradb.core.allocation import SHORT_LIST, new_list
 from memoradb.core.errors import EntityNotFound, TypeMismatch
+from memoradb.core.pieces import paced
 from memoradb.core.semantics import type_name
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
@@ -105,13 +107,16 @@ def properties_of(context: Any, x: Value, name: str = "properties") -> dict[str,
 @function("properties", (_N | _R | Type.MAP,), Type.MAP, needs_context=True)
 def _properties(context: Any, x: Value) -> Value:
     """All properties as a map."""
-    return dict(properties_of(context, x))
+    return x if type(x) is dict and len(x) > SHORT_LIST else dict(properties_of(context, x))
 
 
 @function("keys", (_N | _R | Type.MAP,), Type.LIST, needs_context=True)
 def _keys(context: Any, x: Value) -> Value:
     """The names of all properties."""
-    return list(properties_of(context, x, "keys"))
+    entries = properties_of(context, x, "keys")
+    names = new_list(len(entries), "keys()")
+    names += paced(entries)
+    return names
 
 
 @function("index", (Type.LIST | Type.MAP | _N | _R, Type.ANY), Type.ANY, needs_context=True)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from memoradb.core.errors import ArgumentError, LimitError, TypeMismatch
-from memoradb.core.limits import LIST_LENGTH_MAX
+from memoradb.core import strings
+from memoradb.core.allocation import SHORT_LIST, check_list_length, joined_list, sliced_list
+from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.semantics import equals, type_name
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
@@ -45,14 +46,16 @@ def _last(x: Value) -> Value:
 @function("tail", (_L,), _L)
 def _tail(x: Value) -> Value:
     """The list without its first element."""
-    return _list(x, "tail")[1:]
+    return sliced_list(_list(x, "tail"), slice(1, None))
 
 
 @function("reverse", (_L | _S,), _L | _S)
 def _reverse(x: Value) -> Value:
     """The list or string in reverse order."""
-    if type(x) is list or type(x) is str:
-        return x[::-1]
+    if type(x) is list:
+        return sliced_list(x, slice(None, None, -1))
+    if type(x) is str:
+        return strings.reverse(x)
     raise TypeMismatch(f"reverse() takes a list or a string, not {type_name(x)}.")
 
 
@@ -66,9 +69,11 @@ def _range(start: Value, end: Value, step: Value = 1) -> Value:
     if step == 0:
         raise ArgumentError("range() takes a step other than 0.", detail="NumberOutOfRange")
     count = max(0, (end - start) // step + 1)
-    if count > LIST_LENGTH_MAX:
-        raise LimitError(f"range() would make {count} elements.", limit="LIST_LENGTH_MAX", value=LIST_LENGTH_MAX)
-    return list(range(start, start + count * step, step))
+    numbers = range(start, start + count * step, step)
+    if count <= SHORT_LIST:
+        return list(numbers)
+    check_list_length(count, "range()")
+    return joined_list((numbers,), "range()", item_bytes=32)
 
 
 @function("isEmpty", (_L | _S | Type.MAP,), Type.BOOLEAN)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import reprlib
 from collections.abc import Callable
 from decimal import (
     ROUND_CEILING,
@@ -90,8 +91,8 @@ def _round(x: Value, precision: Value = None, mode: Value = None) -> Value:
     if type(precision) is not int or not 0 <= precision <= 300:
         raise ArgumentError("round() takes a precision of 0 or more.")
     chosen = "HALF_UP" if mode is None else mode
-    if chosen not in _MODES:
-        raise ArgumentError(f"round() knows no mode {chosen!r}; it knows {', '.join(_MODES)}.")
+    if type(chosen) is not str or chosen not in _MODES:
+        raise ArgumentError(f"round() knows no mode {reprlib.repr(chosen)}; it knows {', '.join(_MODES)}.")
     exact = Decimal(repr(n))
     return float(exact.quantize(Decimal(1).scaleb(-precision), _MODES[chosen], _ROUNDING))
 

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-import unicodedata
+import reprlib
 from collections.abc import Callable
 
+from memoradb.core import strings
+from memoradb.core.allocation import SHORT_TEXT, counted, new_list
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.limits import STRING_LENGTH_MAX
+from memoradb.core.pieces import paced
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
@@ -33,7 +36,9 @@ def _count(value: Value, name: str) -> int:
 
 def _unary(name: str, compute: Callable[[str], str], description: str, *aliases: str) -> None:
     def evaluate(x: Value) -> Value:
-        return compute(string(x, name))
+        if type(x) is str and len(x) <= SHORT_TEXT:
+            return compute(x)
+        return strings.recased(compute, string(x, name))
 
     evaluate.__doc__ = description
     function(name, (_S,), _S, aliases=aliases)(evaluate)
@@ -45,7 +50,10 @@ _unary("toLower", str.lower, "The string in lower case.", "lower")
 
 def _trimmer(name: str, strip: Callable[[str, str | None], str], description: str) -> None:
     def evaluate(x: Value, characters: Value = None) -> Value:
-        return strip(string(x, name), None if characters is None else string(characters, name))
+        text, unwanted = string(x, name), None if characters is None else string(characters, name)
+        if len(text) <= SHORT_TEXT and (unwanted is None or len(unwanted) <= SHORT_TEXT):
+            return strip(text, unwanted)
+        return strings.trimmed(text, unwanted, left=strip is not str.rstrip, right=strip is not str.lstrip)
 
     evaluate.__doc__ = description
     function(name, (_S, _S), _S, required=1)(evaluate)
@@ -60,13 +68,16 @@ _trimmer("rtrim", str.rstrip, "The string without whitespace (or the given chara
 @function("left", (_S, _I), _S)
 def _left(x: Value, length: Value) -> Value:
     """The given number of characters from the start of a string."""
-    return string(x, "left")[: _count(length, "left")]
+    text, count = string(x, "left"), _count(length, "left")
+    return text[:count] if count <= SHORT_TEXT else strings.substring(text, 0, count)
 
 
 @function("right", (_S, _I), _S)
 def _right(x: Value, length: Value) -> Value:
     """The given number of characters from the end of a string."""
     count = _count(length, "right")
+    if count > SHORT_TEXT:
+        return strings.substring(string(x, "right"), max(0, len(x) - count), len(x))
     return string(x, "right")[-count:] if count else ""
 
 
@@ -74,7 +85,8 @@ def _right(x: Value, length: Value) -> Value:
 def _substring(x: Value, start: Value, length: Value = None) -> Value:
     """The substring from a zero-based offset, optionally limited in length."""
     text, first = string(x, "substring"), _count(start, "substring")
-    return text[first:] if length is None else text[first : first + _count(length, "substring")]
+    stop = len(text) if length is None else first + _count(length, "substring")
+    return text[first:stop] if stop <= SHORT_TEXT else strings.substring(text, first, stop)
 
 
 @function("replace", (_S, _S, _S), _S)
@@ -83,20 +95,27 @@ def _replace(x: Value, search: Value, replacement: Value) -> Value:
     text, old, new = string(x, "replace"), string(search, "replace"), string(replacement, "replace")
     if not old:
         return text
-    if len(new) > len(old) and len(text) + text.count(old) * (len(new) - len(old)) > STRING_LENGTH_MAX:
+    if len(text) * (len(new) or 1) <= SHORT_TEXT:
+        return text.replace(old, new)
+    length = len(text) + strings.count(text, old) * (len(new) - len(old))
+    if length > STRING_LENGTH_MAX:
         raise ArgumentError(f"replace() would make a string longer than {STRING_LENGTH_MAX} characters.")
-    return text.replace(old, new)
+    return text.replace(old, new) if max(length, len(text)) <= SHORT_TEXT else strings.replaced(text, old, new, length)
 
 
 @function("split", (_S, _S | Type.LIST), Type.LIST)
 def _split(x: Value, delimiter: Value) -> Value:
     """The string split at a delimiter, or at any delimiter in a list."""
     text = string(x, "split")
-    delimiters = delimiter if isinstance(delimiter, list) else [delimiter]
+    if not isinstance(delimiter, list):
+        return strings.split(text, string(delimiter, "split"))
     parts = [text]
-    for one in delimiters:
+    for one in delimiter:
         mark = string(one, "split")
-        parts = [piece for part in parts for piece in (part.split(mark) if mark else list(part))]
+        finer = new_list(sum(strings.count(p, mark) + 1 if mark else len(p) for p in paced(parts)), "split()", 56)
+        for part in paced(parts):
+            finer += paced(strings.split(part, mark))
+        parts = counted(finer, len(text)) if len(text) > SHORT_TEXT else finer
     return parts
 
 
@@ -110,8 +129,8 @@ def _char_length(x: Value) -> Value:
 def _normalize(x: Value, form: Value = "NFC") -> Value:
     """The string in a Unicode normal form."""
     if form not in ("NFC", "NFD", "NFKC", "NFKD"):
-        raise ArgumentError(f"normalize() knows NFC, NFD, NFKC and NFKD, not {form!r}.")
-    return unicodedata.normalize(form, string(x, "normalize"))  # pyright: ignore[reportArgumentType]
+        raise ArgumentError(f"normalize() knows NFC, NFD, NFKC and NFKD, not {reprlib.repr(form)}.")
+    return strings.normalized(form, string(x, "normalize"))  # pyright: ignore[reportArgumentType]
 
 
 @function("ascii", (_S,), _I)

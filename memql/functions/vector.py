@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import reprlib
+
 from memoradb.core import spatial, vectors
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.semantics import type_name
@@ -32,9 +34,9 @@ def _vector(x: Value, dimension: Value = None, coordinate_type: Value = "FLOAT32
     """A vector from a list of numbers or a string, with optional dimension and element type (only FLOAT32)."""
     elements = vectors.parse_elements(x) if type(x) is str else vectors.as_floats(x, "vector()")
     if dimension is not None and (type(dimension) is not int or dimension != len(elements)):
-        raise ArgumentError(f"vector() was given {len(elements)} numbers for a dimension of {dimension}.")
+        raise ArgumentError(f"vector() was given {len(elements)} numbers for a dimension of {reprlib.repr(dimension)}.")
     if coordinate_type not in ("FLOAT32", "FLOAT"):
-        raise ArgumentError(f"vector() makes vectors of FLOAT32, not of {coordinate_type!r}.")
+        raise ArgumentError(f"vector() makes vectors of FLOAT32, not of {reprlib.repr(coordinate_type)}.")
     return Vector(tuple(elements))
 
 

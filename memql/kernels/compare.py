@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from itertools import repeat
 from typing import Any
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
 from memoradb.core.columns import (
     BoolArray,
     Column,
     ConstantColumn,
-    IntArray,
     Kind,
     ListColumn,
     StringColumn,
@@ -24,7 +22,8 @@ from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
 from . import temporal
-from .per_string import Identity, Memo, per_string, remembered
+from .membership import in_constant
+from .per_string import Memo
 from .strings import predicate, string_nulls
 
 _NUMERIC = (Kind.INTEGER, Kind.FLOAT)
@@ -38,9 +37,6 @@ _SCALAR: dict[str, Callable[[Any, Any], bool]] = {
 
 RANKS_SHARE = 1
 """The maximum number of dictionary entries per row at which strings are compared by their sorted ranks."""
-
-TABLE_MIN, TABLE_SHARE = 1 << 16, 16
-"""The size limit of a membership table, in bytes: the larger of a fixed and a per-member allowance."""
 
 
 def _joined(a: BoolArray | None, b: BoolArray | None) -> BoolArray | None:
@@ -161,60 +157,6 @@ def negated(a: Column) -> Column | None:
     if isinstance(a, TypedColumn) and a.kind == Kind.BOOLEAN:
         return TypedColumn(Kind.BOOLEAN, ~a.data, a.mask)
     return None
-
-
-def in_constant(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
-    """Compute ``IN`` against a constant, null-free list of integers, strings or temporal values."""
-    if not isinstance(b, ConstantColumn) or type(b.value) is not list or not b.value:
-        return None
-    if isinstance(a, TemporalColumn):
-        return temporal.in_values(a, b.value)
-    items, key = b.value, Identity(b.value)
-    kind = remembered(memo, ("IN", key), lambda: _only_type(items))
-    if isinstance(a, StringColumn) and kind is str:
-        wanted = remembered(memo, ("IN set", key), lambda: set(items))
-        found = per_string(
-            a,
-            ("IN strings", key),
-            lambda strings: np.fromiter(map(wanted.__contains__, strings), np.bool_, len(strings)),
-            False,
-            memo,
-        )
-        return TypedColumn(Kind.BOOLEAN, found, string_nulls(a))
-    if isinstance(a, TypedColumn) and a.kind == Kind.INTEGER and kind is int:
-        members = remembered(memo, ("IN integers", key), lambda: Members(distinct(np.array(items, np.int64))))
-        return TypedColumn(Kind.BOOLEAN, members.contain(a.data), a.mask)
-    return None
-
-
-def _only_type(items: Sequence[Any]) -> type:
-    """Return the type shared by all items, or ``object`` if their types differ."""
-    kinds = set(map(type, items))
-    return kinds.pop() if len(kinds) == 1 else object
-
-
-class Members:
-    """An integer set for vectorised lookups: a direct-address table if dense, otherwise a sorted array."""
-
-    __slots__ = ("_low", "_sorted", "_table")
-
-    def __init__(self, members: IntArray) -> None:
-        self._sorted = members
-        self._low = int(members[0])
-        extent = int(members[-1]) - self._low + 1
-        self._table: BoolArray | None = None
-        if extent <= max(TABLE_MIN, TABLE_SHARE * len(members)):
-            self._table = np.zeros(extent, np.bool_)
-            self._table[members - self._low] = True
-
-    def contain(self, values: IntArray) -> BoolArray:
-        """Return a mask of the ``values`` that are in the set."""
-        if self._table is None:
-            places = np.minimum(np.searchsorted(self._sorted, values), len(self._sorted) - 1)
-            return self._sorted.take(places) == values
-        last = self._low + len(self._table) - 1
-        inside = (values >= self._low) & (values <= last)
-        return inside & self._table.take(np.clip(values, self._low, last) - self._low)
 
 
 KERNELS: dict[str, Callable[..., Column | None]] = {

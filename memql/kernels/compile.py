@@ -8,6 +8,7 @@ for large batches of typed columns. AND, OR, CASE and coalesce evaluate later op
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from itertools import repeat
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar, assert_never
 
@@ -26,6 +27,7 @@ from memoradb.core.columns import (
     take_or_null,
 )
 from memoradb.core.errors import MemQLError, TypeMismatch
+from memoradb.core.pieces import rows_per_check
 from memoradb.core.semantics import property_of, type_name
 from memoradb.core.spans import NOWHERE, Span
 from memoradb.core.temporal_columns import TemporalColumn
@@ -38,6 +40,7 @@ from ..functions.registry import FunctionDefinition, lookup
 from ..plan import expr as e
 from . import boolean, compare, lists, paths, strings
 from .arithmetic import ARITHMETIC, arithmetic_kernel
+from .membership import is_repeated
 from .repeated import REPEATED, SHARED, key_of, repeated
 
 if TYPE_CHECKING:
@@ -45,6 +48,9 @@ if TYPE_CHECKING:
 
 Evaluator: TypeAlias = Callable[[Batch, "Context"], Column]
 T = TypeVar("T")
+
+_COMPUTED: Final = (e.Call, e.ListOf, e.MapOf, e.ListComprehension, e.Reduce, e.Coalesce, e.Case)
+"""The expressions that are evaluated once per statement if they are constant."""
 
 
 def compile_all(exprs: Sequence[e.Expr]) -> list[Evaluator]:
@@ -69,7 +75,7 @@ def compile_expression(expr: e.Expr) -> Evaluator:
             known = shared[key] = _remembered(_compiled(expr))
         return known  # pyright: ignore[reportReturnType]
     evaluate = _compiled(expr)
-    return _once(evaluate) if isinstance(expr, e.Call | e.ListOf | e.MapOf) and _is_constant(expr) else evaluate
+    return _once(evaluate) if isinstance(expr, _COMPUTED) and _is_constant(expr) else evaluate
 
 
 def _compiled(expr: e.Expr) -> Evaluator:
@@ -142,19 +148,27 @@ def _operand(expr: e.Expr) -> boolean.Operand:
     return boolean.Operand(compile_expression(expr), tuple(e.free_variables(expr)))
 
 
-def _is_constant(expr: e.Expr) -> bool:
-    """Return whether ``expr`` consists only of literals, parameters and pure functions of them."""
+def _is_constant(expr: e.Expr, bound: tuple[str, ...] = ()) -> bool:
+    """Return whether ``expr`` consists only of literals, parameters, ``bound`` variables and pure functions of them."""
     match expr:
         case e.Literal() | e.Parameter():
             return True
+        case e.Variable(name):
+            return name in bound
+        case e.Property(subject):
+            return _is_constant(subject, bound)
         case e.Call(name, arguments):
             function = lookup(name)
-            pure = function is not None and not function.volatile and not function.needs_context
-            return pure and all(map(_is_constant, arguments))
-        case e.ListOf(items):
-            return all(map(_is_constant, items))
-        case e.MapOf(entries):
-            return all(_is_constant(value) for _, value in entries)
+            pure = function is not None and not function.volatile and (not function.needs_context or name == "index")
+            return pure and all(map(_is_constant, arguments, repeat(bound)))
+        case e.ListComprehension(variable, source, predicate, projection):
+            inner = (part for part in (predicate, projection) if part is not None)
+            return _is_constant(source, bound) and all(map(_is_constant, inner, repeat((*bound, variable))))
+        case e.Reduce(accumulator, initial, variable, source, step):
+            outer = _is_constant(initial, bound) and _is_constant(source, bound)
+            return outer and _is_constant(step, (*bound, accumulator, variable))
+        case e.ListOf() | e.MapOf() | e.Coalesce() | e.Case() | e.And() | e.Or() | e.IsNull():
+            return all(map(_is_constant, e.children(expr), repeat(bound)))
         case _:
             return False
 
@@ -390,6 +404,8 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
     def evaluate(batch: Batch, context: Context) -> Column:
         columns = [a(batch, context) for a in arguments]
         rows_min = context.grouping_rows_min if prepares else context.kernel_rows_min
+        if prepares and batch.length < rows_min and context.kernels == "auto":
+            rows_min = 1 if is_repeated(columns[1], arguments, context.memo) else rows_min
         if kernel is not None and batch.length >= rows_min and name not in context.kernels_off:
             found = kernel(*columns, memo=context.memo) if remembers else kernel(*columns)
             if found is not None:
@@ -402,7 +418,7 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
 
 
 CHECKED_ROWS: Final = 1_024
-"""The number of rows evaluated between cancellation checks; each takes microseconds or more."""
+"""The maximum number of rows evaluated between cancellation checks; each takes microseconds or more."""
 
 
 def apply_scalar(function: FunctionDefinition, columns: list[Column], length: int, context: Context) -> Column:
@@ -412,6 +428,7 @@ def apply_scalar(function: FunctionDefinition, columns: list[Column], length: in
         values = [c.item(0) if length else None for c in columns]
         if length == 0:
             return ConstantColumn(None, 0)
+        check_cancelled()
         return ConstantColumn(_call_one(function, values, context), length)
     if function.needs_context:
         inner = call
@@ -423,10 +440,10 @@ def apply_scalar(function: FunctionDefinition, columns: list[Column], length: in
         return ListColumn([call() for _ in range(length)])
     values = [c.values() for c in columns]
     out: list[Value] = []
-    for start in range(0, length, CHECKED_ROWS):
-        if start:
-            context.check()
-        some = values if length <= CHECKED_ROWS else [v[start : start + CHECKED_ROWS] for v in values]
+    step = 1 if length <= 4 else rows_per_check(values, CHECKED_ROWS)
+    for start in range(0, length, step):
+        check_cancelled()
+        some = values if length <= step else [v[start : start + step] for v in values]
         if not function.null_propagates:
             out.extend(map(call, *some))
         elif len(some) == 1:

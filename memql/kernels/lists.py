@@ -7,10 +7,12 @@ columns: offsets into one column of elements. ``reduce`` advances through all ro
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from itertools import chain, islice
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from memoradb.core.allocation import SHORT_LIST, counted, new_list, require
 from memoradb.core.batch import Batch
 from memoradb.core.columns import (
     BoolArray,
@@ -26,29 +28,49 @@ from memoradb.core.columns import (
     ragged_positions,
 )
 from memoradb.core.errors import TypeMismatch
+from memoradb.core.footprint import column_bytes
+from memoradb.core.pieces import ITEMS, paced
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
 from ..syntax.ast_expr import QuantifierKind
 from . import boolean, strings
 from .boolean import Evaluator
-from .compare import equal, in_constant
+from .compare import equal
+from .membership import in_constant
 from .per_string import Memo
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
+
+_ELEMENT_BYTES: Final = 32
+_RAGGED_MAX: Final = 1 << 19
+"""Maximum elements of a comprehension's ragged result, which later steps convert in single calls."""
 
 
 def list_of(items: tuple[Evaluator, ...]) -> Evaluator:
     """Return an evaluator for a list literal such as ``[a, b]``."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
-        columns = [i(batch, context) for i in items]
+        columns = [i(batch, context) for i in paced(items)]
         if all(isinstance(c, ConstantColumn) for c in columns):
             return ConstantColumn([c.value for c in columns if isinstance(c, ConstantColumn)], batch.length)
-        return ListColumn([list(row) for row in zip(*(c.values() for c in columns), strict=True)])
+        return _per_row(columns, batch.length, list)
 
     return evaluate
+
+
+def _per_row(columns: list[Column], length: int, make: Callable[[tuple[Value, ...]], Value]) -> Column:
+    """Build a list or map from each row of ``columns``. Wide ones are counted, and built a few rows at a time."""
+    if len(columns) <= SHORT_LIST:
+        return ListColumn([make(row) for row in zip(*(c.values() for c in columns), strict=True)])
+    row_bytes = _ELEMENT_BYTES * len(columns)
+    require(row_bytes * length)
+    out: list[Value] = []
+    for start in range(0, length, PIECE_MIN):
+        rows = zip(*(c.slice(start, start + PIECE_MIN).values() for c in paced(columns)), strict=True)
+        out += [counted(make(row), row_bytes) for row in rows]
+    return ListColumn(out)
 
 
 def map_of(entries: tuple[tuple[str, Evaluator], ...]) -> Evaluator:
@@ -59,6 +81,8 @@ def map_of(entries: tuple[tuple[str, Evaluator], ...]) -> Evaluator:
         columns = [v(batch, context) for _, v in entries]
         if not columns:
             return ListColumn([{} for _ in range(batch.length)])
+        if len(columns) > SHORT_LIST:
+            return _per_row(columns, batch.length, lambda row: dict(zip(keys, row, strict=True)))
         rows = zip(*(c.values() for c in columns), strict=True)
         return ListColumn([dict(zip(keys, row, strict=True)) for row in rows])
 
@@ -77,8 +101,8 @@ def merged(parts: tuple[Evaluator, ...]) -> Evaluator:
                 continue
             entries: dict[str, Value] = {}
             for part in row:
-                entries.update(part)
-            out.append(entries)
+                entries.update(part if len(part) <= SHORT_LIST else paced(part.items()))
+            out.append(entries if len(entries) <= SHORT_LIST else counted(entries, _ELEMENT_BYTES * len(entries)))
         return ListColumn(out)
 
     return evaluate
@@ -97,13 +121,20 @@ class Flattened:
     def __init__(self, outer: Batch, column: Column, variable: str, context: Context) -> None:
         self.rows = outer.length
         self.nulls: BoolArray | None = None
-        self._outer = outer
+        # Repeating a ragged row for each element would copy its list each time.
+        long: dict[str, Column] = {
+            name: ListColumn(lists.values())
+            for name, lists in outer.columns.items()
+            if isinstance(lists, RaggedColumn) and np.diff(lists.offsets).max(initial=0) > SHORT_LIST
+        }
+        self._outer = outer.with_columns(long) if long else outer
         self._variable = variable
         self._context = context
         self._items, counts = self._elements(column, context)
-        self._owners: IntArray = np.repeat(np.arange(outer.length), counts)
+        self._offsets: IntArray = np.zeros(outer.length + 1, np.int64)
+        np.cumsum(counts, out=self._offsets[1:])
 
-    def _elements(self, column: Column, context: Context) -> tuple[Column | list[Value], IntArray]:
+    def _elements(self, column: Column, context: Context) -> tuple[Column | chain[Value], IntArray]:
         """Return the concatenated elements and the length of each row's list."""
         if isinstance(column, RaggedColumn) and context.kernels != "never":
             if column.mask is None:
@@ -122,33 +153,51 @@ class Flattened:
                 missing.append(i)
             elif type(value) is list:
                 counts[i] = len(value)
-                items.extend(value)
+                items.append(value)
             else:
                 raise TypeMismatch(f"Expected a list, not {type_name(value)}.")
         if missing:
             self.nulls = np.zeros(len(column), np.bool_)
             self.nulls[missing] = True
-        return items, counts
+        return chain.from_iterable(items), counts
 
     def pieces(self) -> Iterator[tuple[IntArray, Batch]]:
         """Yield bounded chunks of (outer row of each element, batch with the element variable bound)."""
         context, items = self._context, self._items
         step = max(context.expand_rows_max, PIECE_MIN)
-        for start in range(0, len(self._owners), step):
+        total = int(self._offsets[-1])
+        for start in range(0, total, step):
             context.check()
-            owners = self._owners[start : start + step]
-            some = context.lifted(items[start : start + step]) if isinstance(items, list) else items
-            if some is items and len(owners) < len(self._owners):
-                some = some.slice(start, start + step)
+            ends = self._offsets if total <= step else self._offsets.clip(start, start + step)
+            owners = np.repeat(np.arange(self.rows), ends[1:] - ends[:-1])
+            if isinstance(items, chain):
+                some = context.lifted(list(islice(items, step)))
+            else:
+                some = items if total <= step else items.slice(start, start + step)
             yield owners, self._outer.take(owners).with_columns({self._variable: some})
 
-    def gathered(self, owners: Sequence[IntArray], items: Sequence[Column]) -> RaggedColumn:
-        """Regroup per-element results into one list per outer row."""
+    def gathered(self, counts: IntArray, items: Sequence[Column]) -> Column:
+        """Regroup per-element results into one list per outer row, of the lengths ``counts``."""
         offsets = np.zeros(self.rows + 1, np.int64)
-        for some in owners:
-            offsets[1:] += np.bincount(some, minlength=self.rows)
-        np.cumsum(offsets, out=offsets)
-        return RaggedColumn(offsets, concat(items) if items else ListColumn([]), self.nulls)
+        np.cumsum(counts, out=offsets[1:])
+        if offsets[-1] <= _RAGGED_MAX:
+            child = concat(items) if items else ListColumn([])
+            return RaggedColumn(offsets, _charged(child) if len(items) > 1 else child, self.nulls)
+        values = chain.from_iterable(paced(column.values()) for column in items)
+        item_bytes = max(_ELEMENT_BYTES, column_bytes(items[0]) // len(items[0]))
+        out: list[Value] = []
+        for row, count in enumerate(counts.tolist()):
+            made = new_list(count, "A list comprehension", item_bytes)
+            made += islice(values, count)
+            out.append(None if self.nulls is not None and self.nulls[row] else made)
+        return ListColumn(out)
+
+
+def _charged(column: Column) -> Column:
+    """Count a long column of elements against the memory limit. Large elements are already counted."""
+    if len(column) < ITEMS:
+        return column
+    return counted(column, min(column_bytes(column), len(column) * SHORT_LIST * _ELEMENT_BYTES))
 
 
 def comprehension(
@@ -158,16 +207,16 @@ def comprehension(
 
     def evaluate(batch: Batch, context: Context) -> Column:
         elements = Flattened(batch, source(batch, context), variable, context)
-        owned: list[IntArray] = []
+        counts = np.zeros(batch.length, np.int64)
         made: list[Column] = []
         for owners, inner in elements.pieces():
             if test is not None:
                 kept = test(inner, context)
                 owners, inner = owners.take(kept), inner.take(kept)
             if inner.length:
-                owned.append(owners)
-                made.append(inner.columns[variable] if body is None else body(inner, context))
-        return context.plain(elements.gathered(owned, made))
+                counts += np.bincount(owners, minlength=batch.length)
+                made.append(_charged(inner.columns[variable] if body is None else body(inner, context)))
+        return context.plain(elements.gathered(counts, made))
 
     return evaluate
 

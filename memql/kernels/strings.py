@@ -22,7 +22,10 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.semantics import compile_regex
+from memoradb.core.limits import BATCH_ROWS
+from memoradb.core.patterns.pattern import compile_pattern
+from memoradb.core.pieces import rows_per_check, slices
+from memoradb.core.semantics import contains
 
 from .per_string import FEW_STRINGS, DerivedDictionary, Memo, Translation, per_string, remembered
 
@@ -45,7 +48,10 @@ def predicate(name: str, test: Test) -> Callable[..., Column | None]:
         constant = b.value
 
         def verdicts(strings: Sequence[str]) -> BoolArray:
-            return np.fromiter(test(strings, constant), np.bool_, len(strings))
+            step = rows_per_check((strings,), BATCH_ROWS)
+            if len(strings) <= step:
+                return np.fromiter(test(strings, constant), np.bool_, len(strings))
+            return np.concatenate([np.fromiter(test(s, constant), np.bool_, len(s)) for s in slices(strings, step)])
 
         if isinstance(a, StringColumn):
             found = per_string(a, (name, constant), verdicts, False, memo)
@@ -69,8 +75,12 @@ def _of_list(items: Sequence[Any], verdicts: Callable[[Sequence[str]], BoolArray
 
 
 def _matches(strings: Sequence[str], pattern: str) -> Iterable[bool]:
-    match = compile_regex(pattern).fullmatch
-    return (match(text) is not None for text in strings)
+    return compile_pattern(pattern).matches_each(strings)
+
+
+def _contain(strings: Sequence[str], part: str) -> Iterable[Any]:
+    # Very long strings arrive one at a time.
+    return map(contains if len(strings) == 1 else operator.contains, strings, repeat(part))
 
 
 def _mapped(convert: Callable[[str], str]) -> Callable[..., Column | None]:
@@ -109,7 +119,7 @@ def size(column: StringColumn, memo: Memo | None) -> Column:
 KERNELS: dict[str, Callable[..., Column | None]] = {
     "STARTS WITH": predicate("STARTS WITH", lambda strings, part: map(str.startswith, strings, repeat(part))),
     "ENDS WITH": predicate("ENDS WITH", lambda strings, part: map(str.endswith, strings, repeat(part))),
-    "CONTAINS": predicate("CONTAINS", lambda strings, part: map(operator.contains, strings, repeat(part))),
+    "CONTAINS": predicate("CONTAINS", _contain),
     "=~": predicate("=~", _matches),
     "tolower": _mapped(str.lower),
     "lower": _mapped(str.lower),

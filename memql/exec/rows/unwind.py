@@ -7,11 +7,12 @@ from collections.abc import Iterator
 import numpy as np
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ConstantColumn, RaggedColumn
+from memoradb.core.columns import Column, ConstantColumn, Kind, RaggedColumn, TypedColumn
+from memoradb.core.limits import LIST_LENGTH_MAX
 
 from ...kernels.compile import Evaluator, compile_expression
 from ...kernels.lists import PIECE_MIN
-from ...plan.expr import Expr
+from ...plan.expr import Call, Expr
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
@@ -25,14 +26,24 @@ class Unwind(Operator):
     source: Expr
     variable: str
     _source: Evaluator | None = None
+    _range: tuple[Evaluator, ...] = ()
+    """The arguments, if the source is a call of ``range``."""
 
     def __post_init__(self) -> None:
         self._source = compile_expression(self.source)
+        if isinstance(self.source, Call) and self.source.function == "range":
+            self._range = tuple(map(compile_expression, self.source.arguments))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         evaluate = self._source
         assert evaluate is not None
         for batch in context.batches(self.input, frame):
+            if self._range and batch.length == 1 and (numbers := self._numbers(batch, context)) is not None:
+                for start in range(0, len(numbers), context.rows_max):
+                    some = numbers[start : start + context.rows_max]
+                    column = context.plain(TypedColumn(Kind.INTEGER, np.arange(len(some)) * some.step + some.start))
+                    yield batch.take(np.zeros(len(some), np.int64)).with_columns({self.variable: column})
+                continue
             for piece in prefixed(batch, lambda b: b.with_columns({" list": evaluate(b, context)})):
                 column = piece.columns.pop(" list")
                 for first, last in _parts(column, context.expand_rows_max):
@@ -42,6 +53,13 @@ class Unwind(Operator):
                         out = self._unwound(some, part, context)
                         for start in range(0, out.length, context.rows_max):
                             yield out.slice(start, start + context.rows_max)
+
+    def _numbers(self, row: Batch, context: Context) -> range | None:
+        """Return a row's range without building its list, or None if ``range`` would give null or fail."""
+        start, end, step, *_ = *(argument(row, context).item(0) for argument in self._range), 1
+        if {type(start), type(end), type(step)} != {int} or not step or (end - start) // step >= LIST_LENGTH_MAX:
+            return None
+        return range(start, end + (1 if step > 0 else -1), step)
 
     def _unwound(self, batch: Batch, column: Column, context: Context) -> Batch:
         if isinstance(column, RaggedColumn) and column.mask is None:

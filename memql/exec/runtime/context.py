@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
 from msgspec.structs import replace
 
 from memoradb.core import limits
+from memoradb.core.allocation import LEDGER
 from memoradb.core.batch import Batch
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock
 from memoradb.core.columns import Column, ListColumn, lift
 from memoradb.core.errors import QueryMemoryExceeded, ReadOnlyDatabase
 from memoradb.core.footprint import batch_bytes
-from memoradb.core.garbage import free_unshared
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.values import Value
@@ -151,7 +151,6 @@ class Context:
     _held_bytes: int = field(default=0, repr=False)
     _disk_bytes: int = field(default=0, init=False, repr=False)
     _spills: tuple[Spill, ...] = field(default=(), init=False, repr=False)
-    _long_lists: list[list[Value]] | None = field(default=None, init=False, repr=False)
     memo: Memo = field(default_factory=Memo, init=False, repr=False)
     """A cache that kernels and operators use across batches; see ``kernels.per_string``."""
 
@@ -266,10 +265,11 @@ class Context:
         return Held(self)
 
     def free_later(self, lists: list[list[Value]]) -> None:
-        """Keep long lists until the next call or the statement's end, to free them gradually once they are unused."""
-        if self._long_lists:
-            free_unshared(self._long_lists)
-        self._long_lists = (self._long_lists or []) + lists
+        """Hand long lists to the ledger, which frees them gradually once they are unused."""
+        if lists and (ledger := LEDGER.get()) is not None:
+            ledger.sweep()
+            for items in lists:
+                ledger.add(items, 8 * len(items))
 
     def spill(self) -> Spill:
         """Create a spill file, for use in a ``with`` block. It is closed at the latest with the statement."""
@@ -310,8 +310,6 @@ class Context:
         self._spills = ()
         if self.own is not None:
             self.own.rollback()  # a no-op after a commit
-        if self._long_lists:
-            free_unshared(self._long_lists)
 
     @property
     def held_bytes(self) -> int:

@@ -10,8 +10,8 @@ from memoradb.core.columns import Column, ConstantColumn, ListColumn, StringColu
 from memoradb.core.errors import ArgumentError, MemQLError
 from memoradb.memql.functions.registry import lookup
 from memoradb.memql.kernels import compare, lists, per_string, strings
-from memoradb.memql.kernels.compare import Members
 from memoradb.memql.kernels.compile import apply_scalar
+from memoradb.memql.kernels.membership import Members
 from memoradb.memql.kernels.per_string import ENTRIES_MAX, DerivedDictionary, Memo, Results
 
 words = st.one_of(st.sampled_from(["", "a", "ab", "b", "A", "ß", "Ⅳ", "a\nb", "1"]), st.text("ab", max_size=3))

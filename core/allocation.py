@@ -1,0 +1,183 @@
+"""Build the strings and lists of expressions within the length limits and the statement's memory limit.
+
+Python does not report when a string or list is freed. A ``Ledger`` therefore keeps a reference to each large value, and
+drops those that nothing else refers to. As the last owner, it can also free a huge list in pieces.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from contextvars import ContextVar
+from sys import getrefcount, getsizeof
+from typing import Any, Final, Protocol, TypeVar
+
+from . import limits
+from .errors import LimitError, QueryMemoryExceeded
+from .pieces import ITEMS, slices, spend
+from .values import Value
+
+T = TypeVar("T")
+
+SHORT_LIST: Final = 64
+"""Lists up to this length are not counted. A batch of them takes a few tens of megabytes at most."""
+
+SHORT_TEXT: Final = 1_024
+"""Strings up to this length are not counted."""
+
+_SWEEP_BYTES: Final = 1 << 20
+_HUGE_LIST: Final = 1 << 17
+
+
+class Budget(Protocol):
+    """A statement's memory limit, and the bytes that its operators hold."""
+
+    @property
+    def memory_limit(self) -> int: ...
+
+    @property
+    def held_bytes(self) -> int: ...
+
+
+class Ledger:
+    """The large values that one statement's expressions have made and that may still be in use."""
+
+    __slots__ = ("_due", "_entries", "budget", "bytes")
+
+    def __init__(self, budget: Budget) -> None:
+        self.budget = budget
+        self.bytes = 0
+        self._due = _SWEEP_BYTES
+        self._entries: dict[int, tuple[Any, int]] = {}
+
+    def require(self, bytes: int) -> None:
+        """Raise QueryMemoryExceeded unless there is room for ``bytes`` more."""
+        limit = self.budget.memory_limit
+        if self.bytes + bytes > min(self._due, limit):
+            self.sweep()
+        # Not the sum: operators count the values that they keep, so both figures may include the same ones.
+        if max(self.bytes, self.budget.held_bytes) + bytes > limit:
+            raise QueryMemoryExceeded(
+                f"The statement needs more than {limit:,} bytes.",
+                limit="QUERY_MEMORY_BYTES",
+                value=limit,
+                hint="Build shorter lists and strings, or fewer of them.",
+            )
+
+    def add(self, value: object, bytes: int) -> None:
+        """Count ``bytes`` more for as long as ``value`` lives."""
+        _, before = self._entries.get(id(value), (None, 0))
+        self._entries[id(value)] = value, before + bytes
+        self.bytes += bytes
+
+    def sweep(self) -> None:
+        """Free the unused values, newest first because they may contain older ones."""
+        entries = self._entries
+        for key in reversed(list(entries)):
+            if getrefcount(entries[key][0]) == 2:  # the entry and the argument
+                value, bytes = entries.pop(key)
+                self.bytes -= bytes
+                while value.__class__ is list and value:
+                    del value[-ITEMS:]
+        self._due = self.bytes + _SWEEP_BYTES + 1_024 * len(entries)
+
+
+LEDGER: Final[ContextVar[Ledger | None]] = ContextVar("ledger", default=None)
+"""The ledger of the statement whose operators this thread is running. It is not set during the statement's commit."""
+
+
+def memory_limit() -> int:
+    """Return the current statement's memory limit in bytes."""
+    ledger = LEDGER.get()
+    return limits.QUERY_MEMORY_BYTES if ledger is None else ledger.budget.memory_limit
+
+
+def out_of_memory() -> QueryMemoryExceeded:
+    """Return the error that stands for Python's MemoryError."""
+    return QueryMemoryExceeded(
+        "The statement needs more memory than the system provides.",
+        limit="QUERY_MEMORY_BYTES",
+        value=limits.QUERY_MEMORY_BYTES,
+        hint="Work on less data at a time, or give the process more memory.",
+    )
+
+
+def require(bytes: int) -> None:
+    """Raise QueryMemoryExceeded unless the current statement has room for ``bytes`` more."""
+    if (ledger := LEDGER.get()) is not None:
+        ledger.require(bytes)
+
+
+def counted(value: T, bytes: int) -> T:
+    """Charge ``bytes`` to the current statement for as long as ``value`` lives, and return it."""
+    if (ledger := LEDGER.get()) is not None:
+        ledger.require(bytes)
+        ledger.add(value, bytes)
+    return value
+
+
+def check_list_length(length: int, what: str) -> None:
+    """Raise LimitError if the operation ``what`` would make too long a list."""
+    if length > limits.LIST_LENGTH_MAX:
+        raise LimitError(f"{what} would make {length} elements.", limit="LIST_LENGTH_MAX", value=limits.LIST_LENGTH_MAX)
+
+
+def uncollected(length: int) -> list[Value]:
+    """Return an empty list for ``length`` values, hidden from the garbage collector if that is a large number."""
+    made: list[Value] = []
+    if length >= _HUGE_LIST:
+        import ctypes
+
+        # A collection would scan the whole list while holding the interpreter lock, and values have no cycles.
+        ctypes.pythonapi.PyObject_GC_UnTrack(ctypes.py_object(made))
+    return made
+
+
+def new_list(length: int, what: str, item_bytes: int = 0) -> list[Value]:
+    """Return an empty list, charged for the ``length`` elements of ``item_bytes`` that the caller will add."""
+    check_list_length(length, what)
+    made = uncollected(length)
+    return counted(made, length * (8 + item_bytes)) if length > SHORT_LIST else made
+
+
+def joined_list(parts: Sequence[Sequence[Value]], what: str, item_bytes: int = 0) -> list[Value]:
+    """Concatenate ``parts`` into a counted list."""
+    made = new_list(sum(map(len, parts)), what, item_bytes)
+    for part in parts:
+        for piece in slices(part) if len(part) > ITEMS else (part,):
+            made += piece
+    spend(len(made) >> 2)
+    return made
+
+
+def sliced_list(items: list[Value], where: slice) -> list[Value]:
+    """Return ``items[where]`` as a counted list."""
+    if len(items) <= SHORT_LIST or len(places := range(len(items))[where]) <= SHORT_LIST:
+        return items[where]
+    made = new_list(len(places), "A slice")
+    for some in slices(places):
+        stop = some[-1] + places.step
+        made += items[some[0] : None if stop < 0 else stop : places.step]
+    return made
+
+
+def joined_text(pieces: Iterable[str], length: int, *sources: str) -> str:
+    """Concatenate ``pieces`` into a counted string. They have about ``length`` characters, taken from ``sources``."""
+    width = 1 if all(map(str.isascii, sources)) else max(min(4, getsizeof(s) // (len(s) or 99)) for s in sources)
+    _admit_text(length, width)
+    made = ""
+    for piece in pieces:
+        if len(made) + len(piece) > length:
+            _admit_text(len(made) + len(piece), width)
+        made += piece  # CPython grows the string in place; ``join`` would copy everything in one call
+    is_new = all(made is not source for source in sources)
+    return counted(made, getsizeof(made)) if is_new and len(made) > SHORT_TEXT else made
+
+
+def _admit_text(length: int, width: int) -> None:
+    if length > limits.STRING_LENGTH_MAX:
+        raise LimitError(
+            f"The result would be a string of {length} characters.",
+            limit="STRING_LENGTH_MAX",
+            value=limits.STRING_LENGTH_MAX,
+        )
+    require(length * width)

@@ -1,0 +1,145 @@
+"""Match a user's pattern with the cheapest engine that is safe for the subject.
+
+1. ``re``, if even its worst case takes only milliseconds. Its calls cost a tenth of RE2's.
+2. RE2, in linear time and without the interpreter lock.
+3. ``regex``, for what RE2 lacks (look-around, backreferences), without the lock and with a short timeout.
+
+A match that is too long for 2 or 3 moves to a child process.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+import warnings
+from collections.abc import Callable, Generator, Sequence
+from contextlib import contextmanager, suppress
+from functools import lru_cache
+from importlib import import_module
+from typing import Any, Final
+
+from ..cancellation import check_cancelled
+from ..errors import ArgumentError
+from ..pieces import slices, spend
+from .cost import backtracking, states
+from .translation import Target, Untranslatable
+
+STEPS_MAX: Final = 2_000_000
+"""Maximum backtracking steps left to ``re``; about 10 ms."""
+
+_VISITS_MAX: Final = 10_000_000
+"""Maximum states times characters for a match in this process; 0.1 s in RE2's worst case."""
+
+_STATES_MAX: Final = 20_000
+"""Maximum states of a pattern for RE2 and ``regex``, which unroll repetitions while holding the interpreter lock."""
+
+_TIMEOUT_S: Final = 0.05
+_SHORT: Final = 100
+"""Patterns up to this many characters compile without cancellation checks."""
+
+# ``re`` warns about patterns such as ``[[a]``. A client's text must not reach the server's stderr.
+warnings.filterwarnings("ignore", "Possible (nested )?set", FutureWarning, r"memoradb\.")
+
+
+class Pattern:
+    """A compiled regular expression that matches whole strings. Thread-safe."""
+
+    def __init__(self, text: str) -> None:
+        self._text = text
+        try:
+            with _cancellable(text):
+                self._tree: Any = import_module("re._parser").parse(text)
+                self._fullmatch: Callable[[str], object] = import_module("re._compiler").compile(self._tree).fullmatch
+            self._states = states(self._tree)
+        except (re.error, RecursionError, OverflowError, ValueError) as error:
+            raise ArgumentError(f"Invalid regular expression {text[:1_000]!r}: {error}.") from None
+        self._bounds: dict[int, int] = {}
+        self._programs: dict[Target, Any] = {}
+
+    def matches(self, subject: str) -> bool:
+        """Return whether the whole of ``subject`` matches."""
+        steps = self._steps(len(subject))
+        if steps > STEPS_MAX:
+            return self._matches_unlocked(subject)
+        spend(steps >> 6)
+        return self._fullmatch(subject) is not None
+
+    def matches_each(self, subjects: Sequence[str]) -> list[bool]:
+        """Apply ``matches`` to each subject, without a Python call for each if all are short."""
+        steps = self._steps(max(map(len, subjects), default=0))
+        if steps > STEPS_MAX:
+            return list(map(self.matches, subjects))
+        found: list[bool] = []
+        for some in slices(subjects, STEPS_MAX // steps):
+            found += map(bool, map(self._fullmatch, some))
+        return found
+
+    def _steps(self, length: int) -> int:
+        length |= (1 << length.bit_length() >> 3 or 8) - 1  # round up, so that few bounds are computed
+        steps = self._bounds.get(length)
+        if steps is None:
+            steps = self._bounds[length] = sum(backtracking(self._tree, length))
+        return steps
+
+    def _matches_unlocked(self, subject: str) -> bool:
+        check_cancelled()
+        kind = subject.isascii(), subject.endswith("\n"), not subject
+        is_short = (self._states + 1) * len(subject) <= _VISITS_MAX
+        if (linear := self._program(Target(True, *kind))) is not None:
+            if is_short:
+                return linear.fullmatch(subject.encode("utf-8", "surrogatepass")) is not None
+        elif is_short and (timed := self._program(Target(False, *kind))) is not None:
+            with suppress(TimeoutError):
+                return timed.fullmatch(subject, concurrent=True, timeout=_TIMEOUT_S) is not None
+        from .process import matches_in_process
+
+        engine, text = ("re", self._text) if linear is None else ("re2", linear.pattern)
+        return matches_in_process(engine, text, subject)
+
+    def _program(self, target: Target) -> Any:
+        """Return the pattern compiled for ``target``, or None if its engine refuses it."""
+        if target not in self._programs:
+            self._programs[target] = self._compiled(target) if self._states <= _STATES_MAX else None
+        return self._programs[target]
+
+    def _compiled(self, target: Target) -> Any:
+        engine = import_module("re2" if target.re2 else "regex")
+        with suppress(Untranslatable, RecursionError, engine.error):
+            text = target.text(self._tree, self._tree.state.flags, last=True)
+            if target.re2:
+                options = engine.Options()
+                options.log_errors, options.never_capture, options.max_mem = False, True, 1 << 20
+                return engine.compile(text, options)
+            if target.ascii or self._states * len(text) <= _VISITS_MAX:  # each unrolled class is a copy
+                with _cancellable(text):
+                    return engine.compile(text, engine.VERSION0, cache_pattern=False)
+        return None
+
+
+@contextmanager
+def _cancellable(text: str) -> Generator[None]:
+    """Check for cancellation while a library compiles ``text``. Its only hook is the thread's profile function."""
+    if len(text) <= _SHORT or sys.getprofile() is not None:
+        check_cancelled()
+        yield
+        return
+    sys.setprofile(_on_call)
+    try:
+        yield
+    finally:
+        sys.setprofile(None)
+
+
+def _on_call(frame: Any, event: str, _: object) -> None:
+    # Only these modules are known to hold no lock.
+    if event == "c_call" and frame.f_globals.get("__name__") in ("re._parser", "re._compiler", "regex._regex_core"):
+        spend(16)
+
+
+_short_patterns: Final = lru_cache(maxsize=256)(Pattern)
+_long_patterns: Final = lru_cache(maxsize=4)(Pattern)
+
+
+def compile_pattern(text: str) -> Pattern:
+    """Compile and cache a regular expression; raise ArgumentError if it is invalid."""
+    return _short_patterns(text) if len(text) <= 10_000 else _long_patterns(text)

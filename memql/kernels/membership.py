@@ -1,0 +1,165 @@
+"""The kernel for ``IN`` against a list that is the same in every row: a set lookup, whatever the types."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cached_property
+from itertools import repeat
+from operator import is_
+from typing import Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from memoradb.core.allocation import SHORT_LIST, counted
+from memoradb.core.columns import BoolArray, Column, ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn
+from memoradb.core.pieces import ITEMS, paced, slices
+from memoradb.core.semantics import Truth, equals, equivalence_key, in_list
+from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
+
+from . import temporal
+from .per_string import Identity, Memo, per_string, remembered
+from .strings import string_nulls
+
+TABLE_MIN, TABLE_SHARE = 1 << 16, 16
+"""The size limit of a membership table, in bytes: the larger of a fixed and a per-member allowance."""
+
+_SET_MAX: Final = 300_000
+"""Maximum keys per set. A set holds the interpreter lock while it grows."""
+
+
+def shared_list(column: Column) -> list[Value] | None:
+    """Return the list that all rows of ``column`` refer to, or None if there is no such list."""
+    if isinstance(column, ConstantColumn):
+        return column.value if type(column.value) is list else None
+    if isinstance(column, ListColumn) and column.items and type(first := column.items[0]) is list:
+        return first if all(map(is_, column.items, repeat(first))) else None
+    return None
+
+
+def is_repeated(column: Column, site: object, memo: Memo) -> bool:
+    """Return whether ``site`` saw the same long list in its last batch, so that a set pays off even for few rows."""
+    items = shared_list(column)
+    if items is None or len(items) <= SHORT_LIST:
+        return False
+    before, memo[site] = memo.get(site), items
+    return before is items
+
+
+def in_constant(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
+    """Compute ``a IN b`` if all rows of ``b`` share one list."""
+    items = shared_list(b)
+    if not items:
+        return None
+    if isinstance(a, TemporalColumn) and len(items) <= min(len(a), ITEMS):
+        if (column := temporal.in_values(a, items)) is not None:
+            return column
+    members: ValueSet = remembered(memo, ("IN", Identity(items)), lambda: ValueSet(items))
+    if isinstance(a, ConstantColumn):
+        return ConstantColumn(members.contains(a.value), len(a))
+    if isinstance(a, StringColumn):
+        found, nulls = per_string(a, members, members.contain_keys, False, memo), string_nulls(a)
+    elif isinstance(a, TypedColumn) and a.kind in (Kind.INTEGER, Kind.FLOAT):
+        found, nulls = (members.integers if a.kind == Kind.INTEGER else members.floats).contain(a.data), a.mask
+    elif set(map(type, values := a.values())) <= {int, float, str}:
+        found, nulls = members.contain_keys(values), None
+    else:
+        return ListColumn(list(map(members.contains, paced(values))))
+    if type(None) in members.kinds:
+        nulls = ~found if nulls is None else nulls | ~found
+    return TypedColumn(Kind.BOOLEAN, found, nulls)
+
+
+class ValueSet:
+    """The elements of a list, indexed on demand for each kind of column."""
+
+    def __init__(self, items: list[Value]) -> None:
+        self._items = items
+        self.kinds = set(map(type, paced(items)))
+
+    @cached_property
+    def integers(self) -> Members:
+        """The elements that equal an integer."""
+        return self._numbers(int, np.int64)
+
+    @cached_property
+    def floats(self) -> Members:
+        """The elements that equal a float."""
+        return self._numbers(float, np.float64)
+
+    def _numbers(self, kind: type, dtype: type) -> Members:
+        def converts(v: Value) -> bool:
+            return type(v) in (int, float) and INTEGER_MIN <= v <= INTEGER_MAX and kind(v) == v
+
+        parts = [
+            np.array(some if self.kinds == {kind} else [kind(v) for v in some if type(v) is kind or converts(v)], dtype)
+            for some in slices(self._items)
+        ]
+        return Members(np.sort(np.concatenate(parts)))
+
+    @cached_property
+    def _keyed(self) -> tuple[list[set[Any]], list[Value]]:
+        """The keys of the elements that equal themselves, and the other elements (those with a null or NaN)."""
+        sets: list[set[Any]] = [set()]
+        others: list[Value] = []
+        for some in slices(self._items):
+            if len(sets[-1]) > _SET_MAX:
+                sets.append(counted(set(), 64 * _SET_MAX))
+            if self.kinds <= {int, str}:
+                sets[-1].update(some)
+                continue
+            for item in some:
+                if equals(item, item):
+                    sets[-1].add(equivalence_key(item))
+                else:
+                    others.append(item)
+        return sets, others
+
+    def contain_keys(self, keys: Sequence[Any]) -> BoolArray:
+        """Return a mask of the strings or numbers that are elements."""
+        found = np.zeros(len(keys), np.bool_)
+        for known in self._keyed[0]:
+            found |= np.fromiter(map(known.__contains__, keys), np.bool_, len(keys))
+        return found
+
+    def contains(self, value: Value) -> Truth:
+        """Evaluate ``value IN items``."""
+        if value is None:
+            return None
+        sets, others = self._keyed
+        key = equivalence_key(value)
+        for known in sets:
+            if key in known:
+                return True
+        if type(value) in (list, dict):
+            return in_list(value, others if equals(value, value) else self._items)
+        return None if type(None) in self.kinds else False
+
+
+class Members:
+    """A set of numbers for vectorised lookups: a direct-address table if dense, otherwise a sorted array."""
+
+    __slots__ = ("_low", "_sorted", "_table")
+
+    def __init__(self, members: NDArray[Any]) -> None:
+        self._sorted = members
+        self._table: BoolArray | None = None
+        if not len(members) or members.dtype != np.int64:
+            return
+        self._low = int(members[0])
+        extent = int(members[-1]) - self._low + 1
+        if extent <= max(TABLE_MIN, TABLE_SHARE * len(members)):
+            self._table = np.zeros(extent, np.bool_)
+            self._table[members - self._low] = True
+
+    def contain(self, values: NDArray[Any]) -> BoolArray:
+        """Return a mask of the ``values`` that are in the set."""
+        if not len(self._sorted):
+            return np.zeros(len(values), np.bool_)
+        if self._table is None:
+            places = np.minimum(np.searchsorted(self._sorted, values), len(self._sorted) - 1)
+            return self._sorted.take(places) == values
+        last = self._low + len(self._table) - 1
+        inside = (values >= self._low) & (values <= last)
+        return inside & self._table.take(np.clip(values, self._low, last) - self._low)
