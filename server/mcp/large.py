@@ -1,0 +1,77 @@
+"""Carry the arguments of a large tool call past the SDK, which parses each message in one call on the event loop.
+
+They are decoded in pieces on a thread. The SDK sees a ticket in their place, which ``attached`` redeems.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from hashlib import blake2b
+from typing import Any, Final
+from weakref import WeakValueDictionary
+
+from ..transport.traffic import SMALL_BYTES, Payload
+
+REQUEST_BYTES_MAX: Final = 4 << 20
+"""Maximum bytes of a request over HTTP, and of what the SDK parses."""
+
+VALUES_MAX: Final = 32_768
+"""Maximum commas and opening brackets in a large message that the SDK parses."""
+
+_TICKET: Final = "memoradb/detached"
+
+
+@dataclass
+class Detached:
+    """Arguments that can be redeemed, and that count as in flight, for as long as this is referenced."""
+
+    arguments: dict[str, Any]
+    source: Payload
+
+
+_detached: Final[WeakValueDictionary[str, Detached]] = WeakValueDictionary()
+_thread: Final = ThreadPoolExecutor(1, "memoradb-mcp")
+"""Not a session's worker: the client is not known before its message is decoded, and no database may be open yet."""
+
+
+async def detach(message: Payload) -> tuple[bytes, Detached | None]:
+    """Return the message for the SDK, and what was taken out of it."""
+    if message.size <= SMALL_BYTES:
+        return message.take(), None
+    return await asyncio.get_running_loop().run_in_executor(_thread, _detach, message)
+
+
+def attached(arguments: dict[str, Any] | None) -> dict[str, Any]:
+    """Return the arguments that the client sent, given those that the SDK saw."""
+    ticket = (arguments := arguments or {}).get(_TICKET)
+    found = _detached.get(ticket) if isinstance(ticket, str) else None
+    return arguments if found is None else found.arguments
+
+
+def _is_quick(text: bytes) -> bool:
+    return len(text) <= REQUEST_BYTES_MAX and sum(text.count(mark) for mark in b",[{") <= VALUES_MAX
+
+
+def _detach(source: Payload) -> tuple[bytes, Detached | None]:
+    from ..http.values import json_bytes, json_pieces
+    from ..transport.decoding import MALFORMED, decode_json
+
+    if _is_quick(text := source.take()):
+        return text, None
+    try:
+        message, kept = decode_json(text), None
+        match message:
+            case {"method": "tools/call", "params": {"arguments": dict(arguments)}}:
+                ticket = blake2b(text).hexdigest()  # the same when a relay repeats the call
+                kept = _detached.setdefault(ticket, Detached(arguments, source))
+                message["params"]["arguments"] = {_TICKET: ticket}
+        if _is_quick(text := b"".join(json_pieces(message))):
+            return text, kept
+        # The SDK answers what follows as an invalid request, or as a parse error.
+        number = message.get("id") if isinstance(message, dict) else None
+        number = number if type(number) is int or (type(number) is str and len(number) <= SMALL_BYTES) else None
+        return json_bytes({"jsonrpc": "2.0", "id": number, "method": "", "params": "too large"}), None
+    except (*MALFORMED, TypeError):
+        return b"{", None
