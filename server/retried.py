@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import Final
 
 from memoradb.core.errors import ConnectionLost
+from memoradb.core.limits import ANSWER_BYTES_MAX
 from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
 
 from .client.answers import decode_result
-from .http.values import msgpack_result
+from .http.values import msgpack_pieces
 
 CLOCK_STEP_US: Final = 5_000_000
 """Microseconds by which the clock may have stepped back while a request was in flight."""
@@ -19,8 +20,12 @@ KEPT_ROWS_MAX: Final = 1_000
 
 
 def kept_answer(result: StatementResult) -> bytes:
-    """Encode a result for storage with its transaction. Return empty bytes if it has too many rows."""
-    return msgpack_result(result).take() if result.row_count <= KEPT_ROWS_MAX else b""
+    """Encode a result for storage with its transaction. Return empty bytes if it is too large."""
+    answer = b""
+    for piece in msgpack_pieces(result) if result.row_count <= KEPT_ROWS_MAX else ():
+        if len(answer := answer + piece) > ANSWER_BYTES_MAX:
+            return b""
+    return answer
 
 
 def kept_result(found: Answered, query: str) -> StatementResult:

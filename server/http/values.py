@@ -30,9 +30,9 @@ from memoradb.memql.result import StatementResult
 from memoradb.result import plain, plain_scalar
 
 from ..summary import summary_value
-from ..transport.runs import encoded, is_light, map_runs, runs, slices
+from ..transport.runs import encoded, is_light, is_short, map_runs, runs, slices
 from ..transport.traffic import Payload
-from ..wire.messages import encode_value
+from ..wire.messages import encode_columns, encode_value
 from ..wire.results import column_pieces
 
 JSON: Final = "application/json"
@@ -136,8 +136,17 @@ def json_result(result: StatementResult) -> Payload:
     return encoded(pieces(), result)
 
 
-def msgpack_result(result: StatementResult) -> Payload:
+def msgpack_pieces(result: StatementResult) -> Iterator[bytes]:
     """Encode a result as MessagePack: column names, row count, summary, and columns in wire format."""
     count = result.row_count if result.columns else 0
-    head = encode_value({"columns": result.columns, "count": count, "summary": summary_value(result), "values": None})
-    return encoded(chain((head[:-1],), column_pieces(result.values)), result)  # the columns replace the final nil
+    fields = {"columns": result.columns, "count": count, "summary": summary_value(result)}
+    if is_short(result):
+        yield encode_value(fields | {"values": encode_columns(result.values)})
+    else:
+        yield encode_value(fields | {"values": None})[:-1]  # the columns replace the final nil
+        yield from column_pieces(result.values)
+
+
+def msgpack_result(result: StatementResult) -> Payload:
+    """Collect ``msgpack_pieces`` for sending."""
+    return encoded(msgpack_pieces(result), result)

@@ -7,15 +7,19 @@ in the same way. The result equals that of a single call of msgspec.
 from __future__ import annotations
 
 import codecs
-import gc
 import re
+import threading
+import time
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
 import numpy as np
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.garbage import free_unshared
+from memoradb.core.limits import QUERY_TIMEOUT_MS
 
 from .traffic import SMALL_BYTES, no_room
 
@@ -25,8 +29,11 @@ ON_LOOP_BYTES: Final = 16 << 10
 WINDOW_BYTES: Final = SMALL_BYTES
 """Maximum bytes per call of msgspec: about 2 ms for the densest input."""
 
-FROZEN_BYTES_MIN: Final = 1 << 20
-"""Bytes from which a message can hold so many containers that a garbage collection would hold up other threads."""
+FREED_BYTES_MIN: Final = 2 << 20
+"""Bytes from which a message can hold so many values that freeing them at once would hold up other threads."""
+
+FREED_EVERY_MS: Final = 100
+"""Interval at which the containers of such a message are inspected, to free those that its request has dropped."""
 
 MALFORMED: Final = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 """What decoding raises for bad input."""
@@ -42,13 +49,24 @@ def decode_msgpack(data: bytes | memoryview, decoder: msgspec.msgpack.Decoder[An
     return decoder.decode(data) if len(data) <= WINDOW_BYTES else _MessagePack(data, decoder).whole()
 
 
+def _free(containers: list[Any]) -> None:
+    """Free containers in steps once they are unused. Those that outlive a statement's time limit are left alone."""
+    for _ in range(QUERY_TIMEOUT_MS // FREED_EVERY_MS):
+        time.sleep(FREED_EVERY_MS / 1000)
+        free_unshared(containers)
+        if not containers:
+            return
+
+
 class _Reader:
+    _fill: Callable[..., Any]
     value: Callable[..., Any]
 
     def __init__(self, data: bytes | memoryview) -> None:
         self._data = memoryview(data)
         self._at = 0
-        self._freezes = len(data) >= FROZEN_BYTES_MIN
+        self._large: list[Any] = []
+        """The containers longer than a window, each before the one that holds it."""
 
     def whole(self) -> Any:
         try:
@@ -56,16 +74,20 @@ class _Reader:
         except MemoryError:
             raise no_room() from None
         finally:
-            if self._freezes:
-                gc.unfreeze()
+            if self._large and self._at >= FREED_BYTES_MIN:
+                with suppress(RuntimeError):  # no thread can be started
+                    threading.Thread(target=_free, args=(self._large,), name="memoradb-free", daemon=True).start()
         if self._at < len(self._data):
             raise self._malformed("trailing characters")
         return found
 
-    def _pause(self) -> None:
-        if self._freezes:
-            gc.freeze()  # in constant time; disabling the collector would only postpone one long scan
-        check_cancelled()
+    def _container(self, found: Any, *details: Any) -> Any:
+        start = self._at
+        try:
+            return self._fill(found, *details)
+        finally:
+            if self._at - start > WINDOW_BYTES:
+                self._large.append(found)
 
     def _take(self, size: int) -> memoryview:
         self._at += size
@@ -111,12 +133,12 @@ class _Json(_Reader):
         self._skip_space()
         return found
 
-    def _container(self, found: Any, opening: bytes, closing: bytes) -> Any:
+    def _fill(self, found: Any, opening: bytes, closing: bytes) -> Any:
         if self._skip(closing):
             return found
         window = 64  # starts small, or deep nesting would scan the same bytes once per level
         while True:
-            self._pause()
+            check_cancelled()
             self._skip_space()
             window = min(4 * window, WINDOW_BYTES)
             if size := _whole_elements(bytes(self._data[self._at : self._at + window])):
@@ -196,7 +218,7 @@ class _MessagePack(_Reader):
             return run[0]
         first = self._take(1)[0]
         if 0x80 <= first < 0xA0:
-            return self._container(first & 15, is_map=first < 0x90)
+            return self._container({} if first < 0x90 else [], first & 15)
         if first not in _SIZED:
             raise self._malformed("invalid or truncated value")
         kind, width = _SIZED[first]
@@ -204,7 +226,7 @@ class _MessagePack(_Reader):
         if kind == "extension":
             return self._decoder.ext_hook(self._take(1)[0], self._take(size))
         if kind in ("list", "map"):
-            return self._container(size, is_map=kind == "map")
+            return self._container({} if kind == "map" else [], size)
         parts = (self._part(min(left, WINDOW_BYTES)) for left in range(size, 0, -WINDOW_BYTES))
         return b"".join(parts) if kind == "bytes" else "".join(codecs.iterdecode(parts, "utf-8"))
 
@@ -214,16 +236,15 @@ class _MessagePack(_Reader):
 
     def _run(self, header: bytes) -> Any:
         """Decode the next elements as the container that ``header`` begins. Return None if they exceed the window."""
-        self._pause()
+        check_cancelled()
         window = header + self._data[self._at : self._at + WINDOW_BYTES]
         if not (size := _first_value(window)):
             return None
         self._at += size - len(header)
         return self._decoder.decode(window[:size])
 
-    def _container(self, left: int, *, is_map: bool) -> Any:
-        found: Any = {} if is_map else []
-        count = 1
+    def _fill(self, found: Any, left: int) -> Any:
+        is_map, count = type(found) is dict, 1
         while left:
             count, start = min(count, left), self._at
             run = self._run((b"\xdf" if is_map else b"\xdd") + count.to_bytes(4))

@@ -17,6 +17,7 @@ from .traffic import Payload
 RUN_WEIGHT: Final = 16_384
 """Maximum weight of a run. A number weighs 1, as do ``CHARACTERS`` of a string."""
 
+SHORT_WEIGHT: Final = 256
 CHARACTERS: Final = 32
 OBJECT_WEIGHT: Final = 8
 """Additional weight of a value that Python code converts, such as a map or a date."""
@@ -54,6 +55,11 @@ def _weight(values: Sequence[Any], limit: int) -> int:
 def is_light(value: Any) -> bool:
     """Return whether a value can be encoded in one call."""
     return _weight((value,), RUN_WEIGHT) <= RUN_WEIGHT
+
+
+def is_short(result: StatementResult) -> bool:
+    """Return whether a result is at most one light row. Splitting it would cost more than a point read."""
+    return result.row_count <= 1 and _weight([*chain(*result.values)], SHORT_WEIGHT) <= SHORT_WEIGHT
 
 
 def runs(columns: Sequence[Sequence[Any]], rows_max: int = RUN_WEIGHT) -> Iterator[tuple[list[Any], bool]]:

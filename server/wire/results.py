@@ -14,7 +14,7 @@ from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.memql.result import StatementResult
 
 from ..summary import summary_value
-from ..transport.runs import encoded, map_runs, runs, slices
+from ..transport.runs import encoded, is_short, map_runs, runs, slices
 from ..transport.traffic import Payload
 from .frames import FrameType, check_length, encode_frame, frame_header
 from .messages import Done, Rows, encode_column, encode_columns, encode_value, to_frame, to_wire
@@ -29,6 +29,8 @@ _BYTES, _EXTENSION, _TEXT, _LIST, _MAP = b"\xc6", b"\xc9", b"\xdb", b"\xdd", b"\
 def answer_frames(number: int, result: StatementResult) -> Payload:
     """Encode a complete response: the rows, then the summary."""
     done = encode_frame(to_frame(Done(number, list(result.columns), summary_value(result))))
+    if result.row_count and result.columns and is_short(result):
+        return Payload((_halved(number, result.values)[0] + done,), is_owed=True)
     return encoded(chain(row_frames(number, result.values), (done,)), result)
 
 

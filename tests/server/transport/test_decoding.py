@@ -6,11 +6,13 @@ import random
 import msgspec
 import pytest
 
+from memoradb.core import garbage
 from memoradb.core.errors import QueryMemoryExceeded, RemoteProtocolError
 from memoradb.core.origin import Origin
 from memoradb.core.temporal import Date
 from memoradb.server.transport import decoding
 from memoradb.server.wire.messages import Run, decode_value, from_frame, from_large_frame, to_frame, to_wire
+from tests.server.served import eventually
 
 
 def a_text(rng):
@@ -78,3 +80,12 @@ def test_a_lack_of_memory_is_our_error(monkeypatch):
     monkeypatch.setattr(decoding, "_whole_elements", lambda window: bytearray(1 << 62))
     with pytest.raises(QueryMemoryExceeded):
         decoding.decode_json(json.dumps([1] * 50_000).encode())
+
+
+def test_a_large_message_is_freed_in_steps_but_not_what_is_still_used(monkeypatch):
+    freed = []
+    monkeypatch.setattr(decoding, "FREED_BYTES_MIN", 0)
+    monkeypatch.setattr(garbage, "free_gradually", lambda owned: (freed.append(len(owned)), owned.clear()))
+    kept = decoding.decode_json(json.dumps([[1] * 50_001, [2] * 50_002]).encode())[1]
+    eventually(lambda: 50_001 in freed)
+    assert kept == [2] * 50_002
