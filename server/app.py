@@ -196,6 +196,7 @@ class Server:
             return
         # Silence the SDK's startup messages, which repeat our own.
         logging.getLogger("mcp").setLevel(logging.WARNING)
+
         http = app.HttpApp(self.endpoint)
         settings = uvicorn.Config(
             http,

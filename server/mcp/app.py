@@ -23,6 +23,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.version import __version__
 
 from .catalogue import INSTRUCTIONS, PROMPT, RESOURCES, TEMPLATES, Resource, Tool, tools_of
+from .large import attached
 from .relay import Client, key
 
 if TYPE_CHECKING:
@@ -64,6 +65,7 @@ class Handlers:
 
     async def call_tool(self, context: Context, params: types.CallToolRequestParams) -> types.CallToolResult:
         """Handle ``tools/call``. Errors are returned as results, so that the model can correct its call."""
+        arguments = attached(params.arguments)
         session = await self._session(context)
         from .calls import call, find
         from .replies import both_forms, error_text
@@ -71,7 +73,7 @@ class Handlers:
         try:
             tool, origin = find(self._tools, params.name), self._origin(context, params)
             first_sent_us = self._repeated.pop(key(context.request_id), None)
-            answer = await call(session, tool, params.arguments or {}, origin, first_sent_us)
+            answer = await call(session, tool, arguments, origin, first_sent_us)
         except MemoraDBError as error:
             return types.CallToolResult(content=[types.TextContent(text=error_text(error))], is_error=True)
         text, structured = both_forms(answer)
@@ -208,17 +210,19 @@ class HttpApp:
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
         """Answer one request."""
+        from .http import guarded, refuse
+
         if not self._is_open:
-            await _refuse(send, 503, b"The server stops.\n")
+            await refuse(send, 503, b"The server stops.\n")
             return
         try:
             principal = _http_session(self._endpoint, scope).principal
         except AuthenticationError:
-            await _refuse(send, 401, b"A valid token is needed.\n", (b"www-authenticate", b"Bearer"))
+            await refuse(send, 401, b"A valid token is needed.\n", (b"www-authenticate", b"Bearer"))
             return
         # The SDK lets only the user who opened an MCP session use it, cancel its requests or end it.
         scope["user"] = AuthenticatedUser(AccessToken(token="", client_id=principal, scopes=[]))
-        await self._app(scope, receive, send)
+        await guarded(self._app, scope, receive, send, has_token=self._endpoint.tokens.required)
 
 
 def _http_session(endpoint: Endpoint, scope: Any, name: str = "") -> Session:
@@ -226,12 +230,6 @@ def _http_session(endpoint: Endpoint, scope: Any, name: str = "") -> Session:
 
     secret = bearer(dict(scope["headers"]).get(b"authorization", b"").decode("latin-1"))
     return Session(endpoint, "mcp", secret=secret, name=name, address=(scope.get("client") or ("",))[0])
-
-
-async def _refuse(send: Any, status: int, why: bytes, *headers: tuple[bytes, bytes]) -> None:
-    start = {"type": "http.response.start", "status": status, "headers": [(b"content-type", b"text/plain"), *headers]}
-    await send(start)
-    await send({"type": "http.response.body", "body": why})
 
 
 def security(config: ServerConfig, has_tokens: bool = False) -> TransportSecuritySettings:
