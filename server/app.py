@@ -197,9 +197,13 @@ class Server:
         # Silence the SDK's startup messages, which repeat our own.
         logging.getLogger("mcp").setLevel(logging.WARNING)
 
+        from .mcp.http import Connection
+
         http = app.HttpApp(self.endpoint)
         settings = uvicorn.Config(
             http,
+            http=Connection,
+            ws="none",
             log_level="warning",
             access_log=False,
             proxy_headers=False,

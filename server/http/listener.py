@@ -2,16 +2,33 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from tornado.httpserver import HTTPServer
-from tornado.httputil import HTTPConnection, HTTPMessageDelegate
+from tornado.httputil import HTTPConnection, HTTPHeaders, HTTPInputError, HTTPMessageDelegate
 from tornado.iostream import IOStream
 
 from memoradb.core.errors import LimitError
 
 from ..transport.traffic import Watchdog, admit, connections
 from .errors import refusal
+
+HOST_MAX: Final = 261
+"""Maximum characters in a ``Host`` header: a domain name and a port."""
+
+
+class _ShortHost(HTTPMessageDelegate):
+    """Answers 400 to an overlong ``Host``. Tornado logs a traceback and hangs up if a port has thousands of digits."""
+
+    def __init__(self, inner: HTTPMessageDelegate) -> None:
+        self._inner = inner
+        self.data_received, self.finish = inner.data_received, inner.finish
+        self.on_connection_close = inner.on_connection_close
+
+    def headers_received(self, start_line: Any, headers: HTTPHeaders) -> Any:
+        if len(headers.get("Host", "")) > HOST_MAX:
+            raise HTTPInputError("The Host header is too long")
+        return self._inner.headers_received(start_line, headers)
 
 
 class HttpListener(HTTPServer):
@@ -47,7 +64,7 @@ class HttpListener(HTTPServer):
 
     def start_request(self, server_conn: Any, request_conn: HTTPConnection) -> HTTPMessageDelegate:
         self._half_sent.discard(server_conn.stream)
-        return super().start_request(server_conn, request_conn)
+        return _ShortHost(super().start_request(server_conn, request_conn))
 
     def on_close(self, server_conn: Any) -> None:
         connections.discard(server_conn.stream)

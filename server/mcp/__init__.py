@@ -5,4 +5,6 @@ HTTP. ``calls`` runs tools, ``resources`` and ``schema`` read resources, and ``r
 
 For stdio, ``memoradb mcp`` forwards messages to the process that has the store open. ``relay`` is the state of the
 forwarding side, and ``stream`` is the serving side.
+
+``http`` and ``lines`` apply the bounds on traffic to the two transports; ``large`` keeps large messages off the loop.
 """
