@@ -158,9 +158,9 @@ class BodyHandler(RequestHandler):
 
     async def _while_connected(self, work: Any) -> Any:
         """Await ``work``, but cancel it and raise ``Cancelled`` if the client disconnects."""
-        self._awaited = asyncio.ensure_future(work)
+        self._awaited = awaited = asyncio.ensure_future(work)
         try:
-            return await self._awaited
+            return await awaited
         except asyncio.CancelledError:
             if self._is_gone:
                 raise Cancelled("The client has disconnected.") from None
