@@ -87,13 +87,13 @@ class Server:
         self.process.kill()
         self.process.communicate()
 
-    def connect(self) -> closing[HTTPConnection]:
+    def connect(self, patience: float = STUCK_SECONDS) -> closing[HTTPConnection]:
         """Return a connection for use in a ``with`` block."""
-        return closing(HTTPConnection(HOST, self.port, timeout=STUCK_SECONDS))
+        return closing(HTTPConnection(HOST, self.port, timeout=patience))
 
-    def ask(self, body: bytes | None) -> tuple[float, str]:
+    def ask(self, body: bytes | None, patience: float = STUCK_SECONDS) -> tuple[float, str]:
         """Make one ``request`` on a new connection."""
-        with self.connect() as connection:
+        with self.connect(patience) as connection:
             return request(connection, body)
 
     def resident_mb(self) -> float:
@@ -195,8 +195,8 @@ def texts(server: Server) -> list[Row]:
     numbers = count()
 
     def seconds(text: str) -> float:
-        took, outcome = server.ask(body_of(f"{text} AS c{next(numbers)}"))  # a new name defeats the plan cache
-        assert outcome in ("ok", NO_ANSWER), outcome
+        took, outcome = server.ask(body_of(f"{text} AS c{next(numbers)}"), 120)  # a new name defeats the plan cache
+        assert outcome == "ok", outcome
         return took
 
     def listing(items: int) -> str:
