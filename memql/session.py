@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec import structs
 
 from memoradb.core.allocation import LEDGER, Ledger, out_of_memory
-from memoradb.core.cancellation import CURRENT
+from memoradb.core.cancellation import CURRENT, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ArgumentError,
@@ -45,13 +45,13 @@ from . import nested
 from .activity import Activity, Statement
 from .as_of import is_timed
 from .cost.constants import DEFAULT_COSTS, Costs
-from .exec.rows.weights import unweighted
 from .exec.runtime.calls import Active, Committed, OwnTransaction, Running
 from .exec.runtime.context import Context, batch_bytes, writer_of
 from .exec.runtime.materialise import Meter, shown
 from .exec.runtime.operator import Frame
 from .exec.runtime.profile import Profile
 from .exec.runtime.spill import SYSTEM_FILES, TemporaryFiles
+from .exec.runtime.traversal import unweighted
 from .functions.registry import FunctionRegistry
 from .nested import NestedTransaction
 from .notifications import Notification
@@ -419,7 +419,8 @@ class QueryEngine:
             raise too_complex() from None
         finally:
             if profile is not None and physical.runs.watched:
-                self.preparation.feedback.ran(physical, profile)
+                with uninterrupted():  # a cancelled run is worth learning from too
+                    self.preparation.feedback.ran(physical, profile)
         counters = before if writer is None else writer.statement_counters(before)
         summary = Summary(text, logical.statement_type, counters, notifications=prepared.current(view))
         if profile is not None and logical.mode is StatementMode.PROFILE:

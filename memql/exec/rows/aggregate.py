@@ -30,8 +30,8 @@ from ..runtime.context import Context, Held
 from ..runtime.operator import Frame, Operator
 from ..runtime.partitions import LEVELS_MAX, PARTITIONS, Partitions, partition_numbers
 from ..runtime.spill import Spill
+from ..runtime.traversal import unweighted
 from .coded_groups import CodedGroups
-from .weights import unweighted
 
 _GATHERING: Final = frozenset(("collect", "percentilecont", "percentiledisc", "stdev", "stdevp"))
 """Aggregates that keep every value until the end."""

@@ -16,7 +16,7 @@ from ...plan.expr import Expr
 from ...plan.printer import show
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
-from .weights import unweighted
+from ..runtime.traversal import unweighted
 
 
 class ProcedureCall(Operator):

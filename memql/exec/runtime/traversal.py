@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import reduce
 from operator import and_
 from typing import TypeAlias
@@ -126,6 +126,37 @@ def multiplied(weight: IntArray | None, factor: IntArray) -> IntArray | None:
     if len(factor) and int(weight.max()) * int(factor.max()) > (1 << 63) - 1:
         checked(int(weight.max()) * int(factor.max()))
     return weight * factor
+
+
+def unweighted(batches: Iterable[Batch], context: Context) -> Iterator[Batch]:
+    """Repeat each row by its weight, in batches of bounded size: one row can stand for billions."""
+    for batch in batches:
+        if batch.weight is None:
+            yield batch
+            continue
+        total, start = np.minimum(batch.weight, context.rows_max + 1).cumsum(), 0
+        while start < batch.length:
+            base = int(total[start - 1]) if start else 0
+            stop = max(start + 1, int(np.searchsorted(total, base + context.rows_max, "right")))
+            for piece in _pieces(batch.slice(start, stop), context.rows_max):
+                context.check()
+                yield piece
+            start = stop
+
+
+def _pieces(batch: Batch, rows_max: int) -> Iterator[Batch]:
+    """Expand the weights of ``batch``, splitting a single heavy row across batches of ``rows_max`` rows."""
+    assert batch.weight is not None
+    if batch.length > 1:
+        yield batch.expanded()
+        return
+    left = int(batch.weight[0])
+    while left:
+        count = min(left, rows_max)
+        out = batch.take(np.zeros(count, np.int64))
+        out.weight = None
+        yield out
+        left -= count
 
 
 def summed(values: IntArray, groups: IntArray, count: int) -> IntArray:

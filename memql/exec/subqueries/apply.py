@@ -20,10 +20,9 @@ from ...kernels.compile import compile_expression
 from ...plan.expr import Expr
 from ...plan.nodes import ApplyKind
 from ...plan.printer import show, show_variable
-from ..rows.weights import unweighted
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import multiplied
+from ..runtime.traversal import multiplied, unweighted
 from .expressions import argument_frame
 from .output_slices import OutputSlices
 

@@ -20,8 +20,8 @@ from memoradb.core.values import Value
 from ...aggregates.sums import Count
 from ...plan.expr import Subquery
 from ...syntax.ast_expr import SubqueryKind
-from ..rows.weights import unweighted
 from ..runtime.operator import Frame, Operator
+from ..runtime.traversal import unweighted
 from .output_slices import OutputSlices
 from .uncorrelated import Once
 

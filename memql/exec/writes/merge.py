@@ -25,9 +25,9 @@ from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr, MapOf
 from ...plan.nodes import NewNode, NewRelationship, UpdateItem
 from ...plan.printer import show_variable
-from ..rows.weights import unweighted
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
+from ..runtime.traversal import unweighted
 from ..subqueries.expressions import argument_frame
 from .update import Creation, Effect, apply_items, compile_items, holds_elements, row_by_row
 

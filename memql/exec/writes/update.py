@@ -35,10 +35,9 @@ from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr, Literal, MapOf, Variable
 from ...plan.nodes import NewNode, NewRelationship, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
 from ...plan.printer import show, show_variable
-from ..rows.weights import unweighted
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import element_slots
+from ..runtime.traversal import element_slots, unweighted
 
 Effect: TypeAlias = Callable[[Batch, "Context"], None]
 """A compiled SET or REMOVE item, which updates every row of a batch."""
