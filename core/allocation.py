@@ -11,6 +11,8 @@ from contextvars import ContextVar
 from sys import getrefcount, getsizeof
 from typing import Any, Final, Protocol, TypeVar
 
+import numpy as np
+
 from . import limits
 from .errors import LimitError, QueryMemoryExceeded
 from .pieces import ITEMS, slices, spend
@@ -24,8 +26,19 @@ SHORT_LIST: Final = 64
 SHORT_TEXT: Final = 1_024
 """Strings up to this length are not counted."""
 
+PROBE_BYTES: Final = 16 << 20
+"""Growth of a statement's memory between calls of ``probe``."""
+
 _SWEEP_BYTES: Final = 1 << 20
 _HUGE_LIST: Final = 1 << 17
+
+
+def probe(bytes: int = 0) -> None:
+    """Raise MemoryError unless the system would grant ``bytes`` and a reserve. No page is touched.
+
+    Once small objects have used up all memory, Python cannot even handle the error, and other threads fail too.
+    """
+    np.empty(bytes + 8 * PROBE_BYTES, np.uint8)
 
 
 class Budget(Protocol):
@@ -41,11 +54,11 @@ class Budget(Protocol):
 class Ledger:
     """The large values that one statement's expressions have made and that may still be in use."""
 
-    __slots__ = ("_due", "_entries", "budget", "bytes")
+    __slots__ = ("_due", "_entries", "_probed", "budget", "bytes")
 
     def __init__(self, budget: Budget) -> None:
         self.budget = budget
-        self.bytes = 0
+        self.bytes = self._probed = 0
         self._due = _SWEEP_BYTES
         self._entries: dict[int, tuple[Any, int]] = {}
 
@@ -62,6 +75,9 @@ class Ledger:
                 value=limit,
                 hint="Build shorter lists and strings, or fewer of them.",
             )
+        if self.bytes + bytes > self._probed + PROBE_BYTES:
+            probe(bytes)
+            self._probed = self.bytes + bytes
 
     def add(self, value: object, bytes: int) -> None:
         """Count ``bytes`` more for as long as ``value`` lives."""
@@ -169,7 +185,7 @@ def joined_text(pieces: Iterable[str], length: int, *sources: str) -> str:
         if len(made) + len(piece) > length:
             _admit_text(len(made) + len(piece), width)
         made += piece  # CPython grows the string in place; ``join`` would copy everything in one call
-    is_new = all(made is not source for source in sources)
+    is_new = id(made) not in map(id, sources)  # a closure over ``made`` would prevent growing it in place
     return counted(made, getsizeof(made)) if is_new and len(made) > SHORT_TEXT else made
 
 

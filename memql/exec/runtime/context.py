@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
 from msgspec.structs import replace
 
 from memoradb.core import limits
-from memoradb.core.allocation import LEDGER
+from memoradb.core.allocation import LEDGER, PROBE_BYTES, probe
 from memoradb.core.batch import Batch
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock
@@ -255,6 +255,8 @@ class Context:
                 value=limit,
                 hint="Return fewer rows, or aggregate or limit earlier.",
             )
+        if self._held_bytes % PROBE_BYTES < bytes:  # it has crossed a multiple
+            probe()
 
     def release(self, bytes: int) -> None:
         """Release memory that was charged with ``hold``."""

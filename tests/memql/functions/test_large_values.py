@@ -3,7 +3,7 @@
 import pytest
 
 import memoradb
-from memoradb.core import limits, strings
+from memoradb.core import allocation, limits, strings
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import Cancelled, LimitError, QueryMemoryExceeded
@@ -83,6 +83,12 @@ def test_a_lack_of_memory_is_our_error(run, monkeypatch):
     monkeypatch.setattr(strings, "reverse", lambda _: bytes(1 << 62))
     with pytest.raises(QueryMemoryExceeded, match="the system provides"):
         run("RETURN reverse('a')")
+
+
+def test_the_system_is_asked_before_its_memory_is_used_up(run, monkeypatch):
+    monkeypatch.setattr(allocation, "probe", lambda _: bytes(1 << 62))
+    with pytest.raises(QueryMemoryExceeded, match="the system provides"):
+        run("RETURN size(range(1, 1000000))")
 
 
 def test_parsing_a_long_number_does_not_backtrack(run):
