@@ -15,12 +15,14 @@ from __future__ import annotations
 import sys
 import threading
 import time
+import traceback
 from collections.abc import Callable, Generator, Hashable
 from contextlib import contextmanager
 from typing import Final
 
 from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.errors import MemoraDBError
 from memoradb.storage.transactions.writer_lock import WriterLock
 
 LONG_NS: Final = 3_000_000
@@ -35,7 +37,7 @@ TURN_NS: Final = 10_000_000
 LEASE_NS: Final = 50_000_000
 """Time after which a short task, or the holder of an expired turn, is presumed blocked and no longer waited for."""
 
-LINGER_NS: Final = 1_000_000
+LINGER_NS: Final = 2_000_000
 """Time for which short work counts as active after it ends, to cover sending the response."""
 
 STAND_BACK_RATIO: Final = 3
@@ -43,6 +45,9 @@ STAND_BACK_RATIO: Final = 3
 
 WAKE_SECONDS: Final = 0.1
 """Interval at which a task that waits for its turn checks its deadline and the holder's lease."""
+
+UNWIND_SECONDS: Final = 2.0
+"""Maximum time that a stopped task waits for other stopped tasks to free their memory."""
 
 SWITCH_SECONDS: Final = 0.000_05
 """The interpreter's switch interval while serving. Beside a busy thread, every system call costs one interval."""
@@ -55,6 +60,7 @@ class Task(Cancellation):
     """The id of a write that the client may ask about; see ``Origin.request``."""
     is_shielded = False
     """Whether the task has had its effect, so that it must no longer fail."""
+    is_unwinding = False
     used_ns = 0
     """Processor time used so far."""
     thread: int | None = None
@@ -144,6 +150,8 @@ class Scheduler:
         self._active_until_ns = 0
         self._lock = threading.Lock()
         """Guards the queue and the turn."""
+        self._unwinding = threading.Lock()
+        """Makes tasks that are stopped together free their memory one at a time, since that holds the interpreter."""
         self._turns = Turns()
         self._holder: Task | None = None
         self._turn_end_ns = 0
@@ -163,7 +171,13 @@ class Scheduler:
         previous = CURRENT.set(task)
         try:
             yield
+        except MemoraDBError as error:
+            traceback.clear_frames(error.__traceback__)  # free the statement's values here, not on the event loop
+            raise
         finally:
+            if task.is_unwinding:
+                self._clock.sleep(LINGER_NS)
+                self._unwinding.release()
             CURRENT.reset(previous)
             task.thread = None
             self.note_activity()
@@ -222,6 +236,7 @@ class Scheduler:
                 wake.wait(WAKE_SECONDS)
         except BaseException:
             self._leave(task)
+            task.is_unwinding = task.is_unwinding or self._unwinding.acquire(timeout=UNWIND_SECONDS)
             raise
 
     def _expire_turn(self) -> None:

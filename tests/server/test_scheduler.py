@@ -1,6 +1,7 @@
 """Turns and pauses of long tasks, on manual clocks."""
 
 import sys
+import weakref
 from collections import Counter
 
 import pytest
@@ -81,3 +82,17 @@ def test_a_task_that_only_waits_stays_short_and_keeps_its_deadline() -> None:
         with pytest.raises(DeadlineExceeded):
             machine.work(task, 100 * TURN_NS)
     assert not task.is_long
+
+
+def test_a_stopped_task_frees_its_values_before_its_error_reaches_the_loop() -> None:
+    machine, held = Machine(), []
+
+    def work() -> None:
+        values = {1}
+        held.append(weakref.ref(values))
+        raise DeadlineExceeded("late")
+
+    with pytest.raises(DeadlineExceeded) as caught, machine.scheduler.working(machine.task()):
+        work()
+    assert caught.value.__traceback__ is not None
+    assert held[0]() is None
