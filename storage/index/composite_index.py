@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import bisect
 from collections.abc import Sequence
+from operator import itemgetter
 from typing import Any, Final
 
 import numpy as np
@@ -18,6 +19,7 @@ from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import checked
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn
 from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
+from memoradb.core.paced import STEP_VALUES, paced_sorted
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.values import Value
 
@@ -202,8 +204,9 @@ class CompositeIndex(RebuiltIndex):
         order = self._order
         count = len(self._keys)
         if order is None or count - order.count > max(FRESH_KEYS_MIN, order.count // 8):
-            items = [(tuple(map(order_key, self._values.get(key, key))), key) for key in self._held.copy()]
-            items.sort(key=lambda item: item[0])
+            keys = checked(list(self._held.copy()))
+            items = [(tuple(map(order_key, self._values.get(key, key))), key) for key in keys]
+            items = paced_sorted(items, itemgetter(0), STEP_VALUES)
             order = self._order = _Order(count, items)
         return order, self._keys[order.count :]
 

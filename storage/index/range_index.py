@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import bisect
 from collections.abc import Callable, Iterator, Sequence
+from operator import pos
 from typing import Any, TypeAlias
 
 import numpy as np
@@ -22,6 +23,7 @@ from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import checked
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
 from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
+from memoradb.core.paced import STEP_VALUES, paced_sorted
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.temporal_columns import KINDS
 from memoradb.core.values import Value
@@ -476,16 +478,16 @@ class RangeIndex(RebuiltIndex):
         count = len(self._keys)
         if order is None or count - order.count > max(FRESH_KEYS_MIN, order.count // 8):
             numbers, strings, others = [], [], []
-            for key in self._entries.held.copy():
+            for key in checked(list(self._entries.held.copy())):
                 if type(key) is int or type(key) is float:
                     numbers.append(key)
                 elif type(key) is str:
                     strings.append(key)
                 else:
                     others.append((order_key(self._value(key)), key))
-            numbers.sort()
-            strings.sort()
-            others.sort(key=_first)
+            numbers = paced_sorted(numbers, pos, STEP_VALUES)
+            strings = paced_sorted(strings, str, STEP_VALUES)
+            others = paced_sorted(others, _first, STEP_VALUES)
             order = self._order = _Order(count, numbers, strings, others)
         return order, self._keys[order.count :]
 
