@@ -27,10 +27,6 @@ PREEMPTIBLE_ATTEMPTS: Final = 3
 class Statement(Cancellation):
     """A running top-level statement, and its cancellation token."""
 
-    attempt = 1
-    own: PreemptibleTransaction | None = None
-    """The auto-commit transaction of this attempt."""
-
     def __init__(
         self,
         clock: Clock,
@@ -47,6 +43,9 @@ class Statement(Cancellation):
         self.options = options
         self.began_ns = began_ns
         self.thread = get_ident()
+        self.attempt = 1
+        self.own: PreemptibleTransaction | None = None
+        """The auto-commit transaction of this attempt."""
 
     @property
     def principal(self) -> str | None:
@@ -63,7 +62,7 @@ class Statement(Cancellation):
             raise Cancelled("The transaction was terminated.")
         if self._others or self._deadline_ns is not None:
             Cancellation.check(self)
-        if self.own is not None and self.own.is_doomed:
+        if (own := self.own) is not None and own.store.position != own.position and own.is_doomed:
             raise Cancelled("Another writer committed first.")
 
     def begin(self, storage: Engine, origin: Origin | None, has_side_effects: bool) -> Transaction:

@@ -138,7 +138,7 @@ class _Lookup:
         self._strings = strings
         if isinstance(strings, PackedStrings):
             hashes = strings.hashes()
-            order = np.argsort(hashes, kind="stable")
+            order = np.argsort(hashes)
             self._hashes, self._order = hashes.take(order), order.astype(np.int32)
             self.codes = {s: i for i, s in enumerate(strings.fresh, strings.packed)}
         else:

@@ -25,7 +25,7 @@ class PreemptibleTransaction(Transaction):
 
     def __init__(self, engine: Engine, snapshot: Snapshot) -> None:
         super().__init__(engine, snapshot)
-        self._position = snapshot.position
+        self.store, self.position = engine.store, snapshot.position
         engine.writer_lock.offer()
 
     def record_reads(self) -> None:
@@ -40,7 +40,7 @@ class PreemptibleTransaction(Transaction):
     @property
     def is_doomed(self) -> bool:
         """Whether another writer has committed first and there is no read set to validate."""
-        if self._engine.store.position == self._position or self.reads is not None or not self.is_open:
+        if self.store.position == self.position or self.reads is not None or not self.is_open:
             return False
         return self.was_preempted or not self._engine.writer_lock.is_mine()
 

@@ -327,6 +327,7 @@ class Context:
         return operator.run(frame, self)
 
     def _checked(self, batches: Iterator[Batch]) -> Iterator[Batch]:
+        check = (self.cancellation or self).check
         for batch in batches:
-            self.check()
+            check()
             yield batch
