@@ -33,6 +33,8 @@ from .vectors import Vector
 Truth = bool | None
 
 _NUMBERS: Final = frozenset((int, float))
+_OWN_KEYS: Final = frozenset((int, str, type(None), NodeRef, RelationshipRef))
+"""Common types whose values are their own equivalence keys."""
 _TEMPORALS: Final = (Date, LocalTime, Time, LocalDateTime, DateTime)
 
 TYPE_NAMES: Final[dict[type, str]] = {
@@ -349,6 +351,8 @@ def equivalence_key(value: Value, built: list[int] | None = None) -> Any:
     if kind is bool:
         return ("bool", value)
     if kind is list:
+        if built is None and len(value) <= SHORT_LIST and _OWN_KEYS.issuperset(map(type, value)):
+            return ("list", *value)
         return ("list", *_keys(equivalence_key, value, built))
     if kind is dict:
         return ("map", *_entry_keys(equivalence_key, value, built))
