@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Sequence
+from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from itertools import chain, islice
-from typing import Final, TypeVar
+from typing import Final
 
 from .clock import Clock
 from .errors import Cancelled, DeadlineExceeded
@@ -50,24 +49,6 @@ def check_cancelled() -> None:
     """Check the current statement's token. For code without a context, such as the parser and scalar functions."""
     if (cancellation := CURRENT.get()) is not None:
         cancellation.check()
-
-
-_T = TypeVar("_T")
-
-CHECKED_ITEMS: Final = 256
-"""Items between the checks of ``checked``; suits work of some microseconds per item."""
-
-
-def checked(items: Sequence[_T]) -> Iterable[_T]:
-    """Iterate over ``items`` with regular checks. A short sequence is returned as it is."""
-    return items if len(items) <= CHECKED_ITEMS else chain.from_iterable(_checked_runs(items))
-
-
-def _checked_runs(items: Sequence[_T]) -> Iterable[Iterable[_T]]:
-    rest = iter(items)  # not slices: the caller may replace items ahead of the iteration
-    for _ in range(0, len(items), CHECKED_ITEMS):
-        check_cancelled()
-        yield islice(rest, CHECKED_ITEMS)
 
 
 @contextmanager

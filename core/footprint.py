@@ -10,10 +10,10 @@ less than producing them. Stored values are not: storage keeps running totals, a
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from itertools import repeat
 from sys import getsizeof
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -21,7 +21,7 @@ from numpy.typing import NDArray
 from .allocation import LEDGER
 from .batch import Batch
 from .columns import Column, ConstantColumn, ListColumn, PathColumn, RaggedColumn, StringColumn, TypedColumn
-from .pieces import spend
+from .pieces import ITEMS, in_runs, spend
 from .regions import is_region
 from .temporal_columns import TemporalColumn
 from .values import NodeRef, RelationshipRef, Value
@@ -158,3 +158,25 @@ def bitmap_bytes(bitmap: BitMap) -> int:
     """Return the size of a roaring bitmap's containers plus a fixed overhead."""
     held = bitmap.get_statistics()
     return 64 + held["n_bytes_array_containers"] + held["n_bytes_run_containers"] + held["n_bytes_bitset_containers"]
+
+
+T = TypeVar("T")
+
+STEP_BYTES: Final = 512 << 10
+"""Estimated bytes in a step. Hashing or comparing a value takes time in proportion to its size."""
+
+_FEW: Final = 16
+"""The number of values that always fit in one step."""
+
+
+def step_size(values: list[Any]) -> int:
+    """Return how many of ``values`` fit in a step, judging by three of them."""
+    if len(values) <= _FEW:
+        return _FEW
+    largest = max(map(value_bytes, (values[0], values[len(values) // 2], values[-1])))
+    return max(1, min(ITEMS, STEP_BYTES // largest))
+
+
+def weighed(values: list[T]) -> Iterable[T]:
+    """Iterate with checks, which come more often the larger the values are."""
+    return values if len(values) <= _FEW else in_runs(values, step_size(values))

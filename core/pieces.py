@@ -1,24 +1,32 @@
 """Work through long lists and strings in pieces, checking for cancellation between them.
 
 One C call over a whole value would hold the interpreter lock for as long as the value is large.
+
+Iterate with ``paced`` if an item is cheap, ``checked`` if it takes microseconds, and ``footprint.weighed`` if its
+size sets its cost.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import chain, islice
 from operator import length_hint
-from typing import Any, Final, TypeVar
+from typing import Any, Final, TypeVar, cast
 
 from .cancellation import check_cancelled
 
 T = TypeVar("T")
+S = TypeVar("S", bound=Sequence[Any])
 
 ITEMS: Final = 8_192
 """List elements processed between checks."""
 
 CHARACTERS: Final = 1 << 17
 """Characters processed between checks."""
+
+CHECKED_ITEMS: Final = 256
+"""Items between the checks of ``checked``."""
 
 _spent = 0
 
@@ -37,16 +45,26 @@ def paced(items: Collection[T]) -> Iterable[T]:
     if len(items) <= ITEMS:
         spend(len(items) + 4)
         return items
-    rest = iter(items)
-    return chain.from_iterable(islice(rest, ITEMS) for _ in slices(range(len(items))))
+    return in_runs(items, ITEMS)
 
 
-def slices(items: Sequence[T], size: int = 0) -> Iterator[Sequence[T]]:
+def checked(items: Collection[T]) -> Iterable[T]:
+    """Iterate with frequent checks. A short collection is returned as it is."""
+    return items if len(items) <= CHECKED_ITEMS else in_runs(items, CHECKED_ITEMS)
+
+
+def in_runs(items: Collection[T], size: int) -> Iterable[T]:
+    """Iterate with a check before every ``size`` items."""
+    rest = iter(items)  # not copies: the caller may replace items ahead of the iteration
+    return chain.from_iterable(islice(rest, size) for _ in slices(range(len(items)), size))
+
+
+def slices(items: S, size: int = 0) -> Iterator[S]:
     """Yield slices of ``size`` items (by default ``ITEMS``), with a check before each."""
     size = size or ITEMS
     for start in range(0, len(items), size):
         check_cancelled()
-        yield items[start : start + size]
+        yield cast("S", items[start : start + size])
 
 
 def text_pieces(text: str, start: int = 0, stop: int | None = None) -> Iterator[str]:
@@ -62,3 +80,30 @@ def rows_per_check(columns: Iterable[Sequence[Any]], rows_max: int) -> int:
     """Return how many rows to process between checks, judging by the longest value in a sample."""
     longest = max(max(map(length_hint, values[:: len(values) >> 6 | 1]), default=0) for values in columns)
     return max(1, min(rows_max, CHARACTERS // (longest + 1)))
+
+
+def paced_sorted(values: list[T], key: Callable[[T], Any], size: int) -> list[T]:
+    """Return ``sorted(values, key=key)`` by a merge sort whose steps handle about ``size`` values.
+
+    >>> paced_sorted([3, -1, 2, 1, 0], abs, 2)
+    [0, -1, 1, 2, 3]
+    """
+    if len(values) <= size:
+        check_cancelled()
+        return sorted(values, key=key)
+    middle = len(values) // 2
+    left, right = paced_sorted(values[:middle], key, size), paced_sorted(values[middle:], key, size)
+    out: list[T] = []
+    i = j = 0
+    while i < len(left) and j < len(right):
+        check_cancelled()
+        a, b = left[i : i + size], right[j : j + size]
+        # Only values up to the smaller of the two last keys are sure to precede all that remain.
+        if key(b[-1]) < key(a[-1]):
+            del a[bisect_right(a, key(b[-1]), key=key) :]
+        else:
+            del b[bisect_left(b, key(a[-1]), key=key) :]
+        out += sorted(a + b, key=key)
+        i, j = i + len(a), j + len(b)
+    out += left[i:] or right[j:]
+    return out

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Final
 from msgspec import Struct
 
 from memoradb.core.batch import Batch
-from memoradb.core.cancellation import checked
 from memoradb.core.errors import MemQLError, SemanticError
+from memoradb.core.pieces import checked
 from memoradb.core.spans import Span, position_of
 from memoradb.core.values import Value
 

@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
-from memoradb.core.paced import paced
+from memoradb.core.footprint import weighed
 from memoradb.core.semantics import order_key
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 
@@ -75,14 +75,14 @@ class Extreme(Aggregator):
         if self._best is None:
             held = np.flatnonzero(self._has)
             values = self._array.take(held).tolist()
-            self._best = {code: (order_key(v), v) for code, v in zip(held.tolist(), paced(values), strict=True)}
+            self._best = {code: (order_key(v), v) for code, v in zip(held.tolist(), weighed(values), strict=True)}
             self._array, self._has = self._array[:0], self._has[:0]
 
     def _candidates(self, codes: IntArray | None, column: Column, rows: int) -> Iterable[tuple[int, Value]]:
         """Return (group, value) pairs for the rows that may be their group's extreme."""
         found = order_codes(column, rows)
         if found is None:
-            return zip(listed(codes, rows), paced(column.values()), strict=True)
+            return zip(listed(codes, rows), weighed(column.values()), strict=True)
         if codes is None:
             position = int(found[1].argmax() if self._largest else found[1].argmin())
             return [(0, column.item(position))]

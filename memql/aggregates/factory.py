@@ -6,7 +6,8 @@ from collections.abc import Callable
 from typing import Final
 
 from memoradb.core.columns import lift
-from memoradb.core.paced import steps
+from memoradb.core.footprint import step_size
+from memoradb.core.pieces import slices
 from memoradb.core.values import Value
 
 from .aggregator import Aggregator
@@ -18,7 +19,7 @@ from .sums import Count, CountDistinct, Sum
 def _added(values: list[Value], mean: bool) -> Value:
     total = Sum(mean)
     total.grow(1)
-    for some in steps(values):
+    for some in slices(values, step_size(values)):
         total.update(None, [lift(some)], None, len(some))
     return total.result().item(0)
 

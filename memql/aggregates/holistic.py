@@ -12,9 +12,9 @@ from numpy.typing import NDArray
 
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
 from memoradb.core.errors import ArgumentError, TypeMismatch
-from memoradb.core.footprint import items_bytes
+from memoradb.core.footprint import items_bytes, weighed
 from memoradb.core.garbage import FREED_AT_ONCE, free_unshared
-from memoradb.core.paced import STEP_VALUES, paced, paced_sorted
+from memoradb.core.pieces import ITEMS, paced_sorted
 from memoradb.core.semantics import equivalence_key, type_name
 from memoradb.core.values import Value
 
@@ -55,7 +55,7 @@ class Gathered(Aggregator):
         values = column.values()
         if self._distinct:
             before = sum(map(len, self._values)) if self.groups < rows else -1
-            for code, value in zip(listed(codes, len(values)), paced(values), strict=True):
+            for code, value in zip(listed(codes, len(values)), weighed(values), strict=True):
                 self._values[code].setdefault(equivalence_key(value), value)
             fresh = sum(map(len, self._values)) - before if before >= 0 else len(values)
             self._bytes += fresh * ENTRY_BYTES + items_bytes(values) * fresh // max(len(values), 1)
@@ -174,7 +174,7 @@ def select(runs: list[NDArray[Any]], place: int, check: Callable[[], None]) -> A
 
 
 def _numbers(values: list[Value], name: str) -> list[float]:
-    for value in paced(values):
+    for value in weighed(values):
         if type(value) is not int and type(value) is not float:
             raise TypeMismatch(f"{name}() takes numbers, not {type_name(value)}.")
     return values
@@ -182,7 +182,7 @@ def _numbers(values: list[Value], name: str) -> list[float]:
 
 def _ordered(numbers: list[float]) -> list[float]:
     """Sort numbers, with NaN last."""
-    ordered = paced_sorted([n for n in paced(numbers) if n == n], pos, STEP_VALUES)
+    ordered = paced_sorted([n for n in weighed(numbers) if n == n], pos, ITEMS)
     ordered += [math.nan] * (len(numbers) - len(ordered))
     return ordered
 
@@ -221,10 +221,10 @@ def deviation(values: list[Value], population: bool) -> Value:
     count = len(numbers)
     if count < (1 if population else 2):
         return 0.0
-    if not all(map(math.isfinite, paced(numbers))):
+    if not all(map(math.isfinite, weighed(numbers))):
         return math.nan  # undefined if any value is infinite or NaN
     try:
-        mean = math.fsum(paced(numbers)) / count
-        return math.sqrt(math.fsum((n - mean) ** 2 for n in paced(numbers)) / (count if population else count - 1))
+        mean = math.fsum(weighed(numbers)) / count
+        return math.sqrt(math.fsum((n - mean) ** 2 for n in weighed(numbers)) / (count if population else count - 1))
     except OverflowError:
         return math.inf

@@ -6,8 +6,9 @@ from typing import Any, cast
 
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled, checked
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import AmbiguousAggregation, SemanticError, UndefinedVariable
+from memoradb.core.pieces import checked
 
 from ..plan import expr as b
 from ..plan import nodes

@@ -9,7 +9,8 @@ from collections.abc import Mapping
 
 from msgspec import Struct, field
 
-from memoradb.core.cancellation import check_cancelled, checked
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.pieces import checked
 from memoradb.storage.view import Follows
 
 from ..plan import nodes

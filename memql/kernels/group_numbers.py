@@ -28,10 +28,9 @@ from memoradb.core.columns import (
     concat,
     lift,
 )
-from memoradb.core.footprint import column_bytes
+from memoradb.core.footprint import column_bytes, weighed
 from memoradb.core.garbage import FREED_AT_ONCE, free_gradually
 from memoradb.core.limits import BATCH_ROWS, GROUPING_ROWS_MIN, SORT_RUN_ROWS
-from memoradb.core.paced import paced
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 
 from .grouping import ROOM_MAX, dense_room, group_rows, row_keys
@@ -191,7 +190,7 @@ class GroupNumbers:
         codes, first = group_rows(columns, row, length)
         numbers = np.empty(len(first), np.int64)
         fresh: list[int] = []
-        for i, key in enumerate(paced(row_keys(columns, first, row))):
+        for i, key in enumerate(weighed(row_keys(columns, first, row))):
             number = self._numbers.get(key)
             if number is None:
                 number = self._numbers[key] = self.count

@@ -17,9 +17,10 @@ import numpy as np
 from memoradb.core.arrays import true_positions
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, FloatArray, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.footprint import step_size, weighed
 from memoradb.core.garbage import GradualList
 from memoradb.core.limits import GROUPING_ROWS_MIN
-from memoradb.core.paced import paced, paced_sorted, step_size, steps
+from memoradb.core.pieces import paced_sorted, slices
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal_columns import TemporalColumn
 
@@ -91,7 +92,7 @@ def column_codes(column: Column) -> IntArray:
         return _temporal_ranks(column)
     codes: dict[Any, int] = {}
     return np.fromiter(
-        (codes.setdefault(equivalence_key(v), len(codes)) for v in paced(column.values())), np.int64, len(column)
+        (codes.setdefault(equivalence_key(v), len(codes)) for v in weighed(column.values())), np.int64, len(column)
     )
 
 
@@ -173,7 +174,7 @@ def numbered(first: IntArray) -> tuple[IntArray, IntArray]:
 def row_keys(columns: Sequence[Column], positions: IntArray, row: IntArray | None) -> list[tuple[Any, ...]]:
     """Return hashable keys for the rows at ``positions``. Equivalent rows have equal keys across batches."""
     lists: list[list[Any]] = [] if row is None else [row.take(positions).tolist()]
-    lists.extend([equivalence_key(v) for v in paced(c.take(positions).values())] for c in columns)
+    lists.extend([equivalence_key(v) for v in weighed(c.take(positions).values())] for c in columns)
     return list(zip(*lists, strict=True)) if lists else [()] * len(positions)
 
 
@@ -216,11 +217,11 @@ def ranks(column: Column) -> IntArray:
     if all(type(v) is str for v in values):
         keys: list[Any] = values  # comparing strings directly is much faster than comparing order keys
     else:
-        keys = GradualList(map(order_key, paced(values)))
+        keys = GradualList(map(order_key, weighed(values)))
     size = step_size(values)
     order = paced_sorted(list(range(len(keys))), keys.__getitem__, size)
     ordered = list(map(keys.__getitem__, order))
-    changes = map(ne, chain.from_iterable(steps(ordered[1:], size)), ordered)
+    changes = map(ne, chain.from_iterable(slices(ordered[1:], size)), ordered)
     out = np.zeros(len(keys), np.int64)
     out[order[1:]] = np.fromiter(changes, np.int64).cumsum()
     del changes, ordered  # so that ``keys`` holds the last references

@@ -17,7 +17,8 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled, checked
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.pieces import checked
 from memoradb.core.spans import NOWHERE, Located, Span
 from memoradb.core.values import Value
 

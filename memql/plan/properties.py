@@ -8,7 +8,8 @@ from typing import Any, Final
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled, checked
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.pieces import checked
 
 from ..functions.registry import lookup
 from . import expr as e

@@ -13,8 +13,7 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.errors import ConfigurationError, MemoraDBError, ProcedureError, TypeMismatch
-from memoradb.core.footprint import value_bytes
-from memoradb.core.paced import paced
+from memoradb.core.footprint import value_bytes, weighed
 from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView
@@ -182,7 +181,7 @@ class Procedure(Struct, frozen=True):
                 code="Neo.ClientError.Procedure.ProcedureCallFailed",
                 detail="ProcedureCallFailed",
             ) from error
-        return self._checked_rows(paced(rows), context.view)
+        return self._checked_rows(weighed(rows), context.view)
 
     def _checked_rows(self, rows: Iterable[dict[str, Any]], view: GraphView) -> list[dict[str, Value]]:
         from ..parameters import normalise

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.cancellation import check_cancelled, checked
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import MemQLSyntaxError, UnsupportedFeature
+from memoradb.core.pieces import checked
 from memoradb.core.spans import Span
 
 if TYPE_CHECKING:

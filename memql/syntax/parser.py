@@ -11,9 +11,9 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from memoradb.core.cancellation import checked
 from memoradb.core.errors import MemQLSyntaxError, QueryTooComplex
 from memoradb.core.limits import NESTING_DEPTH_MAX
+from memoradb.core.pieces import checked
 
 from . import ast
 from .diagnosis import accepted, unexpected

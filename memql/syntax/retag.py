@@ -17,9 +17,10 @@ from __future__ import annotations
 from functools import cached_property
 from typing import Final
 
-from memoradb.core.cancellation import check_cancelled, checked
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import MemQLSyntaxError, QueryTooComplex
 from memoradb.core.limits import NESTING_DEPTH_MAX
+from memoradb.core.pieces import checked
 from memoradb.core.spans import Span
 
 from .contextual import refuse_conditional, tag_as_of, tag_clauses, tag_prefix, tag_schema

@@ -16,10 +16,9 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.arrays import distinct
-from memoradb.core.cancellation import checked
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn
 from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
-from memoradb.core.paced import STEP_VALUES, paced_sorted
+from memoradb.core.pieces import ITEMS, checked, paced_sorted
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.values import Value
 
@@ -206,7 +205,7 @@ class CompositeIndex(RebuiltIndex):
         if order is None or count - order.count > max(FRESH_KEYS_MIN, order.count // 8):
             keys = checked(list(self._held.copy()))
             items = [(tuple(map(order_key, self._values.get(key, key))), key) for key in keys]
-            items = paced_sorted(items, itemgetter(0), STEP_VALUES)
+            items = paced_sorted(items, itemgetter(0), ITEMS)
             order = self._order = _Order(count, items)
         return order, self._keys[order.count :]
 

@@ -18,8 +18,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
-from memoradb.core.footprint import ENTRY_BYTES, array_bytes
-from memoradb.core.paced import STEP_VALUES, paced, paced_sorted
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes, weighed
+from memoradb.core.pieces import ITEMS, paced_sorted
 from memoradb.core.values import Value
 
 from .condition import Keys
@@ -63,8 +63,8 @@ class _Strings(_Numbers):
         self._dictionary = dictionary
         used = np.zeros(len(dictionary), np.bool_)
         used[codes] = True
-        strings = [(dictionary.string(code), code) for code in paced(np.flatnonzero(used).tolist())]
-        strings = paced_sorted(strings, itemgetter(0), STEP_VALUES)
+        strings = [(dictionary.string(code), code) for code in weighed(np.flatnonzero(used).tolist())]
+        strings = paced_sorted(strings, itemgetter(0), ITEMS)
         self._codes = [code for _, code in strings]
         self._places = np.full(len(used), -1, np.int32)
         self._places[self._codes] = np.arange(len(strings))

@@ -21,8 +21,8 @@ from numpy.typing import NDArray
 
 from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
-from memoradb.core.footprint import ENTRY_BYTES, array_bytes
-from memoradb.core.paced import STEP_VALUES, paced, paced_sorted
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes, weighed
+from memoradb.core.pieces import ITEMS, paced_sorted
 from memoradb.core.temporal import Date, LocalDateTime, LocalTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
@@ -280,8 +280,8 @@ class StringRun(Run):
             starts = np.concatenate([np.zeros(1, np.int64), edges])
             counts = np.diff(starts, append=len(self))
             codes = self.keys.take(starts).tolist()
-            strings = list(map(self.dictionary.string, paced(codes)))
-            order = paced_sorted(list(range(len(strings))), strings.__getitem__, STEP_VALUES)
+            strings = list(map(self.dictionary.string, weighed(codes)))
+            order = paced_sorted(list(range(len(strings))), strings.__getitem__, ITEMS)
             places = np.array(order, np.int64)
             begins = np.concatenate([np.zeros(1, np.int64), np.cumsum(counts.take(places))])
             slots = self.slots.take(_ranges(starts.take(places), counts.take(places)))

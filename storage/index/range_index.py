@@ -20,10 +20,9 @@ import numpy as np
 from msgspec import Struct, field
 
 from memoradb.core.arrays import distinct
-from memoradb.core.cancellation import checked
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
 from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
-from memoradb.core.paced import STEP_VALUES, paced_sorted
+from memoradb.core.pieces import ITEMS, checked, paced_sorted
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.temporal_columns import KINDS
 from memoradb.core.values import Value
@@ -485,9 +484,9 @@ class RangeIndex(RebuiltIndex):
                     strings.append(key)
                 else:
                     others.append((order_key(self._value(key)), key))
-            numbers = paced_sorted(numbers, pos, STEP_VALUES)
-            strings = paced_sorted(strings, str, STEP_VALUES)
-            others = paced_sorted(others, _first, STEP_VALUES)
+            numbers = paced_sorted(numbers, pos, ITEMS)
+            strings = paced_sorted(strings, str, ITEMS)
+            others = paced_sorted(others, _first, ITEMS)
             order = self._order = _Order(count, numbers, strings, others)
         return order, self._keys[order.count :]
 

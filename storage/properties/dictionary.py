@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import ENTRY_BYTES
-from memoradb.core.paced import STEP_VALUES, paced_sorted
+from memoradb.core.pieces import ITEMS, paced_sorted
 
 from ..disk.section import Section
 
@@ -275,7 +275,7 @@ class StringDictionary:
         found = self._ranks
         if found is None or len(found) != len(self._strings):
             strings = list(self.strings())
-            order = paced_sorted(list(range(len(strings))), strings.__getitem__, STEP_VALUES)
+            order = paced_sorted(list(range(len(strings))), strings.__getitem__, ITEMS)
             found = np.empty(len(order), np.int64)
             found[np.array(order, np.int64)] = np.arange(len(order))
             self._ranks = found

@@ -14,9 +14,10 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.cancellation import check_cancelled, checked
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import FloatArray, IntArray, ListColumn, ragged_positions
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes
+from memoradb.core.pieces import checked
 from memoradb.core.serde import decode_column, encode_column
 
 TERM_BYTES = 600

@@ -9,7 +9,7 @@ import numpy as np
 from memoradb.core.batch import Batch
 from memoradb.core.errors import ProcedureError
 from memoradb.core.garbage import free_gradually
-from memoradb.core.paced import steps
+from memoradb.core.pieces import slices
 
 from ...kernels.compile import compile_expression
 from ...plan.expr import Expr
@@ -41,7 +41,7 @@ class ProcedureCall(Operator):
                     yield batch.slice(i, i + 1)
                     continue
                 try:
-                    for some in steps(rows, context.rows_max):
+                    for some in slices(rows, context.rows_max):
                         out = batch.take(np.full(len(some), i, np.int64))
                         yield out.with_columns({v: context.lifted([r[f] for r in some]) for f, v in self.yields})
                 finally:

@@ -21,7 +21,7 @@ from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import Column, IntArray, ListColumn
 from memoradb.core.garbage import GradualList
 from memoradb.core.limits import SORT_RUN_ROWS
-from memoradb.core.paced import paced_sorted
+from memoradb.core.pieces import paced_sorted
 from memoradb.core.semantics import order_key
 
 from ...kernels.grouping import sort_positions

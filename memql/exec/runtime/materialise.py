@@ -20,7 +20,7 @@ from memoradb.core.columns import (
     TypedColumn,
 )
 from memoradb.core.footprint import NUMBER_BYTES
-from memoradb.core.paced import steps
+from memoradb.core.pieces import slices
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView
@@ -101,7 +101,7 @@ def value_of(value: Value, view: GraphView, meter: Meter | None = None) -> Value
     if kind is list:
         if len(value) > _COPIED_ITEMS:
             out: list[Value] = []
-            for some in steps(value, _COPIED_ITEMS):
+            for some in slices(value, _COPIED_ITEMS):
                 out += value_of(some, view, meter)
             return out
         meter.add(56 + 8 * len(value))

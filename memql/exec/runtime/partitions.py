@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
-from memoradb.core.paced import paced
+from memoradb.core.footprint import weighed
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.spatial import Point
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef, RelationshipRef
@@ -72,7 +72,7 @@ def _column_hash(column: Column) -> Hashes:
         return found if column.mask is None else np.where(column.mask, np.uint64(_NULL), found)
     known: dict[Any, int] = {}
     out = np.empty(len(column), np.uint64)
-    for i, value in enumerate(paced(column.values())):
+    for i, value in enumerate(weighed(column.values())):
         key = equivalence_key(value)
         found = known.get(key)
         if found is None:

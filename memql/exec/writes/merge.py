@@ -17,7 +17,7 @@ from msgspec import field
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, concat
 from memoradb.core.errors import MemQLError
-from memoradb.core.paced import paced
+from memoradb.core.footprint import weighed
 from memoradb.core.semantics import equals, equivalence_key
 from memoradb.core.values import Value
 
@@ -150,7 +150,7 @@ class Merge(Operator):
         numbers: dict[Any, int] = {}
         groups: list[int] = []
         first: list[int] = []
-        for i, row in enumerate(zip(*map(paced, columns), strict=True)):
+        for i, row in enumerate(zip(*map(weighed, columns), strict=True)):
             number = numbers.setdefault(_key(row, i), len(first))
             if number == len(first):
                 first.append(i)

@@ -25,7 +25,7 @@ from memoradb.core.columns import (
     relationship_column,
 )
 from memoradb.core.errors import MemQLError, TypeMismatch
-from memoradb.core.paced import paced
+from memoradb.core.footprint import weighed
 from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Element
@@ -64,8 +64,8 @@ def compile_properties(expr: Expr | None) -> _PropertyColumns:
             if not isinstance(value, (dict, NodeRef, RelationshipRef)):
                 raise TypeMismatch(f"Properties are given by a map, not {type_name(value)}.")
             keys.update(dict.fromkeys(properties_of(context, value)))
-        plain = [{} if v is None else properties_of(context, v) for v in paced(maps)]
-        return {key: ListColumn([m.get(key) for m in paced(plain)]) for key in keys}
+        plain = [{} if v is None else properties_of(context, v) for v in weighed(maps)]
+        return {key: ListColumn([m.get(key) for m in weighed(plain)]) for key in keys}
 
     return columns
 
@@ -165,7 +165,7 @@ def holds_elements(column: Column) -> bool:
         maps = values if len(kinds) == 1 else [v for v in values if type(v) is dict]
         inner = set(map(type, chain.from_iterable(map(dict.values, maps))))
         kinds = kinds - {dict} if inner <= _SCALARS else kinds
-    return not kinds <= _SCALARS and any(map(_is_or_holds_element, paced(values)))
+    return not kinds <= _SCALARS and any(map(_is_or_holds_element, weighed(values)))
 
 
 _SCALARS: Final = frozenset((type(None), bool, int, float, str, bytes))
@@ -176,7 +176,7 @@ def _is_or_holds_element(value: Value) -> bool:
     if kind is dict:
         return any(map(_is_or_holds_element, value.values()))
     if kind is list:
-        return any(map(_is_or_holds_element, paced(value)))
+        return any(map(_is_or_holds_element, weighed(value)))
     return kind is NodeRef or kind is RelationshipRef or kind is PathRef
 
 
@@ -362,7 +362,7 @@ class Delete(Operator):
                     slots, _ = element_slots(column, column.kind)
                     (nodes if column.kind == Kind.NODE else relationships).update(slots.tolist())
                 else:
-                    for value in paced(column.values()):
+                    for value in weighed(column.values()):
                         _gather(value, nodes, relationships)
             writer = context.writer
             for slots in _ascending(relationships, context):
@@ -395,7 +395,7 @@ def _gather(value: Value, nodes: set[int], relationships: set[int]) -> None:
             nodes.update(value.nodes)
             relationships.update(value.relationships)
         case list():
-            for item in paced(value):
+            for item in weighed(value):
                 _gather(item, nodes, relationships)
         case dict():
             for item in value.values():

@@ -12,7 +12,7 @@ from typing import Final
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import checked
+from memoradb.core.pieces import checked
 from memoradb.storage.view import Element, IndexDefinition
 
 from ...cost.cardinality import label_rows

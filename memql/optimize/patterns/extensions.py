@@ -9,7 +9,8 @@ import heapq
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from memoradb.core.cancellation import check_cancelled, checked
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.pieces import checked
 from memoradb.storage.view import Direction
 
 from ...cost.cardinality import label_rows, trail_rows

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 import pytest
 
 import memoradb
-from memoradb.core import paced
+from memoradb.core import footprint
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled, DeadlineExceeded, QueryMemoryExceeded
@@ -82,7 +82,7 @@ def database() -> Iterator[memoradb.Database]:
 def small_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
     """Shrink the chunk sizes that do not follow the batch size."""
     monkeypatch.setattr(compiled, "CHECKED_ROWS", BOUND)
-    monkeypatch.setattr(paced, "STEP_VALUES", BOUND)
+    monkeypatch.setattr(footprint, "ITEMS", BOUND)
     monkeypatch.setattr(per_string, "RUN_STRINGS", BOUND)
 
 

@@ -5,7 +5,8 @@ from operator import itemgetter
 
 import pytest
 
-from memoradb.core.paced import STEP_VALUES, paced, paced_sorted, step_size
+from memoradb.core.footprint import step_size, weighed
+from memoradb.core.pieces import ITEMS, paced_sorted
 
 
 @pytest.mark.parametrize("size", [1, 2, 7, 64])
@@ -18,5 +19,5 @@ def test_the_sort_is_stable(size: int, keys: int):
 
 def test_larger_values_take_smaller_steps():
     large = [list(range(1_000))] * 100
-    assert step_size(large) < 50 < step_size([1] * 100) == STEP_VALUES
-    assert list(paced(large)) == large
+    assert step_size(large) < 50 < step_size([1] * 100) == ITEMS
+    assert list(weighed(large)) == large
