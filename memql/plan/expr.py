@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from enum import Enum
 from functools import cache
+from operator import is_
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from msgspec import Struct
@@ -270,8 +271,8 @@ def _map_field(value: object, rule: Callable[[Expr], Expr]) -> object:
     if type(value) in _EXPRESSIONS:
         return rule(value)  # pyright: ignore[reportArgumentType]
     if type(value) is tuple:
-        mapped = tuple(_map_field(v, rule) for v in checked(value))
-        return value if all(a is b for a, b in zip(value, mapped, strict=True)) else mapped
+        mapped = [rule(v) if type(v) in _EXPRESSIONS else _map_field(v, rule) for v in checked(value)]
+        return value if all(map(is_, value, mapped)) else tuple(mapped)
     return value
 
 
@@ -279,6 +280,9 @@ def map_children(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:
     """Apply ``rule`` to each direct child, but not to subquery plans; return ``expr`` itself if none changes."""
     if type(expr) in _CHILDLESS:
         return expr
+    if type(expr) is Property:
+        subject = rule(expr.subject)
+        return expr if subject is expr.subject else replace(expr, subject=subject)
     check_cancelled()
     changes = {}
     for name in field_names(type(expr)):
@@ -291,9 +295,13 @@ def map_children(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:
 
 def children(expr: Expr) -> list[Expr]:
     """Return the direct children of ``expr`` in order."""
+    if type(expr) is Property:
+        return [expr.subject]
     found: list[Expr] = []
     if type(expr) not in _CHILDLESS:
         check_cancelled()
+        if type(expr) is Call:
+            return list(expr.arguments)
         for name in field_names(type(expr)):
             _gather(getattr(expr, name), found)
     return found
@@ -311,7 +319,7 @@ def subqueries_in(value: object) -> list[Subquery]:
     """Return the outermost subqueries in an expression, or in tuples and plan items that hold expressions."""
     if isinstance(value, Subquery):
         return [value]
-    if isinstance(value, EXPRESSION_CLASSES):
+    if type(value) in _EXPRESSIONS:
         return [s for child in checked(children(value)) for s in subqueries_in(child)]  # pyright: ignore[reportArgumentType]
     if isinstance(value, tuple):
         return [s for item in checked(value) for s in subqueries_in(item)]
@@ -322,18 +330,18 @@ def subqueries_in(value: object) -> list[Subquery]:
 
 def rewrite_up(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:
     """Apply ``rule`` to every subexpression, innermost first."""
-    return rule(map_children(expr, lambda child: rewrite_up(child, rule)))
+    return rule(expr if type(expr) in _CHILDLESS else map_children(expr, lambda child: rewrite_up(child, rule)))
 
 
 def free_variables(expr: Expr) -> frozenset[str]:
     """Return the columns that ``expr`` reads."""
+    while type(expr) is Property:  # for the commonest classes, type tests are faster than patterns
+        expr = expr.subject
+    if type(expr) is Variable:
+        return frozenset((expr.name,))
+    if type(expr) is Literal or type(expr) is Parameter:
+        return frozenset()
     match expr:
-        case Variable(name):
-            return frozenset((name,))
-        case Property(subject):
-            return free_variables(subject)
-        case Literal() | Parameter():
-            return frozenset()
         case PathOf(elements):
             return frozenset(elements)
         case Subquery():
