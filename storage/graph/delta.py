@@ -10,9 +10,11 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
+from memoradb.core.pieces import CHECKED_ITEMS
 
 Int32Array = NDArray[np.int32]
 
@@ -148,6 +150,8 @@ class Delta:
             positions.append(inside)
             found.append(edges)
             edges = following.take(edges)
+            if not len(found) % CHECKED_ITEMS:  # a hub takes one round per relationship
+                check_cancelled()
         if not found:
             return _NONE, _NONE, _NONE
         all_edges = np.concatenate(found)

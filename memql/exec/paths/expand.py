@@ -31,6 +31,9 @@ from ..runtime.traversal import (
 )
 from .connecting_relationships import between
 
+WIDE_COLUMNS = 16
+"""From this many columns on, chunks have fewer rows, which bounds their time and memory."""
+
 
 class Expand(Operator):
     """Emit one row per relationship of ``source``, or only a weight if relationship and target are unused.
@@ -163,8 +166,8 @@ class Expand(Operator):
             found = context.view.expand(sources, types, self.direction)
         else:
             found = context.view.expand_part(sources, types, self.direction, *part)
-        size = context.expand_rows_max
-        for start in range(0, len(found.node), size):  # only a single high-degree node needs several chunks
+        size = max(1, context.expand_rows_max // (1 + len(batch.columns) // WIDE_COLUMNS))
+        for start in range(0, len(found.node), size):  # several chunks only for a high-degree node or wide rows
             if start:
                 context.check()
             piece = slice(start, start + size)

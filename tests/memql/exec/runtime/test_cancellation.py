@@ -177,3 +177,16 @@ def test_a_kept_error_does_not_keep_the_statements_memory(database: memoradb.Dat
 def test_a_long_collected_list_is_whole_for_all_its_readers(database: memoradb.Database):
     text = "UNWIND range(1, 140000) AS x WITH collect(x) AS a UNWIND a AS y RETURN collect(y + a[-1])"
     assert database.execute(text).rows[0][0] == list(range(140_001, 280_001))
+
+
+def test_wide_rows_are_expanded_in_smaller_chunks(database: memoradb.Database):
+    def checks(width: int) -> int:
+        names, looks = [f"c{i}" for i in range(width)], Looks()
+        unwinds = " ".join(f"UNWIND [h.x] AS {name}" for name in names)
+        query = f"MATCH (h:Hub) {unwinds} WITH * SKIP 0 MATCH (h)<--(a) RETURN a.x, {', '.join(names)}"
+        for _ in range(6):  # until the plan is cached and no longer revised
+            looks = Looks()
+            assert len(database.execute(query, options=Options(batch_rows=BOUND, cancellation=looks)).rows) == ROWS
+        return looks.count
+
+    assert checks(16) > 1.5 * checks(14)
