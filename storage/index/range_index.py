@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import bisect
 from collections.abc import Callable, Iterator, Sequence
+from itertools import compress
 from operator import pos
 from typing import Any, TypeAlias
 
@@ -63,7 +64,7 @@ class _Order(Struct, frozen=True):
     """Sorted (order key, key) pairs."""
 
 
-class _Removal(Struct, frozen=True):
+class _Removal(Struct, frozen=True, gc=False):
     """An entry that was removed at a log position."""
 
     position: int
@@ -253,34 +254,38 @@ class RangeIndex(RebuiltIndex):
 
     def replace_all(self, changes: Sequence[tuple[int, Row, Row]], position: int) -> None:
         """Apply (slot, old, new) updates in bulk, grouped by value. Each slot may appear only once."""
-        self.removals.last_change = position
-        leaving: dict[Any, tuple[Value, list[int]]] = {}
+        before = [None if old is None else old[0] for _, old, _ in changes]
+        self.remove_all([change[0] for change in changes], before, position)
         coming: dict[Any, tuple[Value, list[int]]] = {}
-        for slot, old, new in changes:
-            for row, table in ((old, leaving), (new, coming)):
-                value = None if row is None else row[0]
-                if value is not None and value == value:
-                    table.setdefault(equivalence_key(value), (value, []))[1].append(slot)
-        for key, (value, slots) in leaving.items():
-            self._remove_all(key, value, slots, position)
+        for slot, _, new in changes:
+            value = None if new is None else new[0]
+            if value is not None and value == value:
+                coming.setdefault(equivalence_key(value), (value, []))[1].append(slot)
         for value, slots in coming.values():
             self._insert_all(value, sorted(slots))
 
-    def _remove_all(self, key: Any, value: Value, slots: list[int], position: int) -> None:
-        """Remove ``slots``, which all have ``value``."""
-        self._removed.extend(_Removal(position, key, value, slot) for slot in slots)
+    def remove_all(self, slots: list[int], values: Sequence[Value], position: int) -> None:
+        """Remove the distinct ``slots``, which have ``values``."""
+        self.removals.last_change = position
+        keys: Sequence[Any] = values
+        if not _OWN_KEYS.issuperset(map(type, values)):
+            indexed = [value is not None and value == value for value in values]
+            slots, values = list(compress(slots, indexed)), list(compress(values, indexed))
+            keys = list(map(equivalence_key, values))
+        # A comprehension, because one call over all removals would hold the GIL throughout.
+        self._removed += [_Removal(position, k, v, slot) for k, v, slot in zip(keys, values, slots, strict=True)]
         self._elements -= len(slots)
-        entries, gone = self._entries, set(slots)
-        held = entries.held.get(key)
-        if held is not None:
-            rest = [slot for slot in (held if isinstance(held, list) else (held,)) if slot not in gone]
-            if rest:
-                entries.held[key] = rest if len(rest) > 1 else rest[0]
-            else:
-                del entries.held[key]  # keep ``values[key]``, which a concurrent reader may still need
-        if min(slots) < self._frozen.top:
-            self._frozen.gone.update(slot for slot in slots if slot < self._frozen.top)
-            self._settle_runs()
+        if table := self._entries.held:
+            gone = set(slots)
+            for key in {key: None for key in keys if key in table}:
+                held = table[key]
+                if rest := [slot for slot in (held if isinstance(held, list) else (held,)) if slot not in gone]:
+                    table[key] = rest if len(rest) > 1 else rest[0]
+                else:
+                    del table[key]  # keep ``values[key]``, which a concurrent reader may still need
+        top = self._frozen.top
+        self._frozen.gone.update(slot for slot in slots if slot < top)
+        self._settle_runs()
 
     def _settle_runs(self) -> None:
         """Compact the runs if they have too many tombstones."""

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from memoradb.core.columns import Column, ConstantColumn, IntArray
+from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
 
@@ -120,6 +120,15 @@ def rows_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> 
     """Return each element's current values for an index, with None for those it does not cover."""
     if len(slots) < TOGETHER_MIN:
         return [row_of(store, definition, slot) for slot in slots.tolist()]
+    covered = _coverage(store, definition, slots)
+    columns, null = store.columns[definition.element], [None] * len(slots)
+    held = [columns[k].gather(slots, _NEWEST).values() if k in columns else null for k in definition.keys]
+    rows = zip(covered.tolist(), map(list, zip(*held, strict=True)), strict=True)
+    return [row if there and row.count(None) < len(row) else None for there, row in rows]
+
+
+def _coverage(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> BoolArray:
+    """Return which elements are live and have one of the index's labels or types."""
     covered = np.zeros(len(slots), np.bool_)
     if definition.element is Element.NODE:
         for label in definition.labels:
@@ -129,10 +138,7 @@ def rows_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> 
         codes = [store.type_codes[t] for t in definition.labels if t in store.type_codes]
         covered = np.isin(store.relationships.type_code.take(slots), codes)
         covered &= ~contained(slots, store.relationships.dead)
-    columns, null = store.columns[definition.element], [None] * len(slots)
-    held = [columns[k].gather(slots, _NEWEST).values() if k in columns else null for k in definition.keys]
-    rows = zip(covered.tolist(), map(list, zip(*held, strict=True)), strict=True)
-    return [row if there and row.count(None) < len(row) else None for there, row in rows]
+    return covered
 
 
 def replaced(
@@ -156,6 +162,12 @@ def _replace(index: Index, changes: Sequence[tuple[int, Row, Row]], position: in
 def left(store: GraphStore, element: Element, slots: IntArray, position: int) -> None:
     """Remove elements from all indexes. Call this before deleting them from the store."""
     for index in concerned(store, element):
+        if isinstance(index, RangeIndex) and len(slots) >= TOGETHER_MIN:
+            mine = slots.compress(_coverage(store, index.definition, slots))
+            column = store.columns[element].get(index.definition.keys[0])
+            if column is not None and len(mine):
+                index.remove_all(mine.tolist(), column.gather(mine, _NEWEST).values(), position)
+            continue
         mine = covered_of(store, index.definition, slots)
         rows = zip(mine.tolist(), rows_of(store, index.definition, mine), strict=True)
         _replace(index, [(slot, old, None) for slot, old in rows if old is not None], position)

@@ -28,6 +28,12 @@ from .graph_store import GraphStore
 ENDS_ONE_BY_ONE = 8
 """Maximum number of relationship endpoints checked in a Python loop rather than with numpy."""
 
+DELETED_IN_SET_MAX = 256
+"""Maximum number of deleted relationships looked up in a set rather than with numpy."""
+
+SCAN_PART = 4
+"""If more than one in this many relationships is deleted, scanning the rest is faster than expanding the nodes."""
+
 PUT_TOGETHER_MIN = 16
 """Minimum number of values for which a property update is vectorized."""
 
@@ -154,8 +160,9 @@ def _set_labels(store: GraphStore, label: str, slots: IntArray, remove: bool, po
 
 
 def _delete_relationships(store: GraphStore, slots: IntArray, position: int) -> None:
-    gone = bitmap_of(slots) - store.relationships.dead
-    upkeep.left(store, Element.RELATIONSHIP, slots_of(gone), position)
+    if upkeep.concerned(store, Element.RELATIONSHIP):
+        gone = bitmap_of(slots) - store.relationships.dead
+        upkeep.left(store, Element.RELATIONSHIP, slots_of(gone), position)
     bury_relationships(store, slots)
 
 
@@ -222,11 +229,21 @@ def _check_ends(store: GraphStore, changeset: Changeset) -> None:
         slots = store.nodes.slots_of(ids)
         if len(slots) and (int(slots.min()) < 0 or bitmap_of(slots).intersect(store.nodes.dead)):
             raise _end_is_gone()
-    if len(changeset.delete_nodes):
-        slots = store.nodes.slots_of(changeset.delete_nodes)
-        gone = set(changeset.delete_relationships.tolist())
-        live = slots.compress(slots >= 0)
-        found = store.head().expand(live, None, Direction.BOTH)
-        for relationship in store.relationships.ids_of(found.relationship).tolist():
-            if relationship not in gone:
-                raise WriteConflict("A node to be deleted got a relationship meanwhile.")
+    if len(changeset.delete_nodes) and _leaves_dangling(store, changeset):
+        raise WriteConflict("A node to be deleted got a relationship meanwhile.")
+
+
+def _leaves_dangling(store: GraphStore, changeset: Changeset) -> bool:
+    """Return whether a deleted node has a relationship that is not deleted."""
+    head, table, gone = store.head(), store.relationships, changeset.delete_relationships
+    nodes = store.nodes.slots_of(changeset.delete_nodes)
+    nodes = nodes.compress(nodes >= 0)
+    if len(gone) * SCAN_PART > table.count:
+        slots = table.slots_of(gone)
+        stays = np.ones(table.count, np.bool_)
+        stays[slots.compress(slots >= 0)] = stays[slots_of(table.dead)] = False
+        return any(np.isin(ends, nodes).any() for ends in head.endpoints(np.flatnonzero(stays)))
+    found = table.ids_of(head.expand(nodes, None, Direction.BOTH).relationship)
+    if len(gone) <= DELETED_IN_SET_MAX:
+        return not set(gone.tolist()).issuperset(found.tolist())
+    return not np.isin(found, gone).all()
