@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from threading import get_ident
 from typing import TYPE_CHECKING, Final
 
@@ -11,6 +11,7 @@ from memoradb.core.clock import Clock
 from memoradb.core.errors import Cancelled
 
 from .exec.runtime.calls import Active
+from .plan import nodes
 
 if TYPE_CHECKING:
     from memoradb.core.origin import Origin
@@ -22,6 +23,11 @@ if TYPE_CHECKING:
 
 PREEMPTIBLE_ATTEMPTS: Final = 3
 """Runs of an auto-commit write that other writers may overtake. The next run keeps the lock, so it cannot starve."""
+
+IMPORT_ROWS_MIN: Final = 500
+"""Minimum rows for which releasing the lock is worth the cost of recording reads."""
+
+_IMPORT_STEPS: Final = (nodes.Create, nodes.Unwind, nodes.Projection, nodes.Selection)
 
 
 class Statement(Cancellation):
@@ -65,16 +71,22 @@ class Statement(Cancellation):
         if (own := self.own) is not None and own.store.position != own.position and own.is_doomed:
             raise Cancelled("Another writer committed first.")
 
-    def begin(self, storage: Engine, origin: Origin | None, has_side_effects: bool) -> Transaction:
+    def begin(
+        self, storage: Engine, origin: Origin | None, has_side_effects: bool, imports: bool = False
+    ) -> Transaction:
         """Begin the auto-commit transaction of this attempt.
 
         Recording reads costs time and is rarely needed, so a first attempt that is harmless to repeat goes without.
+        An import has nothing to lose to other writers, so it runs without the lock until it commits.
         """
         if self.attempt > PREEMPTIBLE_ATTEMPTS:
             return storage.begin(exclusive=True, origin=origin)
         own = self.own = storage.begin_preemptible(origin)
         if has_side_effects or self.attempt > 1:
             own.record_reads()
+        elif imports:
+            own.record_reads()  # an expression may still read the graph
+            storage.writer_lock.surrender()
         return own
 
     def retry(self) -> bool:
@@ -85,6 +97,18 @@ class Statement(Cancellation):
         self.attempt += 1
         self.check()
         return True
+
+
+def is_import(root: nodes.LogicalNode, given: Mapping[str, object]) -> bool:
+    """Return whether a statement has a long list parameter, only creates elements, and returns nothing."""
+    if not isinstance(root, nodes.ProduceResults) or root.columns:
+        return False
+    node, unwinds = root.input, False
+    while isinstance(node, _IMPORT_STEPS):
+        node, unwinds = node.input, unwinds or isinstance(node, nodes.Unwind)
+    if not unwinds or not isinstance(node, nodes.Argument):
+        return False
+    return any(isinstance(value, list) and len(value) >= IMPORT_ROWS_MIN for value in given.values())
 
 
 class Activity:

@@ -42,7 +42,7 @@ from memoradb.storage.transactions.transaction import check_begin
 from memoradb.storage.view import Counters, GraphView, GraphWriter
 
 from . import nested
-from .activity import Activity, Statement
+from .activity import Activity, Statement, is_import
 from .as_of import is_timed
 from .cost.constants import DEFAULT_COSTS, Costs
 from .exec.runtime.calls import Active, Committed, OwnTransaction, Running
@@ -246,7 +246,7 @@ class QueryEngine:
                     own = self.storage.begin(exclusive=True, origin=options.origin)
                 else:
                     may_call_out = self.procedures.has_user_defined and "CALL" in text.upper()
-                    own = statement.begin(self.storage, options.origin, may_call_out)
+                    own = statement.begin(self.storage, options.origin, may_call_out, is_import(logical.root, given))
                 with own:
                     overlay = own.overlay
                     if overlay.base.schema_version != snapshot.schema_version:
@@ -445,7 +445,7 @@ class QueryEngine:
     def _drain(
         self, physical: PhysicalPlan, context: Context, columns: tuple[str, ...]
     ) -> tuple[list[list[Shown]], int]:
-        pieces: list[list[Shown]] = GradualList()
+        pieces: list[list[Shown]] = []
         count = 0
         meter = Meter(context.hold)
         for batch in unweighted(context.batches(physical.root, Frame.top()), context):
@@ -453,6 +453,8 @@ class QueryEngine:
             context.hold(batch_bytes(batch))  # the buffered result counts towards the memory limit
             # The root yields its columns in result order, so their names are not needed.
             if columns:
+                if len(pieces) == 1:  # a single piece does not need the finalizer
+                    pieces = GradualList(pieces)
                 pieces.append([shown(column, context.view, meter) for column in batch.columns.values()])
         return pieces, count
 

@@ -155,3 +155,17 @@ def test_writers_that_keep_overtaking_each_other_lose_nothing(db: Database) -> N
     with ThreadPoolExecutor(6) as pool:
         list(pool.map(lambda _: db.execute(text, options=options), range(60)))
     assert db.execute("MATCH (c:Counter) RETURN max(c.n)").value() == 60
+
+
+def test_an_import_runs_once_and_without_the_lock(db: Database) -> None:
+    seen: set[tuple[int, bool]] = set()
+
+    def overtake() -> None:
+        statement = db.query_engine.activity.current()
+        if statement is not None and statement.own is not None:
+            seen.add((statement.attempt, db.storage.writer_lock.is_mine()))
+            elsewhere(db.execute, "CREATE (:Other)")
+
+    text = "UNWIND $rows AS r CREATE (:A {i: r.i})-[:R]->(:B)"
+    db.execute(text, {"rows": [{"i": 1}] * 10_000}, options=Options(cancellation=Hook(overtake)))
+    assert seen == {(1, False)} and db.execute("MATCH (a:A)-->(:B) RETURN sum(a.i)").value() == 10_000
