@@ -50,6 +50,10 @@ class Endpoint:
         await asyncio.sleep(0)  # let the last handlers send their responses
         self.core.transactions.roll_back_endpoint(self)
 
+    def note_activity(self) -> None:
+        """Ask long statements to stand back for a request, even one that needs no session."""
+        self.core.scheduler.note_activity()
+
     def close(self) -> None:
         """End the worker threads and flush the log."""
         self.is_draining = self.is_stopped = True

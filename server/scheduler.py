@@ -4,7 +4,7 @@ Python runs one thread at a time, so every additional busy thread delays short s
 and runs freely. After ``LONG_NS`` of processor time it is *long*, and its cancellation checks become scheduling points:
 
 - Long tasks run one at a time. Turns go round-robin to clients, however many tasks each has.
-- A long task stands back while short work is active, for a time proportional to the time that it has just run.
+- A long task stands back while short work is active, for a time proportional to the time that it has run.
 - The holder of the writer lock needs no turn, and does not stand back while other writers wait for it.
 
 A task can block anywhere, so nothing relies on its next check: both turns and the precedence of short work expire.
@@ -37,7 +37,7 @@ TURN_NS: Final = 10_000_000
 LEASE_NS: Final = 50_000_000
 """Time after which a short task, or the holder of an expired turn, is presumed blocked and no longer waited for."""
 
-LINGER_NS: Final = 2_000_000
+LINGER_NS: Final = 1_000_000
 """Time for which short work counts as active after it ends, to cover sending the response."""
 
 STAND_BACK_RATIO: Final = 3
@@ -63,6 +63,8 @@ class Task(Cancellation):
     is_unwinding = False
     used_ns = 0
     """Processor time used so far."""
+    owed_ns = 0
+    """Time for which the task can still be made to stand back."""
     thread: int | None = None
     looked_ns = 0
     """The time of the last scheduling point."""
@@ -73,6 +75,11 @@ class Task(Cancellation):
         super().__init__(clock, deadline_ns)
         self._scheduler = scheduler
         self.client = client
+        self.arrived_ns = clock.monotonic_ns()
+
+    def limit(self, timeout_ms: int) -> None:
+        """End the task at most ``timeout_ms`` after the arrival of its request."""
+        self.end_by(self.arrived_ns + timeout_ms * 1_000_000)
 
     @property
     def is_long(self) -> bool:
@@ -93,6 +100,12 @@ class Task(Cancellation):
         self.check_stopped()
         if self.thread == threading.get_ident():
             self._scheduler.pace(self)
+
+
+def limit_current(timeout_ms: object) -> None:
+    """Apply the limit found in a request to the task that decodes it. An invalid one is reported after decoding."""
+    if type(timeout_ms) is int and timeout_ms > 0 and isinstance(task := CURRENT.get(), Task):
+        task.limit(timeout_ms)
 
 
 class Turns:
@@ -209,11 +222,12 @@ class Scheduler:
             self._leave(task)
         elif self._holder is not task or now >= self._turn_end_ns:
             self._await_turn(task)
-        end = self._clock.monotonic_ns() + min(STAND_BACK_RATIO * used_ns, LEASE_NS)
+        end = self._clock.monotonic_ns() + min(task.owed_ns + STAND_BACK_RATIO * used_ns, LEASE_NS)
         while (now := self._clock.monotonic_ns()) < end and self._is_short_work_active(now):
             if is_writer and self._writer_lock.present() > 1:
-                return
+                break
             self._clock.sleep(min(LINGER_NS, end - now))
+        task.owed_ns = max(0, end - now)
 
     def _is_short_work_active(self, now: int) -> bool:
         return now < self._active_until_ns or now < max(self._short.copy().values(), default=0)

@@ -98,6 +98,8 @@ class Session:
         self.principal = token.name if token else name[:NAME_MAX].encode("utf-8", "replace").decode() or protocol
         self.read_only = token is not None and token.read_only
         self.is_closed = False
+        self.decoding_ns = 0
+        """The time that the latest request took to decode. It counts towards the limits of the next task."""
         self._address = address
         self._origin = Origin(self.principal)
         self._owner = Owner(endpoint, token, object() if is_connection else None)
@@ -143,9 +145,11 @@ class Session:
         """Return the cancellation token for one request, with its timeout capped by the server's limit."""
         clock = self._engine.clock
         task = Task(self._core.scheduler, (self.principal, self._address), clock)
+        task.arrived_ns -= self.decoding_ns
+        self.decoding_ns = 0
         for limit in (timeout_ms, self._limit_ms):
             if limit is not None:
-                task.end_by(clock.monotonic_ns() + limit * 1_000_000)
+                task.limit(limit)
         return task
 
     # --- statements
@@ -246,8 +250,15 @@ class Session:
         return await self._in_worker(task, partial(work, Access(self, task)))
 
     async def call(self, work: Callable[[], T]) -> T:
-        """Run a function that needs no database, such as decoding, within the client's share of the workers."""
+        """Run a function that needs no database, such as encoding, within the client's share of the workers."""
         return await self._in_worker(self.task(), work)
+
+    async def decode(self, work: Callable[[], T]) -> T:
+        """Decode a request like ``call``. The time counts towards the next ``task``, which must follow at once."""
+        task = self.task()
+        found = await self._in_worker(task, work)
+        self.decoding_ns = self._engine.clock.monotonic_ns() - task.arrived_ns
+        return found
 
     async def _in_worker(self, task: Task, work: Callable[[], T]) -> T:
         if self.is_closed or self._endpoint.is_stopped:

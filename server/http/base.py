@@ -35,9 +35,13 @@ class Handler(BodyHandler):
     async def off_loop(self, work: Callable[[], T]) -> T:
         return await self.session.call(work)
 
+    async def decoded(self, work: Callable[[], T]) -> T:
+        return await self.session.decode(work)
+
     # --- access control
 
     def prepare(self) -> None:
+        self.endpoint.note_activity()
         try:
             self.check_origin()
             self.authenticate()

@@ -11,7 +11,9 @@ from tornado.web import RequestHandler, stream_request_body
 
 from memoradb.core.errors import Cancelled, LimitError, MemoraDBError, RemoteProtocolError
 
-from ..transport.decoding import MALFORMED, ON_LOOP_BYTES, decode_json
+from ..scheduler import limit_current
+from ..transport.decoding import MALFORMED, ON_LOOP_BYTES, SKIMMED_BYTES_MIN, decode_json, short_fields
+from ..transport.envelope import json_timeout
 from ..transport.runs import checked, is_light
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, no_room, stalled
 from ..wire.messages import decode_value
@@ -44,6 +46,10 @@ class BodyHandler(RequestHandler):
         """Run cancellable work in a worker."""
         raise NotImplementedError
 
+    async def decoded(self, work: Callable[[], T]) -> T:
+        """Decode the request in a worker."""
+        return await self.off_loop(work)
+
     # --- requests
 
     def expect_body(self, bytes_max: int) -> None:
@@ -72,7 +78,7 @@ class BodyHandler(RequestHandler):
                 self._upload.abandon()  # ``body`` reports it, once the client listens
 
     def _give_up(self) -> None:
-        if not self.request._body_future.done():
+        if not cast(Any, self.request)._body_future.done():
             self._upload.abandon()
             self.fail(stalled())
 
@@ -84,8 +90,10 @@ class BodyHandler(RequestHandler):
             hint="Send it in parts, for example as several UNWIND statements.",
         )
 
-    async def body(self, *, msgpack: bool = False) -> dict[str, Any]:
+    async def body(self, *, msgpack: bool = False, timed: bool = False) -> dict[str, Any]:
         """Take the request body and decode it as a JSON object or a MessagePack map.
+
+        If ``timed``, its field ``timeout_ms`` also limits the decoding.
 
         Raises:
             LimitError: the body is too long, or there was no room for it.
@@ -97,14 +105,15 @@ class BodyHandler(RequestHandler):
             raise no_room()
 
         def decode() -> Any:
+            data = self._upload.take()
+            if timed and len(data) > SKIMMED_BYTES_MIN:
+                limit_current(short_fields(data).get("timeout_ms") if msgpack else json_timeout(data))
             try:
-                return (
-                    decode_value(self._upload.take(), in_pieces=True) if msgpack else decode_json(self._upload.take())
-                )
+                return decode_value(data, in_pieces=True) if msgpack else decode_json(data)
             except MALFORMED as error:
                 raise RemoteProtocolError(f"The body is not JSON: {error}.") from None
 
-        found = decode() if self.received_bytes <= ON_LOOP_BYTES else await self._while_connected(self.off_loop(decode))
+        found = decode() if self.received_bytes <= ON_LOOP_BYTES else await self._while_connected(self.decoded(decode))
         if not isinstance(found, dict):
             raise RemoteProtocolError(f"The body must be a {'map' if msgpack else 'JSON object'}.")
         return found

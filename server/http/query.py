@@ -16,7 +16,7 @@ class QueryHandler(Handler):
     """
 
     async def post(self) -> None:
-        body = await self.body(msgpack=self.request.headers.get("Content-Type", "").startswith(MSGPACK))
+        body = await self.body(msgpack=self.request.headers.get("Content-Type", "").startswith(MSGPACK), timed=True)
         query, parameters = body.get("query"), body.get("parameters")
         if not isinstance(query, str):
             raise RemoteProtocolError("`query` must be a string.", hint='Send {"query": "RETURN 1"}.')

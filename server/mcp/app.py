@@ -65,8 +65,9 @@ class Handlers:
 
     async def call_tool(self, context: Context, params: types.CallToolRequestParams) -> types.CallToolResult:
         """Handle ``tools/call``. Errors are returned as results, so that the model can correct its call."""
-        arguments = attached(params.arguments)
+        arguments, decoding_ns = attached(params.arguments)
         session = await self._session(context)
+        session.decoding_ns = decoding_ns
         from .calls import call, find
         from .replies import both_forms, error_text
 

@@ -29,6 +29,7 @@ class Detached:
 
     arguments: dict[str, Any]
     source: Payload
+    decoding_ns: int = 0
 
 
 _detached: Final[WeakValueDictionary[str, Detached]] = WeakValueDictionary()
@@ -40,14 +41,19 @@ async def detach(message: Payload) -> tuple[bytes, Detached | None]:
     """Return the message for the SDK, and what was taken out of it."""
     if message.size <= SMALL_BYTES:
         return message.take(), None
-    return await asyncio.get_running_loop().run_in_executor(_thread, _detach, message)
+    loop = asyncio.get_running_loop()
+    arrived = loop.time()
+    text, kept = await loop.run_in_executor(_thread, _detach, message)
+    if kept is not None:
+        kept.decoding_ns = int((loop.time() - arrived) * 1e9)
+    return text, kept
 
 
-def attached(arguments: dict[str, Any] | None) -> dict[str, Any]:
-    """Return the arguments that the client sent, given those that the SDK saw."""
+def attached(arguments: dict[str, Any] | None) -> tuple[dict[str, Any], int]:
+    """Return the arguments that the client sent, given those that the SDK saw, and the nanoseconds of decoding."""
     ticket = (arguments := arguments or {}).get(_TICKET)
     found = _detached.get(ticket) if isinstance(ticket, str) else None
-    return arguments if found is None else found.arguments
+    return (arguments, 0) if found is None else (found.arguments, found.decoding_ns)
 
 
 def _is_quick(text: bytes) -> bool:

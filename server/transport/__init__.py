@@ -2,5 +2,6 @@
 
 - ``traffic`` bounds connections and bytes in flight, and gives up on stalled transfers.
 - ``decoding`` reads JSON and MessagePack in pieces; ``runs`` splits results into pieces for encoding.
+- ``envelope`` finds the time limit of a JSON request before it is decoded.
 - ``browsers`` checks ``Host`` and ``Origin`` headers.
 """

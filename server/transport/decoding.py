@@ -29,6 +29,9 @@ ON_LOOP_BYTES: Final = 16 << 10
 WINDOW_BYTES: Final = SMALL_BYTES
 """Maximum bytes per call of msgspec: about 2 ms for the densest input."""
 
+SKIMMED_BYTES_MIN: Final = 512 << 10
+"""Bytes above which decoding takes long enough to look for the request's time limit first."""
+
 FREED_BYTES_MIN: Final = 2 << 20
 """Bytes from which a message can hold so many values that freeing them at once would hold up other threads."""
 
@@ -110,6 +113,8 @@ def _whole_elements(window: bytes) -> int:
     """Return the bytes taken by the complete elements at the start of ``window``, which is inside a JSON container."""
     if b"\\" in window:
         window = window.replace(b"\\\\", b"__").replace(b'\\"', b"__")
+    if not any(mark in window for mark in b'"[]{}'):
+        return max(0, window.rfind(b","))
     codes = np.frombuffer(window, np.uint8)
     outside = ~np.logical_xor.accumulate(codes == ord('"'))
     depth = (np.frombuffer(window.translate(_NESTING), np.int8) * outside).cumsum(dtype=np.int32)
@@ -241,7 +246,10 @@ class _MessagePack(_Reader):
         if not (size := _first_value(window)):
             return None
         self._at += size - len(header)
-        return self._decoder.decode(window[:size])
+        return self._decode(window[:size])
+
+    def _decode(self, run: bytes) -> Any:
+        return self._decoder.decode(run)
 
     def _fill(self, found: Any, left: int) -> Any:
         is_map, count = type(found) is dict, 1
@@ -261,3 +269,35 @@ class _MessagePack(_Reader):
             if 2 * (self._at - start) < WINDOW_BYTES:
                 count *= 2
         return found
+
+
+class _Skimmer(_MessagePack):
+    """Steps over values without building them."""
+
+    def _decode(self, run: bytes) -> Any:
+        return [run[1:]] if run[0] == 0x91 else ()
+
+    def _container(self, found: Any, *details: Any) -> None:
+        self._fill([], details[0] * (2 if type(found) is dict else 1))
+
+    def fields(self) -> dict[Any, Any]:
+        first, found = self._take(1)[0], {}
+        for _ in range(first & 15 if first >> 4 == 8 else 0):
+            key, value = self._short(), self._short()
+            if type(key) is str:
+                found[key] = value
+        return found
+
+    def _short(self) -> Any:
+        if run := self._run(b"\x91"):
+            return self._decoder.decode(run[0])
+        self.value()
+        return None
+
+
+def short_fields(data: bytes | memoryview) -> dict[str, Any]:
+    """Skim a long MessagePack map of up to 15 fields. Values longer than a window, and extensions, become None."""
+    if len(data) > SKIMMED_BYTES_MIN:
+        with suppress(*MALFORMED):
+            return _Skimmer(data, msgspec.msgpack.Decoder(ext_hook=lambda _code, _data: None)).fields()
+    return {}

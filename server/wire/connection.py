@@ -7,15 +7,29 @@ from collections import deque
 from collections.abc import Callable
 from typing import TypeVar, cast
 
-from memoradb.core.errors import LimitError, MemoraDBError, RemoteProtocolError
+from memoradb.core.errors import DeadlineExceeded, LimitError, MemoraDBError, RemoteProtocolError
 from memoradb.core.limits import FRAME_BYTES_MAX
 
-from ..transport.decoding import ON_LOOP_BYTES
+from ..scheduler import limit_current
+from ..transport.decoding import ON_LOOP_BYTES, short_fields
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, admit, connections, no_room, stalled
-from .frames import Arrival, FrameDecoder, encode_frame
-from .messages import Failure, Message, Request, from_frame, from_large_frame, to_frame
+from .frames import Arrival, Frame, FrameDecoder, FrameType, encode_frame
+from .messages import Failure, Message, Request, Run, from_frame, from_large_frame, to_frame
 
 T = TypeVar("T")
+
+
+def _decode_in_time(frame: Frame) -> Message:
+    """Decode a large frame. A statement that runs out of time comes back empty, and fails in its turn as overdue."""
+    fields = short_fields(frame.payload) if frame.type == FrameType.RUN else {}
+    number, timeout_ms = fields.get("id"), fields.get("timeout_ms")
+    limit_current(timeout_ms)
+    try:
+        return from_large_frame(frame)
+    except DeadlineExceeded:
+        if type(number) is not int:
+            raise
+        return Run(number, "", timeout_ms=0)
 
 
 class FrameConnection(asyncio.Protocol):
@@ -104,7 +118,7 @@ class FrameConnection(asyncio.Protocol):
 
     async def _decode(self, arrival: Arrival) -> None:
         try:
-            self._deliver(await self._off_loop(lambda: from_large_frame(arrival.frame())), arrival.payload.size)
+            self._deliver(await self._off_loop(lambda: _decode_in_time(arrival.frame())), arrival.payload.size)
             self._decoding = None
             self._deliver_arrivals()
             self._regulate()

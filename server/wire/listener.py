@@ -103,7 +103,7 @@ class WireConnection(FrameConnection):
             self._worker.cancel()
 
     async def _off_loop(self, work: Callable[[], T]) -> T:
-        return await (asyncio.to_thread(work) if self._session is None else self._session.call(work))
+        return await (asyncio.to_thread(work) if self._session is None else self._session.decode(work))
 
     # --- messages
 
@@ -129,6 +129,7 @@ class WireConnection(FrameConnection):
             case _ if self._session is None:
                 raise RemoteProtocolError("The first message must be HELLO.")
             case Cancel(id=number):
+                self._session.decoding_ns = 0
                 if (task := self._pending.get(number)) is not None:
                     task.cancel()
             case _:

@@ -61,7 +61,12 @@ def test_a_read_only_token_writes_by_no_route(stored: Served, tmp_path: Path) ->
         with memoradb.connect(url, token=secret) as client, client.begin() as transaction:
             for runner in (client, transaction):
                 assert runner.execute("RETURN 1").value() == 1
-                for text in ("CREATE ()", "CREATE INDEX FOR (n:A) ON (n.a)", "PROFILE CREATE ()"):
+                for text in (
+                    "CREATE ()",
+                    "CREATE INDEX FOR (n:A) ON (n.a)",
+                    "PROFILE CREATE ()",
+                    "CALL db.checkpoint()",
+                ):
                     with pytest.raises(MemQLError, match="only read"):
                         runner.execute(text)
     assert principals(stored.database) == []

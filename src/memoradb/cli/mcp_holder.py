@@ -41,11 +41,13 @@ class McpHolder:
         self._thread.start()
 
     def _serve(self) -> None:
+        from memoradb.core.clock import SystemClock
+        from memoradb.core.garbage import short_collections
         from memoradb.server.mcp.stream import converse  # loads the SDK, which takes a second
 
         threading.Thread(target=self._open_soon, name="memoradb-open", daemon=True).start()
         self._server_side.setblocking(False)
-        with self._server_side:
+        with self._server_side, short_collections(SystemClock()):
             asyncio.run(converse(self._ready, self._server_side))
 
     async def _ready(self) -> Endpoint:

@@ -129,7 +129,7 @@ def test_a_relays_large_line_bypasses_the_sdk_and_a_half_sent_one_times_out(monk
         with Lines(theirs, is_joined=True) as lines:
             line, _ = await asyncio.gather(anext(lines), asyncio.to_thread(ours.sendall, call + b"{"))
             assert len(line) < 1_000
-            assert attached(json.loads(line)["params"]["arguments"]) == ARGUMENTS
+            assert attached(json.loads(line)["params"]["arguments"])[0] == ARGUMENTS
             monkeypatch.setattr(traffic, "STALL_SECONDS", 0)
             assert await anext(lines, None) is None
 

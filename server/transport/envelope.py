@@ -1,0 +1,33 @@
+"""Find the time limit of a large request before its parameters are decoded."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from itertools import islice
+from typing import Any, Final
+
+import msgspec
+
+from .decoding import MALFORMED, WINDOW_BYTES
+
+_TIMEOUT: Final = re.compile(rb'[{,]\s*("timeout_ms"\s*:\s*(\d{1,19}))(?=\s*[,}])')
+
+TRIES_MAX: Final = 8
+"""Maximum occurrences of the name that are examined at each end of a request."""
+
+
+def json_timeout(data: bytes) -> Any:
+    """Return the top-level ``timeout_ms`` of a JSON object, if it is within a window of either end.
+
+    >>> json_timeout(b'{"p": {"timeout_ms": 1}, "timeout_ms": 2}'), json_timeout(b'{"p": {"timeout_ms": 1}}')
+    (2, None)
+    """
+    head, tail = data[:WINDOW_BYTES], data[-WINDOW_BYTES:]
+    # One more brace completes the text only if the field is at the top level.
+    texts = [b"{" + tail[found.start(1) :] for found in list(_TIMEOUT.finditer(tail))[-TRIES_MAX:]]
+    texts += [head[: found.end()] + b"}" for found in islice(_TIMEOUT.finditer(head), TRIES_MAX)]
+    for text in texts:
+        with suppress(*MALFORMED):
+            return msgspec.json.decode(text).get("timeout_ms")
+    return None
