@@ -4,7 +4,7 @@ Python runs one thread at a time, so every additional busy thread delays short s
 and runs freely. After ``LONG_NS`` of processor time it is *long*, and its cancellation checks become scheduling points:
 
 - Long tasks run one at a time. Turns go round-robin to clients, however many tasks each has.
-- A long task stands back while short work is active, for a time proportional to the time that it has run.
+- A long task stands back while short work is active, for a time proportional to the time that it has just run.
 - The holder of the writer lock needs no turn, and does not stand back while other writers wait for it.
 
 A task can block anywhere, so nothing relies on its next check: both turns and the precedence of short work expire.
@@ -25,7 +25,7 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import MemoraDBError
 from memoradb.storage.transactions.writer_lock import WriterLock
 
-LONG_NS: Final = 3_000_000
+LONG_NS: Final = 2_000_000
 """Processor time after which a task is long."""
 
 STEP_NS: Final = 200_000
@@ -37,7 +37,7 @@ TURN_NS: Final = 10_000_000
 LEASE_NS: Final = 50_000_000
 """Time after which a short task, or the holder of an expired turn, is presumed blocked and no longer waited for."""
 
-LINGER_NS: Final = 1_000_000
+LINGER_NS: Final = 2_000_000
 """Time for which short work counts as active after it ends, to cover sending the response."""
 
 STAND_BACK_RATIO: Final = 3
@@ -49,7 +49,7 @@ WAKE_SECONDS: Final = 0.1
 UNWIND_SECONDS: Final = 2.0
 """Maximum time that a stopped task waits for other stopped tasks to free their memory."""
 
-SWITCH_SECONDS: Final = 0.000_05
+SWITCH_SECONDS: Final = 0.000_01
 """The interpreter's switch interval while serving. Beside a busy thread, every system call costs one interval."""
 
 
@@ -63,8 +63,6 @@ class Task(Cancellation):
     is_unwinding = False
     used_ns = 0
     """Processor time used so far."""
-    owed_ns = 0
-    """Time for which the task can still be made to stand back."""
     thread: int | None = None
     looked_ns = 0
     """The time of the last scheduling point."""
@@ -222,12 +220,11 @@ class Scheduler:
             self._leave(task)
         elif self._holder is not task or now >= self._turn_end_ns:
             self._await_turn(task)
-        end = self._clock.monotonic_ns() + min(task.owed_ns + STAND_BACK_RATIO * used_ns, LEASE_NS)
+        end = self._clock.monotonic_ns() + min(STAND_BACK_RATIO * used_ns, LEASE_NS)
         while (now := self._clock.monotonic_ns()) < end and self._is_short_work_active(now):
             if is_writer and self._writer_lock.present() > 1:
-                break
+                return
             self._clock.sleep(min(LINGER_NS, end - now))
-        task.owed_ns = max(0, end - now)
 
     def _is_short_work_active(self, now: int) -> bool:
         return now < self._active_until_ns or now < max(self._short.copy().values(), default=0)

@@ -96,12 +96,3 @@ def test_a_stopped_task_frees_its_values_before_its_error_reaches_the_loop() -> 
         work()
     assert caught.value.__traceback__ is not None
     assert held[0]() is None
-
-
-def test_a_long_task_that_ran_undisturbed_stands_back_for_a_whole_request() -> None:
-    machine = Machine()
-    long = machine.task()
-    with machine.scheduler.working(long):
-        assert machine.work(long, LONG_NS) == 0
-        with machine.scheduler.working(machine.task()):
-            assert machine.work(long, LONG_NS) == 2 * STAND_BACK_RATIO * LONG_NS
