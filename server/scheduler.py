@@ -25,7 +25,7 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import MemoraDBError
 from memoradb.storage.transactions.writer_lock import WriterLock
 
-LONG_NS: Final = 2_000_000
+LONG_NS: Final = 3_000_000
 """Processor time after which a task is long."""
 
 STEP_NS: Final = 200_000
@@ -49,7 +49,7 @@ WAKE_SECONDS: Final = 0.1
 UNWIND_SECONDS: Final = 2.0
 """Maximum time that a stopped task waits for other stopped tasks to free their memory."""
 
-SWITCH_SECONDS: Final = 0.000_01
+SWITCH_SECONDS: Final = 0.000_05
 """The interpreter's switch interval while serving. Beside a busy thread, every system call costs one interval."""
 
 
