@@ -11,8 +11,6 @@ from contextvars import ContextVar
 from sys import getrefcount, getsizeof
 from typing import Any, Final, Protocol, TypeVar
 
-import numpy as np
-
 from . import limits
 from .errors import LimitError, QueryMemoryExceeded
 from .pieces import ITEMS, slices, spend
@@ -38,6 +36,8 @@ def probe(bytes: int = 0) -> None:
 
     Once small objects have used up all memory, Python cannot even handle the error, and other threads fail too.
     """
+    import numpy as np  # not at load time: `memoradb mcp` lists its tools without NumPy
+
     np.empty(bytes + 8 * PROBE_BYTES, np.uint8)
 
 

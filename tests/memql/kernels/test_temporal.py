@@ -77,10 +77,11 @@ def test_in_a_list_of_the_kind_is_as_the_law_says(items, data):
     wanted = data.draw(
         st.lists(st.one_of(st.sampled_from([v for v in items if v]), STRATEGIES[column.kind]), min_size=1)
     )
-    constant = ConstantColumn(wanted, len(items))
-    assert by_kernel("IN", column, constant) == law("IN", column, constant)
-    for odd in ([*wanted, None], [*wanted, 1]):
-        assert KERNELS["IN"](column, ConstantColumn(odd, len(items))) is None
+    for members in (wanted, [*wanted, None], [*wanted, 1]):
+        constant = ConstantColumn(members, len(items))
+        assert KERNELS["IN"](column, constant).values() == law("IN", column, constant)
+    short = ConstantColumn(wanted[: len(items)], len(items))  # a list that is no longer than the batch is vectorised
+    assert by_kernel("IN", column, short) == law("IN", column, short)
 
 
 @given(st.integers(1, 8).flatmap(lambda n: st.lists(kinds.flatmap(lambda k: columns_of(k, n)), min_size=1, max_size=3)))
