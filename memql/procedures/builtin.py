@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from memoradb.core.errors import MemQLError
 from memoradb.core.semantics import type_name
 from memoradb.storage.view import Element
 
@@ -78,9 +77,6 @@ def _functions(context: Context) -> Rows:
 @procedure("db.checkpoint", outputs=[("success", "BOOLEAN"), ("message", "STRING")])
 def _checkpoint(context: Context) -> Rows:
     """Write a checkpoint of the graph to disk."""
-    if context.options is not None and context.options.read_only:
-        message = "This connection may only read, and a checkpoint writes."
-        raise MemQLError(message, code="Neo.ClientError.Statement.AccessMode", gqlstatus="25G02")
     if context.procedures.checkpoint is not None:
         context.procedures.checkpoint()
     yield {"success": True, "message": "Checkpoint completed."}
