@@ -11,7 +11,6 @@ import sys
 from functools import lru_cache
 from typing import Any, Final
 
-import numpy as np
 from msgspec import Struct
 
 from ..cancellation import check_cancelled
@@ -130,6 +129,8 @@ def _class(source: str, flags: int, ascii: bool, re2: bool) -> str:
     if source.count("-") > 100:  # ``re`` takes milliseconds to compile each wide range
         raise Untranslatable
     runs = re.compile(source + "+", flags)
+    import numpy as np  # not at load time: `memoradb mcp` lists its tools without NumPy
+
     end = 128 if ascii else sys.maxunicode + 1
     step = max(1, _PLANE // (1 + len(source) // 32))
     ranges: list[str] = []
