@@ -31,6 +31,11 @@ class Cancellation:
         """Set the deadline to ``deadline_ns`` unless it is already earlier."""
         self._deadline_ns = deadline_ns if self._deadline_ns is None else min(self._deadline_ns, deadline_ns)
 
+    @property
+    def is_contended(self) -> bool:
+        """Whether other clients are waiting for this statement's checks, so that it should take smaller steps."""
+        return any(other.is_contended for other in self._others)
+
     def check(self) -> None:
         """Raise Cancelled or DeadlineExceeded if the statement must stop."""
         if self._cancelled:

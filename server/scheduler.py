@@ -37,11 +37,14 @@ TURN_NS: Final = 10_000_000
 LEASE_NS: Final = 50_000_000
 """Time after which a short task, or the holder of an expired turn, is presumed blocked and no longer waited for."""
 
-LINGER_NS: Final = 2_000_000
+LINGER_NS: Final = 700_000
 """Time for which short work counts as active after it ends, to cover sending the response."""
 
-STAND_BACK_RATIO: Final = 3
-"""Maximum pause of a long task, as a multiple of the time that it ran. Long work keeps a quarter of the time."""
+STAND_BACK_RATIO: Final = 7
+"""Maximum pause of a long task, as a multiple of the time that it ran. Long work keeps an eighth of the time."""
+
+CONTENDED_NS: Final = 300_000_000
+"""Time for which a long task works in small batches after it had to stand back."""
 
 WAKE_SECONDS: Final = 0.1
 """Interval at which a task that waits for its turn checks its deadline and the holder's lease."""
@@ -67,6 +70,7 @@ class Task(Cancellation):
     looked_ns = 0
     """The time of the last scheduling point."""
     looked_cpu_ns = 0
+    contended_until_ns = 0
     wake: threading.Event | None = None
 
     def __init__(self, scheduler: Scheduler, client: Hashable, clock: Clock, deadline_ns: int | None = None) -> None:
@@ -83,6 +87,10 @@ class Task(Cancellation):
     def is_long(self) -> bool:
         """Whether the task takes turns with other long tasks."""
         return self.used_ns >= LONG_NS
+
+    @property
+    def is_contended(self) -> bool:
+        return self.looked_ns < self.contended_until_ns
 
     def cancel(self) -> None:
         super().cancel()
@@ -224,6 +232,7 @@ class Scheduler:
         while (now := self._clock.monotonic_ns()) < end and self._is_short_work_active(now):
             if is_writer and self._writer_lock.present() > 1:
                 return
+            task.contended_until_ns = now + CONTENDED_NS
             self._clock.sleep(min(LINGER_NS, end - now))
 
     def _is_short_work_active(self, now: int) -> bool:

@@ -48,6 +48,9 @@ _ROWS_MIN: Final[dict[KernelUse, tuple[int, int]]] = {
     "never": (1 << 62, 1 << 62),
 }
 
+CONTENDED_ROWS: Final = 1_024
+"""Rows in a batch of a reading statement while other clients are waiting for its checks."""
+
 
 def writer_of(view: GraphView) -> GraphWriter:
     """Return ``view`` as a writer; raise ReadOnlyDatabase if it is a snapshot."""
@@ -327,7 +330,13 @@ class Context:
         return operator.run(frame, self)
 
     def _checked(self, batches: Iterator[Batch]) -> Iterator[Batch]:
-        check = (self.cancellation or self).check
+        token = self.cancellation
+        check = (token or self).check
         for batch in batches:
             check()
-            yield batch
+            if batch.length > CONTENDED_ROWS and token is not None and token.is_contended and self.unchanging:
+                for start in range(0, batch.length, CONTENDED_ROWS):
+                    yield batch.slice(start, start + CONTENDED_ROWS)
+                    check()
+            else:
+                yield batch

@@ -190,3 +190,24 @@ def test_wide_rows_are_expanded_in_smaller_chunks(database: memoradb.Database):
         return looks.count
 
     assert checks(16) > 1.5 * checks(14)
+
+
+@pytest.mark.parametrize(
+    "tail", ["RETURN sum(x)", "RETURN x ORDER BY -x SKIP 19990", "RETURN sum(COUNT { UNWIND [x, x] AS y RETURN y })"]
+)
+def test_a_contended_statement_checks_more_often_and_answers_the_same(tail):
+    class Token(Cancellation):
+        is_contended = False
+        checks = 0
+
+        def check(self):
+            self.checks += 1
+
+    alone, contended = Token(None), Token(None)
+    contended.is_contended = True
+    with memoradb.open() as database:
+        text = f"UNWIND range(1, 20000) AS x {tail}"
+        expected = database.execute(text).rows
+        for token in (alone, contended):
+            assert database.execute(text, options=Options(cancellation=token)).rows == expected
+    assert contended.checks > alone.checks + 15
