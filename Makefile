@@ -13,6 +13,7 @@ PERSONS ?= 100000
 ENGINES ?= ladybug,duckdb,sqlite,memoradb
 ROUNDS ?= 5
 COMMIT ?= HEAD
+SCALE ?= 1
 
 # Otherwise hnswlib is built for this CPU, and the wheel that pip caches may crash on another.
 export HNSWLIB_NO_NATIVE := 1
@@ -39,7 +40,7 @@ install = $(PIP) -e '.[hnsw,$(1)]' $(2) || { \
 	$(PIP) -e '.[$(1)]' $(2); }
 endif
 
-.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-point bench-storage bench-against bench-language bench-memory bench-served bench-simulator sweep-storage sweep-sharing clean
+.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-served bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
@@ -73,6 +74,9 @@ bench-social: $(VENV)/.test
 
 bench-engine: $(VENV)/.test
 	$(BIN)/python bench/engine.py --only '$(ONLY)' --rounds $(ROUNDS)
+
+bench-forms: $(VENV)/.test
+	PYTHONPATH=bench $(BIN)/python -m forms --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 
 bench-point: $(VENV)/.test
 	$(BIN)/python bench/point.py
