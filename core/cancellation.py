@@ -34,7 +34,7 @@ class Cancellation:
     @property
     def is_contended(self) -> bool:
         """Whether other clients are waiting for this statement's checks, so that it should take smaller steps."""
-        return any(other.is_contended for other in self._others)
+        return bool(self._others) and any(other.is_contended for other in self._others)
 
     def check(self) -> None:
         """Raise Cancelled or DeadlineExceeded if the statement must stop."""

@@ -74,7 +74,7 @@ def total_rows(weights: IntArray | None, rows: int) -> int:
     """Return the sum of a batch's row weights, without overflow."""
     if weights is None:
         return rows
-    small = not rows or int(weights.max()) < INTEGER_MAX // rows
+    small = rows > 64 and int(weights.max()) < INTEGER_MAX // rows
     return int(weights.sum()) if small else sum(weights.tolist())
 
 

@@ -8,6 +8,7 @@ import numpy as np
 
 from memoradb.core.arithmetic import add, checked
 from memoradb.core.arrays import distinct
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
 from memoradb.core.duration import Duration
 from memoradb.core.errors import ArithmeticOverflow, TypeMismatch
@@ -208,7 +209,7 @@ class CountDistinct(Aggregator):
 
     def __init__(self) -> None:
         super().__init__()
-        self._pairs = GroupNumbers(check=lambda: self.check())
+        self._pairs = GroupNumbers(check=check_cancelled)
         self._counts = np.zeros(1, np.int64)
         self._sorted: TypedColumn | None = None
 

@@ -20,7 +20,7 @@ from memoradb.core.columns import Column, ConstantColumn, FloatArray, IntArray, 
 from memoradb.core.footprint import step_size, weighed
 from memoradb.core.garbage import GradualList
 from memoradb.core.limits import GROUPING_ROWS_MIN
-from memoradb.core.pieces import paced_sorted, slices
+from memoradb.core.pieces import CHECKED_ITEMS, ITEMS, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal_columns import TemporalColumn
 
@@ -214,7 +214,10 @@ def ranks(column: Column) -> IntArray:
     if isinstance(column, TemporalColumn):
         return _temporal_ranks(column)
     values = column.values()
-    if all(type(v) is str for v in values):
+    if set(map(type, values)) == {str}:
+        if len(values) <= CHECKED_ITEMS:
+            rank_of = dict(zip(sorted(set(values)), range(len(values)), strict=False))
+            return np.fromiter(map(rank_of.__getitem__, values), np.int64, len(values))
         keys: list[Any] = values  # comparing strings directly is much faster than comparing order keys
     else:
         keys = GradualList(map(order_key, weighed(values)))
@@ -242,6 +245,8 @@ def sort_positions(keys: Sequence[tuple[Column, bool]], row: IntArray | None) ->
         codes, bits = packed
         codes.sort()  # several times faster than argsort
         return codes & ((1 << bits) - 1)
+    if len(arrays[0]) * len(arrays) <= ITEMS:
+        return np.lexsort(arrays)
     order = arrays[0].argsort(kind="stable")
     for array in arrays[1:]:
         check_cancelled()

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from memoradb.core.calendar import DAY_NS
 from memoradb.core.errors import MissingExtra
-from memoradb.core.garbage import collection_deferred
+from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, format_offset
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, Path, Relationship, Value
 from memoradb.core.vectors import Vector
@@ -98,7 +98,9 @@ class Result(Sequence[Record]):
     def rows(self) -> list[Record]:
         """All records."""
         rows = self._rows
-        if rows is None:
+        if rows is None and self._statement.row_count < DEFERRED_MIN:  # the context manager would cost a microsecond
+            rows = self._rows = list(self._records())
+        elif rows is None:
             with collection_deferred(len(self)):
                 rows = self._rows = list(self._records())
         return rows

@@ -45,12 +45,22 @@ class Aggregation(Operator):
     aggregates: tuple[Aggregate, ...]
     _keys: tuple[Evaluator, ...] = ()
     _arguments: tuple[tuple[Evaluator, ...], ...] = ()
+    _names: tuple[tuple[str, ...], ...] = ()
+    """The evaluated columns: those of the keys, then those of each aggregate."""
+    _gathers: bool = False
+    _keeps_repeats: bool = False
 
     def __post_init__(self) -> None:
         arguments = [e for a in self.aggregates for e in a.arguments]
         evaluators = iter(compile_all([*(e for _, e in self.keys), *arguments]))
         self._keys = tuple(next(evaluators) for _ in self.keys)
         self._arguments = tuple(tuple(next(evaluators) for _ in a.arguments) for a in self.aggregates)
+        self._names = (
+            tuple(f"k{i}" for i in range(len(self.keys))),
+            *(tuple(f"a{i}.{j}" for j in range(len(a.arguments))) for i, a in enumerate(self.aggregates)),
+        )
+        self._gathers = any(a.distinct or a.function in _GATHERING for a in self.aggregates)
+        self._keeps_repeats = any(a.function in _GATHERING and not a.distinct for a in self.aggregates)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         with context.spill() as spill, context.held() as memory:
@@ -66,7 +76,7 @@ class Aggregation(Operator):
                 for j, evaluate in enumerate(evaluators):
                     columns[f"a{i}.{j}"] = context.typed(evaluate(batch, context))
             out = Batch(columns, batch.length, batch.row, batch.weight)
-            if out.weight is not None and any(a.function in _GATHERING and not a.distinct for a in self.aggregates):
+            if out.weight is not None and self._keeps_repeats:
                 yield from unweighted((out,), context)  # each repeat takes memory, so count it as it grows
             else:
                 yield out
@@ -160,9 +170,8 @@ class Groups:
         self._context = context
         self._keyed = bool(plan.keys)
         self._per_row = frame.n > 1
-        self._key_names = [f"k{i}" for i in range(len(plan.keys))]
-        self._argument_names = [[f"a{i}.{j}" for j in range(len(a.arguments))] for i, a in enumerate(plan.aggregates)]
-        self.gathering = any(a.distinct or a.function in _GATHERING for a in plan.aggregates)
+        self._key_names, *self._argument_names = plan._names
+        self.gathering = plan._gathers
         self.clear()
 
     def clear(self) -> None:
@@ -244,7 +253,8 @@ class Groups:
     def _add(self, numbers: IntArray | None, batch: Batch) -> None:
         count = self.count
         for state, names in zip(self._states, self._argument_names, strict=True):
-            self._context.check()
+            if state is not self._states[0]:  # each batch has just been checked
+                self._context.check()
             state.grow(count)
             state.update(numbers, [batch.columns[name] for name in names], batch.weight, batch.length)
 

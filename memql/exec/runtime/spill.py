@@ -238,8 +238,9 @@ class Spill:
         if self._file is not None:
             self._file.close()
             self._file = None
-        self._disk.forget_on_disk(self.bytes)
-        self.bytes = 0
+        if self.bytes:
+            self._disk.forget_on_disk(self.bytes)
+            self.bytes = 0
 
     # --- column serialisation
 

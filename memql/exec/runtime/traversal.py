@@ -122,7 +122,7 @@ def relationship_conflicts(batch: Batch, name: str, relationships: IntArray, pos
 def multiplied(weight: IntArray | None, factor: IntArray) -> IntArray | None:
     """Multiply row weights by ``factor``, checking for overflow. None stands for weights that are all 1."""
     if weight is None:
-        return None if bool((factor == 1).all()) else factor
+        return factor if (len(factor) and factor[0] != 1) or not (factor == 1).all() else None
     if len(factor) and int(weight.max()) * int(factor.max()) > (1 << 63) - 1:
         checked(int(weight.max()) * int(factor.max()))
     return weight * factor
