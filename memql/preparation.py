@@ -30,6 +30,7 @@ from .parameters import type_of
 from .procedures.registry import ProcedureRegistry
 from .syntax.ast import StatementMode
 from .syntax.fingerprint import fingerprint, places_in_text
+from .syntax.label_parameters import LabelParameters, label_parameters
 from .syntax.text import statement_text
 from .types import Type
 
@@ -104,14 +105,21 @@ class Preparation(Struct):
         prepared = plans.by_text.get(text, version)
         if prepared is not None and not prepared.plan.runs.stale:
             return prepared
-        lifted = fingerprint(statement_text(text))
-        compiled = plans.by_fingerprint.get(lifted.key, version)
+        labels = label_parameters(checked_text := statement_text(text), given)
+        variant = f"\ud800{labels}" if labels else ""  # no statement contains a lone surrogate
+        key = checked_text + variant if variant else text
+        if variant and (prepared := plans.by_text.get(key, version)) is not None and not prepared.plan.runs.stale:
+            return prepared
+        lifted = fingerprint(checked_text)
+        compiled = plans.by_fingerprint.get(lifted.key + variant, version)
         if compiled is None or compiled.runs.stale:
             types = {name: type_of(value) for name, value in lifted.parameters.items()}
             corrections = None if past else self.feedback.corrections.for_plan(version[1])
             revision = 0 if compiled is None else compiled.revision + 1
             try:
-                compiled = self._compile(lifted.key, view, types, {**given, **lifted.parameters}, corrections)
+                compiled = self._compile(
+                    lifted.key, view, types, {**given, **lifted.parameters}, corrections, labels=labels
+                )
             except (Cancelled, DeadlineExceeded):
                 raise
             except MemoraDBError as error:
@@ -119,15 +127,15 @@ class Preparation(Struct):
                     error.span = error.span and places_in_text(text)(error.span)
                     raise error.relocated(lifted.key, text) from None
                 # Lifting may have caused the error or changed its wording, so compile the original text.
-                prepared = _prepared(text, self._compile(text, view, {}, given), {}, False)
-                plans.by_text.put(text, version, prepared)
+                prepared = _prepared(text, self._compile(text, view, {}, given, labels=labels), {}, False)
+                plans.by_text.put(key, version, prepared)
                 return prepared
             compiled = replace(compiled, revision=revision)
             if compiled.logical.mode is StatementMode.EXPLAIN:
                 return _prepared(text, compiled, lifted.parameters, True)  # uncached, to show current estimates
-            plans.by_fingerprint.put(lifted.key, version, compiled)
+            plans.by_fingerprint.put(lifted.key + variant, version, compiled)
         prepared = _prepared(text, compiled, lifted.parameters, True)
-        plans.by_text.put(text, version, prepared)
+        plans.by_text.put(key, version, prepared)
         return prepared
 
     def timed(self, text: str, view: GraphView) -> Timed:
@@ -152,6 +160,7 @@ class Preparation(Struct):
         parameters: Mapping[str, Value],
         corrections: Applied | None = None,
         disabled_rules: Collection[str] = (),
+        labels: LabelParameters | None = None,
     ) -> PhysicalPlan:
         # Imported here: a database whose statements are all cached never loads the parser.
         from .bind.catalog import GraphCatalog
@@ -160,7 +169,7 @@ class Preparation(Struct):
         from .syntax.walk import deepest
 
         catalog = GraphCatalog(view, self.functions, self.procedures)
-        statement = parse(text)
+        statement = parse(text, labels)
         try:
             logical = plan_statement(statement, text, catalog, parameter_types)
             return plan(logical, view, disabled_rules, parameters=parameters, corrections=corrections, costs=self.costs)

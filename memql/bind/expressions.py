@@ -7,6 +7,7 @@ valid is rejected here, even on an empty graph.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING
 
 from memoradb.core.cancellation import check_cancelled
@@ -16,12 +17,13 @@ from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 from ..plan import expr as b
 from ..plan.properties import is_small
 from ..syntax import ast_expr as e
+from ..syntax.ast_pattern import LabelExpression
 from ..types import Type, literal_type, require
 from .aggregation import Aggregation, contains_aggregate
 from .catalog import Catalog
 from .functions import FunctionBinder
 from .iteration import IterationBinder, is_local
-from .labels import label_test
+from .labels import label_condition
 from .scope import Names, Scope
 
 if TYPE_CHECKING:
@@ -103,7 +105,8 @@ class ExpressionBinder:
             case e.HasLabels(operand, labels):
                 subject, kind = self.bind(operand, scope, aggregation)
                 require(kind, Type.ELEMENT, "have labels", expr.span)
-                return b.HasLabels(subject, label_test(labels), expr.span), Type.BOOLEAN | Type.NULL
+                bind = partial(self.bind, scope=scope, aggregation=aggregation)
+                return label_condition(subject, labels, bind, expr.span), Type.BOOLEAN | Type.NULL
             case e.FunctionCall():
                 return self._functions.call(expr, scope, aggregation, predicate)
             case e.Case(subject, branches, otherwise):
@@ -125,7 +128,7 @@ class ExpressionBinder:
                     raise SemanticError(
                         "A pattern is a predicate: it stands in WHERE, or inside exists().",
                         span=expr.span,
-                        hint="To get its matches, write a pattern comprehension: [(a)-->(b) | b].",
+                        hint="COUNT { (a)-->(b) } counts its matches, and [(a)-->(b) | b] lists them.",
                         detail="UnexpectedSyntax",
                     )
                 return self.patterns.exists(pattern, scope), Type.BOOLEAN
@@ -144,6 +147,10 @@ class ExpressionBinder:
         bound, kind = self.bind(expr, scope, None, True)
         require(kind, Type.BOOLEAN, f"stand in {what}", expr.span)
         return bound
+
+    def has_labels(self, column: str, labels: LabelExpression, scope: Scope) -> b.Expr:
+        """Bind the condition that the element in ``column`` satisfies a label expression."""
+        return label_condition(b.Variable(column), labels, partial(self.bind, scope=scope), labels.span)
 
     # --- individual expression types
 

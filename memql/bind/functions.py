@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
 
 from memoradb.core.errors import SemanticError
 
 from ..plan import expr as b
 from ..plan.nodes import Aggregate
 from ..syntax import ast_expr as e
+from ..syntax.ast_pattern import PathPattern
 from ..syntax.suggest import did_you_mean
 from ..types import Type, require
 from .aggregation import AGGREGATES, Aggregation, contains_aggregate
@@ -16,6 +19,9 @@ from .scope import Scope
 
 if TYPE_CHECKING:
     from .expressions import Bound, ExpressionBinder
+
+_WORD_ARGUMENTS: Final = {"vector": 2, "vector_norm": 1, "vector_distance": 2, "normalize": 1}
+"""The position of the argument that may be a bare word, as in ``vector([1, 2], 2, FLOAT32)``."""
 
 
 class FunctionBinder:
@@ -61,6 +67,12 @@ class FunctionBinder:
             )
         arguments = []
         for i, argument in enumerate(expr.arguments):
+            if (pattern := counted_pattern(expr)) is not None:
+                assert self._expressions.patterns is not None
+                matches = self._expressions.patterns.exists(pattern, scope)
+                return replace(matches, kind=e.SubqueryKind.COUNT), Type.INTEGER
+            if _WORD_ARGUMENTS.get(name) == i and isinstance(argument, e.Variable) and scope.get(argument.name) is None:
+                argument = e.Literal(argument.name.upper(), span=argument.span)
             bound, kind = self._expressions.bind(argument, scope, aggregation, name == "exists")
             if name == "exists" and isinstance(argument, e.PatternExpression):
                 return bound, Type.BOOLEAN
@@ -105,6 +117,15 @@ class FunctionBinder:
         aggregation.found[call] = Aggregate(column, name, tuple(arguments), expr.distinct, expr.span)
         result = Type.INTEGER if name == "count" else Type.LIST if name == "collect" else definition.result
         return b.Variable(column), result
+
+
+def counted_pattern(expr: e.Expression) -> PathPattern | None:
+    """Return the pattern if ``expr`` has the form ``size((a)-->())``."""
+    match expr:
+        case e.FunctionCall(name, (e.PatternExpression(pattern),)) if name.lower() == "size" and not pattern.selector:
+            return pattern
+        case _:
+            return None
 
 
 def arity(least: int, most: int) -> str:

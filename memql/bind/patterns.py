@@ -184,7 +184,7 @@ class PatternBinder:
         together = tuple(dict.fromkeys((known.labels if known else ()) + labels))
         builder.nodes[column] = PatternNode(column, together)
         if test is not None:
-            builder.predicates.append(b.HasLabels(b.Variable(column), test, pattern.span))
+            builder.predicates.append(self._expressions.has_labels(column, test, scope))
         self._properties(pattern.properties, column, later)
         if pattern.where is not None:
             later.append((pattern.where, column, False))
@@ -258,7 +258,7 @@ class PatternBinder:
             hop_predicate = self._hop_predicate(pattern, test, hop_variable, scope)
         else:
             if test is not None:
-                builder.predicates.append(b.HasLabels(b.Variable(column), test, pattern.span))
+                builder.predicates.append(self._expressions.has_labels(column, test, scope))
             self._properties(pattern.properties, column, later)
             if pattern.where is not None:
                 later.append((pattern.where, column, False))
@@ -279,11 +279,11 @@ class PatternBinder:
         return column
 
     def _hop_predicate(
-        self, pattern: p.RelationshipPattern, test: b.LabelTest | None, hop: str, scope: Scope
+        self, pattern: p.RelationshipPattern, test: p.LabelExpression | None, hop: str, scope: Scope
     ) -> b.Expr | None:
         terms: list[b.Expr] = []
         if test is not None:
-            terms.append(b.HasLabels(b.Variable(hop), test))
+            terms.append(self._expressions.has_labels(hop, test, scope))
         if isinstance(pattern.properties, e.Parameter):
             self._properties(pattern.properties, hop, [])
         elif pattern.properties is not None:

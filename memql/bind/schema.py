@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from memoradb.core.errors import SchemaError, SemanticError
 
 from ..plan import expr as b
@@ -34,13 +36,23 @@ def build_schema(command: a.SchemaCommand, builder: StatementBuilder) -> tuple[L
             return nodes.CreateIndex(index_definition(command), command.if_not_exists), (), False
         case a.CreateConstraint():
             return nodes.CreateIndex(constraint_definition(command), command.if_not_exists), (), False
-        case a.DropIndex(name, if_exists):
-            return _drop(schema_name(name, command), if_exists, False, command, builder), (), False
-        case a.DropConstraint(name, if_exists):
-            return _drop(schema_name(name, command), if_exists, True, command, builder), (), False
+        case a.DropIndex(_, if_exists):
+            return _drop(_dropped_name(command, builder), if_exists, False, command, builder), (), False
+        case a.DropConstraint(_, if_exists):
+            return _drop(_dropped_name(command, builder), if_exists, True, command, builder), (), False
         case a.Show():
             plan, columns = _show(command, builder)
             return plan, columns, True
+
+
+def _dropped_name(command: a.DropIndex | a.DropConstraint, builder: StatementBuilder) -> str:
+    """Return the name of what a DROP refers to, or a description if nothing has the given definition."""
+    what = command.name
+    if isinstance(what, (str, e.Parameter)):
+        return schema_name(what, command)
+    wanted = index_definition(what) if isinstance(what, a.CreateIndex) else constraint_definition(what)
+    same = (index.name for index in builder.catalog.indexes() if replace(index, name="") == wanted)
+    return next(same, f":{wanted.labels[0]}({', '.join(wanted.keys)})")
 
 
 def _drop(name: str, if_exists: bool, constraint: bool, command: e.Syntax, builder: StatementBuilder) -> LogicalNode:

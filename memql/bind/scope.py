@@ -103,8 +103,8 @@ class Scope:
     def copy(self) -> Scope:
         """Return an independent scope with the same visible variables."""
         scope = Scope()
-        for name, variable in self.items():
-            scope.add(name, variable)
+        check_cancelled()
+        scope._variables = dict(self._variables if self._outer is None else self.items())
         scope._lost = dict(self._lost)
         return scope
 

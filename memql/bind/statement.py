@@ -22,11 +22,13 @@ from ..plan.nodes import ApplyKind, LogicalNode
 from ..plan.properties import as_writer, effects, output_columns
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
+from ..syntax.ast_pattern import NodePattern
 from ..syntax.suggest import did_you_mean
 from ..types import Type
 from .call import CallBuilder
 from .catalog import Catalog
 from .expressions import ExpressionBinder
+from .functions import counted_pattern
 from .index_options import remarks_on_options
 from .patterns import GraphBuilder, PatternBinder, with_arguments
 from .projection import ProjectionBuilder
@@ -115,11 +117,13 @@ class StatementBuilder:
     ) -> tuple[LogicalNode, tuple[tuple[str, str], ...] | None, Scope]:
         """Bind a query without UNION; the result has the same form as that of ``query``."""
         self._check_order(query)
+        _check_size_of_pattern(query)
         plan, columns = start, None
         clauses = query.clauses
         if len(clauses) == 1 and isinstance(clauses[0], a.Call) and isinstance(start, nodes.Argument):
             return self.calls.standalone(clauses[0], scope, plan)
-        for clause in clauses:
+        updates: list[a.Clause] = []
+        for clause, following in zip(clauses, (*clauses[1:], None), strict=True):
             match clause:
                 case a.Match():
                     plan = self._match(clause, plan, scope)
@@ -134,7 +138,9 @@ class StatementBuilder:
                 case a.CallSubquery():
                     plan = self.subqueries.clause(clause, plan, scope)
                 case a.Create() | a.Merge() | a.Set() | a.Remove() | a.Delete() | a.Foreach():
-                    plan = self.writes.clause(clause, plan, scope)
+                    updates.append(clause)
+                    if not isinstance(following, UPDATES):
+                        plan, updates = self.writes.clauses(updates, plan, scope), []
                 case a.LoadCsv() | a.Let() | a.Filter() | a.OrderAndPage() | a.Finish():
                     name, hint = UNSUPPORTED[type(clause)]
                     raise UnsupportedFeature(f"{name} is not supported yet.", span=clause.span, hint=hint)
@@ -280,6 +286,25 @@ class StatementBuilder:
             kind = Type.RELATIONSHIP if known is not None and known.of_relationships else Type.ANY
         scope.add(clause.variable.name, BoundVariable(column, kind))
         return nodes.Unwind(plan, source, column)
+
+
+def _check_size_of_pattern(query: a.SingleQuery) -> None:
+    """Reject ``MATCH (a), (b) RETURN size((a)-->(b))``: a product of all nodes, and one column without a name.
+
+    openCypher has dropped size() of a pattern, and its kit requires this error. MemQL accepts it everywhere else.
+    """
+    match query.clauses:
+        case (a.Match(patterns, None), a.Return(a.Projection((a.ProjectionItem(item, None),)))) if len(patterns) > 1:
+            elements = (x for pattern in patterns for x in pattern.elements)
+            if counted_pattern(item) and all(type(x) is NodePattern and x == NodePattern(x.variable) for x in elements):
+                raise SemanticError(
+                    "openCypher does not allow size() of a pattern here.",
+                    span=item.span,
+                    hint="Name the column with AS, or write COUNT { (a)-->(b) }.",
+                    detail="UnexpectedSyntax",
+                )
+        case _:
+            pass
 
 
 def output_columns_of(plan: LogicalNode) -> frozenset[str]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
+from functools import partial
 from typing import TYPE_CHECKING
 
 from msgspec import Struct, field
@@ -20,6 +22,7 @@ from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
 from ..types import Type
+from .labels import has_names, written_labels
 from .scope import BoundVariable, Scope, type_conflict
 
 if TYPE_CHECKING:
@@ -35,11 +38,18 @@ class WriteBuilder:
     def __init__(self, builder: StatementBuilder) -> None:
         self._builder = builder
 
-    def clause(self, clause: a.Clause, plan: LogicalNode, scope: Scope) -> LogicalNode:
-        """Add one updating clause on top of ``plan``."""
+    def clauses(self, clauses: Iterable[a.Clause], plan: LogicalNode, scope: Scope) -> LogicalNode:
+        """Add consecutive updating clauses on top of ``plan``."""
+        creates: list[a.Create] = []
+        for clause in clauses:
+            if isinstance(clause, a.Create):
+                creates.append(clause)
+            else:
+                plan, creates = self._clause(clause, self._creates(creates, plan, scope), scope), []
+        return self._creates(creates, plan, scope)
+
+    def _clause(self, clause: a.Clause, plan: LogicalNode, scope: Scope) -> LogicalNode:
         match clause:
-            case a.Create(patterns):
-                return self._create(patterns, plan, scope)
             case a.Merge():
                 return self._merge(clause, plan, scope)
             case a.Set(items):
@@ -55,20 +65,24 @@ class WriteBuilder:
 
     # --- CREATE and MERGE
 
-    def _create(self, patterns: tuple[p.PathPattern, ...], plan: LogicalNode, scope: Scope) -> LogicalNode:
-        made = _NewElements(self._builder, scope, "CREATE")
-        for pattern in patterns:
-            made.path(pattern)
-        # A Create makes its nodes first. Start a new one when a property reads a pending relationship or path.
+    def _creates(self, clauses: Sequence[a.Create], plan: LogicalNode, scope: Scope) -> LogicalNode:
+        """Add consecutive CREATE clauses as few plan nodes as possible, so that thousands do not deepen the plan."""
         pending = _Pending()
-        for step in checked(made.steps):
-            if pending.is_read_by(step):
+        for clause in clauses:
+            made = _NewElements(self._builder, scope, "CREATE")
+            for pattern in clause.patterns:
+                made.path(pattern)
+            # A subquery must see the writes of earlier clauses for all rows.
+            if any(b.subqueries_in(x) for step in checked(made.steps) for x in _evaluated(step)):
                 plan, pending = pending.on(plan), _Pending()
-            pending.add(step)
+            # A Create makes its nodes first. Start a new one when a property reads a pending relationship or path.
+            for step in checked(made.steps):
+                if pending.is_read_by(step):
+                    plan, pending = pending.on(plan), _Pending()
+                pending.add(step)
         return pending.on(plan)
 
     def _merge(self, clause: a.Merge, plan: LogicalNode, scope: Scope) -> LogicalNode:
-        before = scope.copy()
         made = _NewElements(self._builder, scope, "MERGE")
         made.path(clause.pattern)
         # MERGE matches before it creates, so build a pattern graph from the same elements.
@@ -84,8 +98,12 @@ class WriteBuilder:
                 for key, value in element.properties.entries:
                     predicates.append(b.Call("=", (b.Property(b.Variable(element.variable), key), value)))
                     non_null.append((value, element.variable))
+            if element.dynamic is not None:
+                predicates.append(has_names(b.Variable(element.variable), element.dynamic))
         relationships = tuple(
-            PatternRelationship(r.variable, r.source, r.target, (r.type,), made.directions[r.variable])
+            PatternRelationship(
+                r.variable, r.source, r.target, () if r.dynamic else (r.type,), made.directions[r.variable]
+            )
             for r in made.relationships
         )
         group = frozenset(r.variable for r in relationships)
@@ -99,8 +117,7 @@ class WriteBuilder:
         reads: set[str] = set(made.bound)
         for predicate in predicates:
             reads |= b.free_variables(predicate)
-        outer = {v.column for _, v in before.items()}
-        arguments = tuple(sorted(reads & outer))
+        arguments = tuple(sorted(reads - {x.variable for x in (*made.nodes, *made.relationships)}))
         match = nodes.Match(nodes.Argument(arguments), graph)
         variables = tuple(n.variable for n in made.nodes) + tuple(r.variable for r in made.relationships)
         merged: LogicalNode = nodes.Merge(
@@ -139,7 +156,7 @@ class WriteBuilder:
                         )
                     found.append(nodes.SetPropertiesItem(subject, bound, merge))
                 case a.SetLabels(variable, labels):
-                    found.append(nodes.SetLabelsItem(self._element(variable, scope), _label_names(labels)))
+                    found.append(self._labels(variable, labels, False, scope))
         return tuple(found)
 
     def _removals(self, items: tuple[a.RemoveItem, ...], scope: Scope) -> tuple[nodes.UpdateItem, ...]:
@@ -150,8 +167,13 @@ class WriteBuilder:
                     subject, key = self._target(target, scope)
                     found.append(nodes.SetPropertyItem(subject, key, b.NULL))
                 case a.RemoveLabels(variable, labels):
-                    found.append(nodes.SetLabelsItem(self._element(variable, scope), _label_names(labels), True))
+                    found.append(self._labels(variable, labels, True, scope))
         return tuple(found)
+
+    def _labels(self, variable: e.Variable, labels: p.LabelExpression, remove: bool, scope: Scope) -> nodes.UpdateItem:
+        target = self._element(variable, scope)
+        plain, dynamic = written_labels(labels, partial(self._builder.expressions.bind, scope=scope))
+        return nodes.SetLabelsItem(target, plain, remove, dynamic)
 
     def _target(self, target: e.Expression, scope: Scope) -> tuple[b.Expr, b.Expr]:
         expressions = self._builder.expressions
@@ -200,25 +222,12 @@ class WriteBuilder:
         column = self._builder.names.user(clause.variable.name)
         inner.add(clause.variable.name, BoundVariable(column))
         body: LogicalNode = nodes.Argument(tuple(dict.fromkeys((*scope.columns(), column))))
-        for update in clause.updates:
-            body = self.clause(update, body, inner)
-        return nodes.Foreach(plan, column, source, body)
+        return nodes.Foreach(plan, column, source, self.clauses(clause.updates, body, inner))
 
 
-def _create(
-    plan: LogicalNode, new_nodes: tuple[nodes.NewNode, ...], new_relationships: tuple[nodes.NewRelationship, ...]
-) -> LogicalNode:
-    """Add a Create, merging it into a preceding one so that hundreds of CREATE clauses do not deepen the plan.
-
-    They stay separate if a node property reads a relationship of the earlier clause, since nodes are created first.
-    They also stay separate if a property has a subquery, which must see the earlier clause's writes for all rows.
-    """
-    properties = [x.properties for x in (*new_nodes, *new_relationships) if x.properties is not None]
-    if isinstance(plan, nodes.Create) and not any(map(b.subqueries_in, properties)):
-        reads = frozenset[str]().union(*(b.free_variables(n.properties) for n in new_nodes if n.properties is not None))
-        if not reads or reads.isdisjoint(r.variable for r in plan.relationships):
-            return nodes.Create(plan.input, plan.nodes + new_nodes, plan.relationships + new_relationships)
-    return nodes.Create(plan, new_nodes, new_relationships)
+def _evaluated(step: _Step) -> list[b.Expr]:
+    """Return the expressions for the properties and dynamic labels of a new element."""
+    return [] if isinstance(step, tuple) else [x for x in (step.properties, step.dynamic) if x is not None]
 
 
 class _Pending(Struct):
@@ -240,14 +249,13 @@ class _Pending(Struct):
 
     def is_read_by(self, step: _Step) -> bool:
         """Return whether ``step`` reads a pending relationship or path that would be built after it."""
-        if not isinstance(step, (nodes.NewNode, nodes.NewRelationship)) or step.properties is None:
-            return False
         late = self.relationships if isinstance(step, nodes.NewNode) else ()
-        return any(name in self.paths or name in late for name in b.free_variables(step.properties))
+        return any(name in self.paths or name in late for x in _evaluated(step) for name in b.free_variables(x))
 
     def on(self, plan: LogicalNode) -> LogicalNode:
         """Add plan nodes for the pending elements and paths on top of ``plan``."""
-        plan = _create(plan, tuple(self.nodes), tuple(self.relationships.values()))
+        if self.nodes or self.relationships:
+            plan = nodes.Create(plan, tuple(self.nodes), tuple(self.relationships.values()))
         return nodes.Projection(plan, tuple(self.paths.items()), True) if self.paths else plan
 
 
@@ -263,12 +271,13 @@ class _NewElements:
         self._scope = scope
         self._clause = clause
         # MERGE matches the whole pattern at once, so its elements cannot refer to each other.
-        self._readable = scope.copy() if clause == "MERGE" else scope
+        self._bind = partial(builder.expressions.bind, scope=scope.copy() if clause == "MERGE" else scope)
         self.steps: list[_Step] = []
         self.nodes: list[nodes.NewNode] = []
         self.relationships: list[nodes.NewRelationship] = []
         self.paths: list[tuple[str, b.Expr]] = []
-        self.bound: list[str] = []
+        self.bound: dict[str, None] = {}
+        self._new: set[str] = set()
         self.directions: dict[str, Direction] = {}
         self.undirected = False
 
@@ -319,7 +328,7 @@ class _NewElements:
                 hint=f"Name its keys: {{key: ${properties.name}.key}}.",
                 detail="InvalidParameterUse",
             )
-        return self._builder.expressions.bind(properties, self._readable)[0]
+        return self._bind(properties)[0]
 
     def _node(self, pattern: p.NodePattern, alone: bool) -> str:
         name = pattern.variable
@@ -334,15 +343,16 @@ class _NewElements:
                     span=name.span,
                     hint=f"To add to it, write SET {name.name}:Label or SET {name.name}.key = value.",
                 )
-            if known.column not in [n.variable for n in self.nodes] and known.column not in self.bound:
-                self.bound.append(known.column)
+            if known.column not in self._new:
+                self.bound[known.column] = None
             return known.column
-        labels = () if pattern.labels is None else _label_names(pattern.labels)
+        labels, dynamic = ((), None) if pattern.labels is None else written_labels(pattern.labels, self._bind)
         properties = self._properties(pattern.properties)
         column = self._builder.names.fresh("n") if name is None else self._builder.names.user(name.name)
         if name is not None:
             self._scope.add(name.name, BoundVariable(column, Type.NODE))
-        self.nodes.append(nodes.NewNode(column, labels, properties))
+        self._new.add(column)
+        self.nodes.append(nodes.NewNode(column, labels, properties, dynamic))
         self.steps.append(self.nodes[-1])
         return column
 
@@ -357,7 +367,7 @@ class _NewElements:
         if name is not None and self._scope.get(name.name) is not None:
             raise VariableAlreadyBound(f"`{name.name}` is bound already.", span=name.span)
         types = pattern.types
-        if not isinstance(types, p.LabelName):
+        if not isinstance(types, (p.LabelName, p.DynamicLabel)):
             raise SemanticError(
                 f"{self._clause} needs exactly one type for a relationship.",
                 span=pattern.span,
@@ -374,24 +384,13 @@ class _NewElements:
                 )
             self.undirected = True
         source, target = (right, left) if pattern.arrow is p.Arrow.LEFT else (left, right)
+        plain, dynamic = written_labels(types, self._bind)
+        dynamic = dynamic and b.Call("single type", (dynamic,), types.span)
         properties = self._properties(pattern.properties)
         column = self._builder.names.fresh("r") if name is None else self._builder.names.user(name.name)
         if name is not None:
             self._scope.add(name.name, BoundVariable(column, Type.RELATIONSHIP))
         self.directions[column] = Direction.BOTH if pattern.arrow is p.Arrow.BOTH else Direction.OUT
-        self.relationships.append(nodes.NewRelationship(column, source, target, types.name, properties))
+        self.relationships.append(nodes.NewRelationship(column, source, target, "".join(plain), properties, dynamic))
         self.steps.append(self.relationships[-1])
         return column
-
-
-def _label_names(labels: p.LabelExpression) -> tuple[str, ...]:
-    """Return the names in a conjunction of labels; reject any other label expression."""
-    match labels:
-        case p.LabelName(name):
-            return (name,)
-        case p.LabelAnd(operands):
-            return tuple(dict.fromkeys(n for o in operands for n in _label_names(o)))
-        case p.DynamicLabel():
-            raise UnsupportedFeature("Dynamic labels are not supported yet.", span=labels.span)
-        case _:
-            raise SemanticError("Only plain labels can be given here.", span=labels.span)

@@ -69,6 +69,8 @@ def _created(create: Create) -> StraightLine | None:
         return None
     made: list[tuple[tuple[str, ...], list[tuple[str, _Constant]]]] = []
     for node in create.nodes:
+        if node.dynamic is not None:
+            return None
         properties = node.properties or MapOf(())
         if not isinstance(properties, MapOf):
             return None

@@ -128,9 +128,9 @@ def _load() -> None:
         return
     with _loading:  # wait for a concurrent load, or lookups could miss functions
         if not _loaded:
-            from . import aggregate, conversion, graph, lists, numeric, operators, temporal, text, vector
+            from . import aggregate, conversion, graph, labels, lists, numeric, operators, temporal, text, vector
 
-            del aggregate, conversion, graph, lists, numeric, operators, temporal, text, vector
+            del aggregate, conversion, graph, labels, lists, numeric, operators, temporal, text, vector
             _loaded = True
 
 

@@ -160,7 +160,7 @@ def merge_conflict(node: nodes.Merge) -> SelfConflict:
     single_node = len(node.nodes) == 1 and not node.relationships
     single_relationship = len(node.relationships) == 1 and not node.nodes and not node.undirected
     elements = (*node.nodes, *node.relationships)
-    if not (single_node or single_relationship):
+    if not (single_node or single_relationship) or any(x.dynamic for x in elements):
         return SelfConflict(True)
     element = elements[0]
     if element.properties is not None and not isinstance(element.properties, MapOf):

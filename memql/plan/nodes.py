@@ -197,6 +197,8 @@ class NewNode(Struct, frozen=True):
     variable: str
     labels: tuple[str, ...]
     properties: Expr | None = None
+    dynamic: Expr | None = None
+    """A list of further labels."""
 
 
 class NewRelationship(Struct, frozen=True):
@@ -207,6 +209,8 @@ class NewRelationship(Struct, frozen=True):
     target: str
     type: str
     properties: Expr | None = None
+    dynamic: Expr | None = None
+    """A list of one name, which replaces the empty ``type``."""
 
 
 class Create(Struct, frozen=True):
@@ -239,6 +243,8 @@ class SetLabelsItem(Struct, frozen=True):
     target: Expr
     labels: tuple[str, ...]
     remove: bool = False
+    dynamic: Expr | None = None
+    """A list of further labels."""
 
 
 UpdateItem: TypeAlias = SetPropertyItem | SetPropertiesItem | SetLabelsItem

@@ -217,10 +217,16 @@ def _plain(value: object) -> str:
     if isinstance(value, nodes.SetPropertiesItem):
         return f"{show(value.target)} {'+=' if value.merge else '='} {show(value.value)}"
     if isinstance(value, nodes.SetLabelsItem):
-        return f"{'-' if value.remove else '+'} {show(value.target)}{''.join(f':{x}' for x in value.labels)}"
+        return f"{'-' if value.remove else '+'} {show(value.target)}{show_labels(value)}"
     if isinstance(value, Struct) or value is None or isinstance(value, bool):
         return ""
     return str(value)
+
+
+def show_labels(item: nodes.NewNode | nodes.NewRelationship | nodes.SetLabelsItem) -> str:
+    """Format the labels or the type that an update writes."""
+    names = (item.type,) if isinstance(item, nodes.NewRelationship) else item.labels
+    return "".join(f":{name}" for name in names if name) + (f":$({show(item.dynamic)})" if item.dynamic else "")
 
 
 def _key(key: e.Expr) -> str:
@@ -230,6 +236,6 @@ def _key(key: e.Expr) -> str:
 def _new(item: nodes.NewNode | nodes.NewRelationship) -> str:
     properties = "" if item.properties is None else f" {show(item.properties)}"
     if isinstance(item, nodes.NewNode):
-        return f"({show_variable(item.variable)}{''.join(f':{x}' for x in item.labels)}{properties})"
+        return f"({show_variable(item.variable)}{show_labels(item)}{properties})"
     source, target = show_variable(item.source), show_variable(item.target)
-    return f"({source})-[{show_variable(item.variable)}:{item.type}{properties}]->({target})"
+    return f"({source})-[{show_variable(item.variable)}{show_labels(item)}{properties}]->({target})"

@@ -139,7 +139,7 @@ def expression_effects(expr: e.Expr) -> Effects:
             own = Effects(frozenset(("key:*",)))
         case e.HasLabels():
             own = Effects(frozenset(("label:*",)))
-        case e.Call("labels"):
+        case e.Call("labels" | "has labels"):
             own = Effects(frozenset(("label:*",)))
         case e.Subquery(_, plan, _, _):
             own = effects(plan)  # pyright: ignore[reportArgumentType]
@@ -208,7 +208,7 @@ def update_writes(items: Sequence[nodes.UpdateItem]) -> frozenset[str]:
             case nodes.SetPropertiesItem():
                 writes.add("key:*")
             case nodes.SetLabelsItem(_, labels, _):
-                writes.update(f"label:{x}" for x in labels)
+                writes.update(f"label:{x}" for x in ((ANY,) if item.dynamic else labels))
     return frozenset(writes)
 
 
@@ -222,7 +222,7 @@ def update_expressions(items: Sequence[nodes.UpdateItem]) -> list[e.Expr]:
             case nodes.SetPropertiesItem(target, value, _):
                 found += [target, e.AllProperties(value) if _may_be_element(value) else value]
             case nodes.SetLabelsItem(target, _, _):
-                found.append(target)
+                found += [target, item.dynamic] if item.dynamic else [target]
     return found
 
 
@@ -240,8 +240,8 @@ def _created(new_nodes: tuple[nodes.NewNode, ...], new_relationships: tuple[node
     writes: set[str] = set()
     for node in new_nodes:
         writes.add("node")
-        writes.update(f"label:{x}" for x in node.labels)
-    writes.update(f"type:{r.type}" for r in new_relationships)
+        writes.update(f"label:{x}" for x in ((ANY,) if node.dynamic else node.labels))
+    writes.update(f"type:{ANY if r.dynamic else r.type}" for r in new_relationships)
     maps = [x.properties for x in (*new_nodes, *new_relationships) if x.properties is not None]
     return Effects(frozenset(("key:*",)) if any(map(_may_be_element, maps)) else frozenset(), frozenset(writes))
 

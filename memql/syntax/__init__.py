@@ -2,7 +2,8 @@
 
 Start with ``parser.parse``.
 
-- Lexing: ``text`` validates the input, ``tokens`` splits it, ``retag`` and ``contextual`` resolve ambiguous tokens.
+- Lexing: ``text`` validates the input, ``tokens`` splits it, ``retag``, ``contextual`` and ``variables`` resolve
+  ambiguous tokens.
 - Parsing: ``parser`` runs the LALR(1) ``tables``; ``lower``, ``lower_expressions`` and ``precedence`` build the nodes.
 - The tree: ``ast``, ``ast_expr`` and ``ast_pattern`` define it, ``walk`` traverses it, ``printer`` and
   ``print_expressions`` format it.

@@ -319,9 +319,9 @@ class CreateIndex(Syntax, frozen=True):
 
 
 class DropIndex(Syntax, frozen=True):
-    """``DROP INDEX name [IF EXISTS]``."""
+    """``DROP INDEX name [IF EXISTS]``. The older form, with ON, gives the definition in place of the name."""
 
-    name: str | Parameter
+    name: str | Parameter | CreateIndex
     if_exists: bool
 
 
@@ -349,9 +349,9 @@ class CreateConstraint(Syntax, frozen=True):
 
 
 class DropConstraint(Syntax, frozen=True):
-    """``DROP CONSTRAINT name [IF EXISTS]``."""
+    """``DROP CONSTRAINT name [IF EXISTS]``. The older form, with ON, gives the definition in place of the name."""
 
-    name: str | Parameter
+    name: str | Parameter | CreateConstraint
     if_exists: bool
 
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from .retag import Retagger
 
 _SCHEMA: Final = frozenset(
-    "INDEX CONSTRAINT IF EXISTS EACH OPTIONS REQUIRE UNIQUE KEY FOR "
+    "INDEX CONSTRAINT IF EXISTS EACH OPTIONS REQUIRE ASSERT UNIQUE KEY FOR "
     "NODE RELATIONSHIP INDEXES CONSTRAINTS PROCEDURES FUNCTIONS PROCEDURE FUNCTION".split()
 )
 _INDEX_KINDS: Final = frozenset("RANGE TEXT POINT FULLTEXT VECTOR LOOKUP".split())
@@ -36,17 +36,26 @@ _CLAUSES: Final = frozenset("MATCH OPTIONAL WITH UNWIND RETURN CREATE MERGE CALL
 
 
 def tag_prefix(row: Retagger) -> None:
-    """Drop a ``CYPHER 25`` prefix and tag a leading EXPLAIN or PROFILE [VERBOSE]."""
-    i = 0
-    if row.word(0) == "CYPHER":
-        while row.word(i) == "CYPHER" or (i and row.type(i) in ("INT", "FLOAT")):
-            check_cancelled()
-            row.types[i] = None
-            i += 1
+    """Drop a ``CYPHER 25 runtime=slotted`` prefix and tag a leading EXPLAIN or PROFILE [VERBOSE]."""
+    i = _drop_options(row, 0)
     if row.word(i) in ("EXPLAIN", "PROFILE") and row.type(i) == "IDENT":
         row.types[i] = row.word(i)
         if row.word(i + 1) == "VERBOSE" and row.type(i + 1) == "IDENT":
             row.types[i + 1] = "VERBOSE"
+            i += 1
+        _drop_options(row, i + 1)
+
+
+def _drop_options(row: Retagger, start: int) -> int:
+    """Drop CYPHER with its version and options, if it is at ``start``; return the index after them."""
+    i = start
+    while row.word(i) == "CYPHER":
+        i += 1 + (row.type(i + 1) in ("INT", "FLOAT"))
+        while row.type(i) == row.type(i + 2) == "IDENT" and row.type(i + 1) == "EQ":
+            check_cancelled()
+            i += 3
+    row.types[start:i] = [None] * (i - start)
+    return i
 
 
 def tag_as_of(row: Retagger) -> None:
@@ -105,7 +114,11 @@ def tag_schema(row: Retagger) -> None:
     for i in checked(range(start + 1, len(types))):
         word = row.word(i)
         known = word in _SCHEMA or (i == start + 1 and word in _INDEX_KINDS)
-        if types[i] == "IDENT" and known and row.parent[i] < 0 and row.type(i - 1) != "DOT":
+        if types[i] == "IDENT" and row.type(i - 1) == "COLON" and row.type(i - 2) == "ON":
+            types[i] = "LABEL"  # in ON :Label(key), which is no function call
+        elif word and row.parent[i] > 0 and types[row.parent[i] - 1] == "LABEL":
+            types[i] = "IDENT"
+        elif types[i] == "IDENT" and known and row.parent[i] < 0 and "DOT" not in (row.type(i - 1), row.type(i + 1)):
             # Any of these words except FOR and IF can be the name of an index.
             named = row.word(i - 1) in ("INDEX", "CONSTRAINT") and word not in ("FOR", "IF")
             types[i] = "IDENT" if named else word
@@ -288,6 +301,35 @@ def _match_mode(row: Retagger, i: int, word: str) -> None:
         row.types[i], row.types[i + 1] = word, "ELEMENTS"
 
 
+def _using(row: Retagger, i: int, _: str) -> None:
+    """Drop a planner hint: ``USING [kind] INDEX [SEEK] n:L(k)``, ``USING SCAN n:L`` or ``USING JOIN ON a, b``."""
+    if row.word(i + 1) == "PERIODIC":
+        _refuse(row, i, "USING PERIODIC COMMIT", "CALL { ... } IN TRANSACTIONS took its place in Cypher.")
+    j = i + 1 + (row.word(i + 1) in ("RANGE", "TEXT", "POINT", "BTREE"))
+    kind = row.word(j)
+    if kind not in ("INDEX", "SCAN", "JOIN") or row.type(i - 1) not in ("RPAR", None):
+        return
+    if kind == "JOIN":
+        valid = row.type(j + 1) == "ON"
+        j += 2
+        while row.type(j + 1) == "COMMA":
+            j += 2
+        valid = valid and (row.type(j) == "IDENT" or bool(row.word(j)))
+    else:
+        j += row.word(j + 1) == "SEEK"
+        j += 2 + (row.type(j + 1) != "COLON")  # Memgraph omits the variable
+        valid = row.type(j - 1) == "COLON" and row.type(j) == "IDENT"
+        if kind == "INDEX" and row.type(j + 1) == "LPAR":
+            j = row.match[j + 1]
+    if not valid:
+        raise MemQLSyntaxError(
+            "This planner hint is incomplete.",
+            span=Span(row.tokens[i].start_pos, row.tokens[i + 1].end_pos),
+            hint="Write USING INDEX n:Label(key), USING SCAN n:Label or USING JOIN ON n, or leave it out.",
+        )
+    row.types[i : j + 1] = [None] * (j + 1 - i)
+
+
 # --- recognised but unsupported syntax
 
 
@@ -304,13 +346,6 @@ def _next(row: Retagger, i: int, _: str) -> None:
 def _use(row: Retagger, i: int, _: str) -> None:
     if i == row.start() and row.type(i + 1) == "IDENT":
         _refuse(row, i, "USE", "A database holds one graph; open or connect to the one that you mean.")
-
-
-def _using(row: Retagger, i: int, _: str) -> None:
-    if row.word(i + 1) in ("INDEX", "SCAN", "JOIN", "RANGE", "TEXT", "POINT") and row.type(i - 1) in _ENDS_OPERAND:
-        _refuse(row, i, "A planner hint", "Leave it out: the planner chooses by statistics, and EXPLAIN shows what.")
-    if row.word(i + 1) == "PERIODIC":
-        _refuse(row, i, "USING PERIODIC COMMIT", "CALL { ... } IN TRANSACTIONS took its place in Cypher.")
 
 
 def _normalized(row: Retagger, i: int, _: str) -> None:
@@ -351,7 +386,7 @@ _TAGS: Final = {
 
 CONTEXTUAL: Final = frozenset(
     "EXPLAIN PROFILE VERBOSE CYPHER SHOW DROP INDEX CONSTRAINT IF FOR OPTIONS REQUIRE SCORE CSV HEADERS FROM "
-    "FIELDTERMINATOR TERMINATE "
+    "ASSERT FIELDTERMINATOR TERMINATE "
     "CONCURRENT TRANSACTION OF ROWS ROW ERROR CONTINUE BREAK FAIL REPORT STATUS TYPED LABELED GROUPS GROUP PATH PATHS "
     "NONE SINGLE REDUCE EXISTS COUNT COLLECT SHORTESTPATH ALLSHORTESTPATHS RELATIONSHIPS ELEMENTS "
     "VECTOR FULLTEXT RANGE TEXT POINT LOOKUP".split()

@@ -39,6 +39,7 @@ _SYMBOLS: Final = {kind: f"`{text}`" for text, kind in OPERATORS.items()}
 _WORDS: Final = {
     **_SYMBOLS,
     "IDENT": "a name",
+    "LABEL": "a label",
     "FNAME": "a function",
     "STRING": "a string",
     "INT": "a whole number",
@@ -182,7 +183,7 @@ def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -
         return "An arrow is written --> or -[...]->."
     if kind == "STRING" and adjacent and before is not None and before.type == "STRING":
         return "A quote inside a string is written \\' or stands between quotes of the other kind."
-    if kind == "ON" and before is not None and before.type == "INDEX":
+    if before is not None and before.type == "ON" and expected == {"COLON"} and tokens[0].type == "CREATE":
         return "Write CREATE INDEX FOR (n:Person) ON (n.name)."
     if kind == "AMP" and text.startswith("&&", token.start_pos):
         return "Write AND."

@@ -57,6 +57,9 @@ _UNCHECKED_MAX: Final = 2_048
 
 _LIFTING: Final = frozenset(("MATCH", "WHERE", "SET", "CREATE", "MERGE"))
 _PROJECTING: Final = frozenset(("RETURN", "WITH"))
+_BEFORE_OPERAND: Final = _PROJECTING | set(
+    "DISTINCT AS AND OR XOR NOT IN CONTAINS STARTS ENDS CASE WHEN THEN ELSE".split()
+)
 _CLOSED: Final = "()[]{},"
 _DECISIVE: Final = frozenset(("0", "1"))
 """Literals that are not lifted when compared with a count, so that ``count_to_exists`` can still apply."""
@@ -67,7 +70,7 @@ _COUNTS: Final = ("}", "])")
 class _Walk:
     """The state of one scan. If given, ``edits`` receives (start, end, new length) for each replacement."""
 
-    __slots__ = ("around", "clause", "depth", "edits", "items", "parameters", "text", "touched")
+    __slots__ = ("around", "clause", "depth", "edits", "gap", "items", "parameters", "text", "touched")
 
     def __init__(self, text: str, edits: list[tuple[int, int, int]] | None = None) -> None:
         self.text = text
@@ -81,6 +84,8 @@ class _Walk:
         self.parameters: dict[str, Value] = {}
         self.touched = -1
         """End offset of the last clause keyword; whitespace directly after it is not part of a column name."""
+        self.gap = (0, 0)
+        """Start and end of the last whitespace inside projection items."""
         self.edits = edits
 
     def key(self) -> str:
@@ -114,10 +119,21 @@ class _Walk:
         return new
 
     def _enter(self, found: re.Match[str], word: str) -> None:
-        # Keywords nested in a projection item, and CASE, are part of a column name and start no clause.
-        if self.items or (word == "CASE" and self.clause in _PROJECTING):
+        # Keywords nested in a projection item, CASE and variables are part of a column name and start no clause.
+        if self.items or (self.clause in _PROJECTING and (word == "CASE" or self._is_operand(found.start()))):
             return
         self.clause, self.depth, self.touched = word, len(self.around), found.end()
+
+    def _is_operand(self, start: int) -> bool:
+        """Return whether the word at ``start`` in a projection follows something that calls for an operand."""
+        end = self.gap[0] if self.gap[1] == start else start
+        last = self.text[end - 1]
+        if last == "*":
+            return end - self.touched > 2  # a product, unless it directly follows WITH
+        if not last.isalpha():
+            return last in ",+-/%^=<>~|.:&!"
+        tail = self.text[max(0, end - 9) : end].upper()
+        return tail[len(tail.rstrip("ABCDEFGHIJKLMNOPQRSTUVWXYZ_")) :] in _BEFORE_OPERAND
 
     def _skip(self, found: re.Match[str]) -> str:
         """Collapse whitespace to one space, or none next to a bracket or comma; keep it inside projection items."""
@@ -125,9 +141,10 @@ class _Walk:
         if self.clause not in _PROJECTING:
             return "" if text[found.start() - 1] in _CLOSED or text[end : end + 1] in _CLOSED else " "
         if len(self.around) == self.depth:
+            self.gap = found.span()
             if found.start() == self.touched or text[found.start() - 1] == "," or end == len(text) or text[end] in ",;":
                 return " "
-            if _NEXT.match(text, end):
+            if _NEXT.match(text, end) and not self._is_operand(end):
                 return " "
         return found.group()
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import itertools
 from typing import Any
 
+from msgspec.structs import replace
+
 from memoradb.core.errors import MemQLSyntaxError
 from memoradb.core.spans import Span
 
@@ -21,6 +23,7 @@ class Lower(LowerExpressions):
 
     def __init__(self) -> None:
         self.text = ""
+        self.label_parameters = {}
 
     # --- statements
 
@@ -249,6 +252,25 @@ class Lower(LowerExpressions):
             span=span_of([c[0], keys]),
         )
 
+    def old_index(self, c: list[Any]) -> a.CreateIndex:
+        node = e.Variable("n")
+        keys = tuple(e.Property(node, name_of(key), span=span_of([key])) for key in tokens(c, "IDENT"))
+        return a.CreateIndex(a.IndexKindName.RANGE, None, False, node, (name_of(c[2]),), False, keys, span=span_of(c))
+
+    def create_old_index(self, c: list[Any]) -> a.CreateIndex:
+        _, kind, _, name, if_not_exists, index = c
+        return replace(index, kind=kind or index.kind, name=_schema_name(name), if_not_exists=bool(if_not_exists))
+
+    def old_constraint(self, c: list[Any]) -> a.CreateConstraint:
+        return self.create_constraint([c[0], None, None, None, *c, None])
+
+    def old_existence(self, c: list[Any]) -> a.CreateConstraint:
+        return self.old_constraint([*c[:3], (c[5],), None, (a.ConstraintKind.NOT_NULL, None)])
+
+    def create_old_constraint(self, c: list[Any]) -> a.CreateConstraint:
+        _, _, name, if_not_exists, constraint, options = c
+        return replace(constraint, name=_schema_name(name), if_not_exists=bool(if_not_exists), options=options)
+
     def index_kind(self, c: list[Any]) -> a.IndexKindName:
         return a.IndexKindName(c[0].value.upper())
 
@@ -276,12 +298,12 @@ class Lower(LowerExpressions):
         return e.Parameter(parameter_name(c[1]), span=span_of(c)) if isinstance(c[1], Token) else c[1]
 
     def drop_index(self, c: list[Any]) -> a.DropIndex:
-        name = _schema_name(c[2])
+        name = _schema_name(c[2]) if isinstance(c[2], Token) else c[2]
         assert name is not None
         return a.DropIndex(name, c[3] is not None, span=span_of(c[:3]))
 
     def drop_constraint(self, c: list[Any]) -> a.DropConstraint:
-        name = _schema_name(c[2])
+        name = _schema_name(c[2]) if isinstance(c[2], Token) else c[2]
         assert name is not None
         return a.DropConstraint(name, c[3] is not None, span=span_of(c[:3]))
 

@@ -20,6 +20,7 @@ from memoradb.core.spans import Span
 
 from . import ast_expr as e
 from . import ast_pattern as p
+from .label_parameters import LabelParameters
 from .precedence import Labeled, Typed, climb
 from .retag import name_of
 from .tokens import Token
@@ -119,6 +120,8 @@ def _bad_escape(token: Token, found: re.Match[str]) -> MemQLSyntaxError:
 
 class LowerExpressions:
     """The parser actions for expressions and patterns."""
+
+    label_parameters: LabelParameters
 
     # --- literals and names
 
@@ -386,6 +389,11 @@ class LowerExpressions:
 
     def label_dynamic(self, c: list[Any]) -> p.LabelExpression:
         any_of = c[0].value.upper() == "$ANY"
+        if isinstance(c[2], e.Parameter) and (known := self.label_parameters.get(c[2].name)):
+            names = tuple(p.LabelName(name, span=span_of(c)) for name in known)
+            if len(names) == 1 and not any_of:
+                return names[0]
+            return (p.LabelOr if any_of else p.LabelAnd)(names, span=span_of(c))
         return p.DynamicLabel(c[2], any_of, span=span_of(c))
 
     def label_group(self, c: list[Any]) -> p.LabelExpression:

@@ -17,6 +17,7 @@ from memoradb.core.pieces import checked
 
 from . import ast
 from .diagnosis import accepted, unexpected
+from .label_parameters import LabelParameters
 from .lower import Lower
 from .retag import retag
 from .tables import END, Numbered, Rule, load
@@ -38,13 +39,13 @@ class Automaton:
         rule = self._tables.rules[number]
         return rule.length, rule.origin, _build(rule, self._lower)
 
-    def run(self, tokens: list[Token], text: str) -> ast.Statement:
+    def run(self, tokens: list[Token], text: str, labels: LabelParameters | None = None) -> ast.Statement:
         """Parse ``tokens``, which were lexed from ``text``, into a statement.
 
         Raises:
             MemQLSyntaxError: at the first unexpected token.
         """
-        self._lower.text = text
+        self._lower.text, self._lower.label_parameters = text, labels or {}
         tables, reductions = self._tables, self._reductions
         actions, gotos, end = tables.actions, tables.gotos, tables.end
         states = [tables.start]
@@ -132,26 +133,46 @@ class _OfThread(threading.local):
 _of_thread = _OfThread()
 
 
-def _run(tokens: list[Token], text: str) -> ast.Statement:
+def _run(tokens: list[Token], text: str, labels: LabelParameters | None) -> ast.Statement:
     automaton = _of_thread.automaton
     if automaton is None:
         automaton = _of_thread.automaton = Automaton()
     try:
-        return automaton.run(tokens, text)
+        return automaton.run(tokens, text, labels)
     except RecursionError:
         raise QueryTooComplex(
             "The statement nests too deep.", limit="NESTING_DEPTH_MAX", value=NESTING_DEPTH_MAX
         ) from None
 
 
-def parse(text: str) -> ast.Statement:
-    """Parse one statement into its syntax tree.
+def parse(text: str, labels: LabelParameters | None = None) -> ast.Statement:
+    """Parse one statement into its syntax tree. The dynamic labels that ``labels`` determines become plain ones.
 
     Raises:
         MemQLSyntaxError: the text is not a valid statement; the error carries the position.
         QueryTooComplex: the statement is too long or too deeply nested.
     """
     try:
-        return _run(retag(tokenize(text)), text)
+        tokens = retag(tokenize(text))
+        try:
+            return _run(tokens, text, labels)
+        except MemQLSyntaxError as error:
+            return _with_keyword_variables(text, labels, tokens, error)
     except (MemQLSyntaxError, QueryTooComplex) as error:
         raise error.located(text) from None
+
+
+def _with_keyword_variables(
+    text: str, labels: LabelParameters | None, failed: list[Token], error: MemQLSyntaxError
+) -> ast.Statement:
+    """Parse again with reserved words as variables, after the tokens ``failed`` caused ``error``."""
+    names = {token.start_pos for token in checked(failed) if token.type == "IDENT"}
+    tokens = retag(tokenize(text), keyword_variables=True)
+    variables = [token.value for token in checked(tokens) if token.type == "IDENT" and token.start_pos not in names]
+    if variables:
+        try:
+            return _run(tokens, text, labels)
+        except MemQLSyntaxError:
+            if not all(map(str.isupper, variables)):  # upper case suggests a keyword with an operand missing before it
+                raise
+    raise error

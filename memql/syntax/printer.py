@@ -238,9 +238,9 @@ def _schema(command: a.SchemaCommand) -> str:
         case a.CreateConstraint():
             return _create_constraint(command)
         case a.DropIndex(name, if_exists):
-            return f"DROP INDEX {_schema_name(name)}{' IF EXISTS' if if_exists else ''}"
+            return f"DROP INDEX {_dropped(name)}{' IF EXISTS' if if_exists else ''}"
         case a.DropConstraint(name, if_exists):
-            return f"DROP CONSTRAINT {_schema_name(name)}{' IF EXISTS' if if_exists else ''}"
+            return f"DROP CONSTRAINT {_dropped(name)}{' IF EXISTS' if if_exists else ''}"
         case a.Show():
             return _show(command)
     assert_never(command)
@@ -274,13 +274,24 @@ def _create_index(command: a.CreateIndex) -> str:
     return f"CREATE {kind}INDEX{named} FOR {target} ON {shown}{_options(command.options)}"
 
 
-def _create_constraint(command: a.CreateConstraint) -> str:
+def _dropped(what: str | e.Parameter | a.CreateIndex | a.CreateConstraint) -> str:
+    if isinstance(what, a.CreateIndex):
+        keys = ", ".join(print_name(x.key) for x in what.properties if isinstance(x, e.Property))
+        return f"ON :{print_name(what.labels[0])}({keys})"
+    return f"ON {_requirement(what, 'ASSERT')}" if isinstance(what, a.CreateConstraint) else _schema_name(what)
+
+
+def _requirement(command: a.CreateConstraint, verb: str) -> str:
     target = _target(command.variable, (command.label,), command.on_relationship)
     keys = ", ".join(map(_key, command.properties))
     required = keys if len(command.properties) == 1 else f"({keys})"
     kind = command.kind.value if command.type is None else f"{command.kind.value} {command.type}"
+    return f"{target} {verb} {required} {kind}"
+
+
+def _create_constraint(command: a.CreateConstraint) -> str:
     named = _named(command.name, command.if_not_exists)
-    return f"CREATE CONSTRAINT{named} FOR {target} REQUIRE {required} {kind}{_options(command.options)}"
+    return f"CREATE CONSTRAINT{named} FOR {_requirement(command, 'REQUIRE')}{_options(command.options)}"
 
 
 def _key(key: e.Expression) -> str:

@@ -3,7 +3,7 @@
 An LALR(1) grammar cannot distinguish a parenthesised expression from a pattern, a list from a comprehension, or a
 keyword from a name. With all tokens available and brackets matched, arbitrary lookahead is cheap:
 
-* a reserved word is a name after a dot, in a label position, after AS, and as a map key;
+* a reserved word is a name after a dot, in a label position, after AS, and as a map key (see also ``variables``);
 * ``(`` opens a pattern (LPAT) if its content looks like a node and a relationship follows the ``)``;
 * ``[`` opens a list comprehension (LCOMP) before ``x IN``, a pattern comprehension (PCOMP) before a pattern and ``|``;
 * the last top-level ``|`` of a comprehension starts its projection, and the others are label disjunctions (LOR);
@@ -25,6 +25,7 @@ from memoradb.core.spans import Span
 
 from .contextual import refuse_conditional, tag_as_of, tag_clauses, tag_prefix, tag_schema
 from .tokens import RESERVED, Token
+from .variables import tag_variables
 
 _OPENING: Final = {"LPAR": "RPAR", "LSQB": "RSQB", "LBRACE": "RBRACE"}
 _CLOSING: Final = {closing: opening for opening, closing in _OPENING.items()}
@@ -91,15 +92,15 @@ class Retagger:
         value = self.tokens[i].value
         return value.upper() if value[0].isalpha() or value[0] == "_" else ""
 
-    def _is_name(self, i: int) -> bool:
-        return bool(self.word(i)) or (0 <= i < len(self.tokens) and self.tokens[i].value[0] == "`")
-
     # --- passes
 
-    def run(self) -> list[Token]:
+    def run(self, keyword_variables: bool) -> list[Token]:
         """Run all passes and return the tokens, omitting the merged ones, whose type is None."""
         tag_prefix(self)
-        self._names()
+        if keyword_variables:
+            tag_variables(self)
+        else:
+            self._names()
         self._operators()
         tag_as_of(self)
         refuse_conditional(self)
@@ -124,22 +125,19 @@ class Retagger:
         )
 
     def _names(self) -> None:
-        types = self.types
-        for i, kind in enumerate(checked(types)):
-            if kind in RESERVED and self._is_name(i):
-                before = self.type(i - 1)
-                if (
-                    before in ("DOT", "AS")
-                    or self._map_key(i)
-                    or (before == "COLON" and not self._map_key(i - 2))
-                    or before in ("AMP", "BANG")
-                    or (
-                        before == "BAR"
-                        and self._in_type_list(i)
-                        and self.type(i + 1) in ("RSQB", "BAR", "STAR", "RPAR")
-                    )
-                ):
-                    types[i] = "IDENT"
+        for i, kind in enumerate(checked(self.types)):
+            if kind in RESERVED and self.is_key_or_label(i):
+                self.types[i] = "IDENT"
+
+    def is_key_or_label(self, i: int) -> bool:
+        """Return whether the word at ``i`` is in the position of a key, label, type or alias."""
+        before = self.type(i - 1)
+        return (
+            before in ("DOT", "AS", "AMP", "BANG")
+            or self._map_key(i)
+            or (before == "COLON" and not self._map_key(i - 2))
+            or (before == "BAR" and self._in_type_list(i) and self.type(i + 1) in ("RSQB", "BAR", "STAR", "RPAR"))
+        )
 
     def _in_type_list(self, i: int) -> bool:
         """Return whether token ``i`` is inside the brackets of a relationship pattern."""
@@ -359,10 +357,10 @@ def name_of(token: Token) -> str:
     return value[1:-1].replace("``", "`") if value[0] == "`" else value
 
 
-def retag(tokens: list[Token]) -> list[Token]:
+def retag(tokens: list[Token], keyword_variables: bool = False) -> list[Token]:
     """Check that brackets are balanced and return the tokens with their final types."""
     _check_brackets(tokens)
-    return Retagger(tokens).run()
+    return Retagger(tokens).run(keyword_variables)
 
 
 def _check_brackets(tokens: list[Token]) -> None:

@@ -95,7 +95,7 @@ def test_an_overlong_number_in_a_condition_is_a_syntax_error(db):
 @pytest.mark.parametrize("text", ["MATCH  (x)  RETURN", "MATCH (x {i: 1}) " + WIDE["nots"](200), WIDE["sum"](2_000)])
 def test_a_refused_statement_is_parsed_once(db, monkeypatch, text):
     parsed, parse = [], parser.parse
-    monkeypatch.setattr(parser, "parse", lambda text: parsed.append(text) or parse(text))
+    monkeypatch.setattr(parser, "parse", lambda text, labels: parsed.append(text) or parse(text, labels))
     with pytest.raises((MemQLSyntaxError, QueryTooComplex)):
         db.execute(text)
     assert len(parsed) == 1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from memoradb.core.errors import SemanticError, UnsupportedFeature, VariableAlreadyBound
+from memoradb.core.errors import SemanticError, VariableAlreadyBound
 from memoradb.core.spans import Span
 from memoradb.memql.bind.scope import Scope, type_conflict
 from memoradb.memql.syntax import ast as a
@@ -103,7 +103,7 @@ class UpdateChecks:
             raise refuse(f"{clause} makes single relationships.", "CreatingVarLength")
         if pattern.variable is not None and scope.get(pattern.variable.name) is not None:
             raise VariableAlreadyBound(f"`{pattern.variable.name}` is bound already.", span=pattern.variable.span)
-        if not isinstance(pattern.types, p.LabelName):
+        if not isinstance(pattern.types, (p.LabelName, p.DynamicLabel)):
             raise refuse(f"{clause} needs exactly one type for a relationship.", "NoSingleRelationshipType")
         if pattern.arrow is p.Arrow.BOTH and clause == "CREATE":
             raise refuse("CREATE needs the relationship's direction.", "RequiresDirectedRelationship")
@@ -169,12 +169,10 @@ class UpdateChecks:
 def _plain_labels(labels: p.LabelExpression) -> None:
     """Reject any label expression other than a conjunction of names."""
     match labels:
-        case p.LabelName():
+        case p.LabelName() | p.DynamicLabel(_, False):
             return
         case p.LabelAnd(operands):
             for operand in operands:
                 _plain_labels(operand)
-        case p.DynamicLabel():
-            raise UnsupportedFeature("Dynamic labels are not supported yet.", span=labels.span)
         case _:
             raise SemanticError("Only plain labels can be given here.", span=labels.span)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from memoradb.core.errors import TypeMismatch
+from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.semantics import and_, equals, index, or_, property_of, slice_list, truth, type_name
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.memql.bind.aggregation import AGGREGATES
@@ -24,7 +24,18 @@ def elements_of(value: Value, what: str) -> list[Value]:
     return value
 
 
-def labels_hold(labels: p.LabelExpression, held: Any) -> bool:
+def dynamic_names(label: p.DynamicLabel, run: Run, row: Row) -> list[str]:
+    """Return the distinct names that ``$(expression)`` stands for."""
+    value = run.expressions.evaluate(label.expression, row)
+    names: list[Value] = value if type(value) is list else [value]
+    if any(type(name) is not str for name in names):
+        raise TypeMismatch("A dynamic label or type is a string or a list of strings.")
+    if "" in names:
+        raise ArgumentError("A dynamic label or type cannot be the empty string.")
+    return list(dict.fromkeys(names))
+
+
+def labels_hold(labels: p.LabelExpression, held: Any, run: Run, row: Row) -> bool:
     """Return whether a set of labels, or a relationship's type, satisfies a label expression."""
     match labels:
         case p.LabelName(name):
@@ -32,13 +43,13 @@ def labels_hold(labels: p.LabelExpression, held: Any) -> bool:
         case p.LabelWildcard():
             return bool(held)
         case p.LabelNot(operand):
-            return not labels_hold(operand, held)
+            return not labels_hold(operand, held, run, row)
         case p.LabelAnd(operands):
-            return all(labels_hold(o, held) for o in operands)
+            return all(labels_hold(o, held, run, row) for o in operands)
         case p.LabelOr(operands):
-            return any(labels_hold(o, held) for o in operands)
-        case _:
-            raise AssertionError("the checks refuse dynamic labels")
+            return any(labels_hold(o, held, run, row) for o in operands)
+        case p.DynamicLabel(_, any_of):
+            return (any if any_of else all)(name in held for name in dynamic_names(labels, run, row))
 
 
 class Expressions:
@@ -133,9 +144,9 @@ class Expressions:
             case None:
                 return None
             case NodeRef():
-                return labels_hold(expr.labels, self._run.graph.node(subject).labels)
+                return labels_hold(expr.labels, self._run.graph.node(subject).labels, self._run, row)
             case RelationshipRef():
-                return labels_hold(expr.labels, {self._run.graph.relationship(subject, dead=True).type})
+                return labels_hold(expr.labels, {self._run.graph.relationship(subject, dead=True).type}, self._run, row)
             case _:
                 raise TypeMismatch(f"{type_name(subject)} has no labels.")
 
@@ -195,6 +206,8 @@ class Expressions:
                 if value is not None:
                     return value
             return None
+        if name == "size" and isinstance(only := expr.arguments[0], e.PatternExpression) and not only.pattern.selector:
+            return sum(1 for _ in self._run.matcher.match((only.pattern,), row))
         arguments = [self.evaluate(a, row, group) for a in expr.arguments]
         if name == "exists":
             # exists() tests a pattern for a match, and any other argument for being non-null.

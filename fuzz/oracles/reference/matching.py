@@ -124,7 +124,9 @@ class Matcher:
         for node in candidates:
             self._run.step()
             ref = NodeRef(node)
-            if pattern.labels is not None and not labels_hold(pattern.labels, graph.node(ref).labels):
+            if pattern.labels is not None and not labels_hold(
+                pattern.labels, graph.node(ref).labels, self._run, state.row
+            ):
                 continue
             found = state if name is None else state.bound(name, ref)
             if pattern.properties is not None or pattern.where is not None:
@@ -173,7 +175,9 @@ class Matcher:
         for relationship in self._run.in_some_order(graph.incident(node)):
             self._run.step()
             record = graph.relationships[relationship]
-            if relationship in state.used or (step.types is not None and not labels_hold(step.types, {record.type})):
+            if relationship in state.used or (
+                step.types is not None and not labels_hold(step.types, {record.type}, self._run, state.row)
+            ):
                 continue
             if record.start == node and step.arrow is not p.Arrow.LEFT:
                 yield relationship, record.end

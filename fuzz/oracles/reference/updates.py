@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from memoradb.core.errors import MemQLError, TypeMismatch
+from memoradb.core.errors import ArgumentError, MemQLError, TypeMismatch
 from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 from memoradb.memql.syntax import ast as a
@@ -13,19 +13,22 @@ from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax import ast_pattern as p
 
 from .elements import properties_of
+from .expressions import dynamic_names
 from .graph import Reference
 from .run import Row, Run, read
 
 UPDATES: Final = (a.Create, a.Merge, a.Set, a.Remove, a.Delete, a.Foreach)
 
 
-def label_names(labels: p.LabelExpression | None) -> tuple[str, ...]:
+def label_names(labels: p.LabelExpression | None, run: Run, row: Row) -> tuple[str, ...]:
     """Return the names in ``:A:B``. The compile-time checks reject other label expressions here."""
     match labels:
         case p.LabelName(name):
             return (name,)
         case p.LabelAnd(operands):
-            return tuple(n for o in operands for n in label_names(o))
+            return tuple(n for o in operands for n in label_names(o, run, row))
+        case p.DynamicLabel():
+            return tuple(dynamic_names(labels, run, row))
         case _:
             return ()
 
@@ -94,7 +97,9 @@ class Updates:
             if held is not None and not isinstance(held, NodeRef):
                 raise TypeMismatch(f"Expected a node, not {type_name(held)}.")
             return held
-        made = self._run.graph.create_node(label_names(pattern.labels), self._properties(pattern.properties, row))
+        made = self._run.graph.create_node(
+            label_names(pattern.labels, self._run, row), self._properties(pattern.properties, row)
+        )
         if name is not None:
             row[name] = made
         return made
@@ -108,10 +113,12 @@ class Updates:
                 kind="SemanticError",
                 detail="CreateRelationshipWithNullNode",
             )
-        assert isinstance(step.types, p.LabelName)
+        types = label_names(step.types, self._run, row)
+        if len(types) != 1:
+            raise ArgumentError("A relationship needs exactly one type.")
         start, end = (right, left) if step.arrow is p.Arrow.LEFT else (left, right)
         properties = self._properties(step.properties, row)
-        made = self._run.graph.create_relationship(step.types.name, start, end, properties)
+        made = self._run.graph.create_relationship(types[0], start, end, properties)
         if step.variable is not None:
             row[step.variable.name] = made
         return made
@@ -173,7 +180,7 @@ class Updates:
                 case a.SetLabels(variable, labels):
                     node = self._labelled(read(row, variable.name))
                     if node is not None:
-                        graph.node(node).labels.update(dict.fromkeys(label_names(labels)))
+                        graph.node(node).labels.update(dict.fromkeys(label_names(labels, self._run, row)))
 
     def _labelled(self, value: Value) -> NodeRef | None:
         element = self._element(value)
@@ -199,7 +206,7 @@ class Updates:
                 case a.RemoveLabels(variable, labels):
                     node = self._labelled(read(row, variable.name))
                     if node is not None:
-                        for name in label_names(labels):
+                        for name in label_names(labels, self._run, row):
                             self._run.graph.node(node).labels.pop(name, None)
 
     # --- DELETE and FOREACH

@@ -34,10 +34,11 @@ from ...functions.graph import properties_of
 from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr, Literal, MapOf, Variable
 from ...plan.nodes import NewNode, NewRelationship, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
-from ...plan.printer import show, show_variable
+from ...plan.printer import show, show_labels, show_variable
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots, unweighted
+from .dynamic import by_names
 
 Effect: TypeAlias = Callable[[Batch, "Context"], None]
 """A compiled SET or REMOVE item, which updates every row of a batch."""
@@ -76,6 +77,7 @@ class Creation:
     def __init__(self, nodes: tuple[NewNode, ...] = (), relationships: tuple[NewRelationship, ...] = ()) -> None:
         self._nodes = [(node, compile_properties(node.properties)) for node in nodes]
         self._relationships = [(new, compile_properties(new.properties)) for new in relationships]
+        self._names = {x.variable: compile_expression(x.dynamic) for x in (*nodes, *relationships) if x.dynamic}
 
     def __call__(self, batch: Batch, context: Context) -> Batch:
         """Create the elements for each row and add them as columns. Later elements can refer to earlier ones."""
@@ -83,12 +85,24 @@ class Creation:
         batch = Batch(columns, batch.length, batch.row, batch.weight)
         for node, properties in self._nodes:
             context.check()
-            slots = writer.create_nodes(batch.length, node.labels, properties(batch, context))
+            if node.dynamic is None:
+                slots = writer.create_nodes(batch.length, node.labels, properties(batch, context))
+            else:
+                slots = np.empty(batch.length, np.int64)
+                for names, rows in by_names(self._names[node.variable], batch, context):
+                    labels = tuple(dict.fromkeys(node.labels + names))
+                    slots[rows] = writer.create_nodes(len(rows), labels, properties(batch.take(rows), context))
             columns[node.variable] = node_column(slots)
         for new, properties in self._relationships:
             context.check()
             sources, targets = _ends(columns, new.source), _ends(columns, new.target)
-            slots = writer.create_relationships(new.type, sources, targets, properties(batch, context))
+            if new.dynamic is None:
+                slots = writer.create_relationships(new.type, sources, targets, properties(batch, context))
+            else:
+                slots = np.empty(batch.length, np.int64)
+                for (name,), rows in by_names(self._names[new.variable], batch, context):
+                    values = properties(batch.take(rows), context)
+                    slots[rows] = writer.create_relationships(name, sources[rows], targets[rows], values)
             columns[new.variable] = relationship_column(slots)
         return batch
 
@@ -126,9 +140,9 @@ class Create(Operator):
                 yield create(batch, context)
 
     def describe(self) -> str:
-        parts = [f"({show_variable(n.variable)}{''.join(f':{x}' for x in n.labels)})" for n in self.nodes]
+        parts = [f"({show_variable(n.variable)}{show_labels(n)})" for n in self.nodes]
         parts += [
-            f"({show_variable(r.source)})-[{show_variable(r.variable)}:{r.type}]->({show_variable(r.target)})"
+            f"({show_variable(r.source)})-[{show_variable(r.variable)}{show_labels(r)}]->({show_variable(r.target)})"
             for r in self.relationships
         ]
         return ", ".join(parts) + row_by_row(self.per_row)
@@ -229,6 +243,15 @@ def _compile_item(item: UpdateItem) -> Effect:
         case SetPropertiesItem(_, value, merge):
             maps = compile_expression(value)
             return lambda batch, context: _set_all(target(batch, context), maps(batch, context), merge, context)
+        case SetLabelsItem(_, labels, remove, dynamic) if dynamic is not None:
+            names = compile_expression(dynamic)
+
+            def set_dynamic_labels(batch: Batch, context: Context) -> None:
+                column = target(batch, context)
+                for more, rows in by_names(names, batch, context):
+                    _set_labels(column.take(rows), tuple(dict.fromkeys(labels + more)), remove, context)
+
+            return set_dynamic_labels
         case SetLabelsItem(_, labels, remove):
             return lambda batch, context: _set_labels(target(batch, context), labels, remove, context)
 
@@ -339,8 +362,8 @@ class Update(Operator):
                     )
                 case SetPropertiesItem(target, value, merge):
                     parts.append(f"{show(target)} {'+=' if merge else '='} {show(value)}")
-                case SetLabelsItem(target, labels, remove):
-                    parts.append(f"{'-' if remove else '+'}{show(target)}{''.join(f':{x}' for x in labels)}")
+                case SetLabelsItem(target, _, remove):
+                    parts.append(f"{'-' if remove else '+'}{show(target)}{show_labels(item)}")
         return ", ".join(parts) + row_by_row(self.per_row, self.subjects)
 
 

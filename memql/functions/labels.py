@@ -1,0 +1,46 @@
+"""The internal functions that dynamic labels and types, ``$(expression)``, are bound to."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.pieces import checked
+from memoradb.core.semantics import type_name
+from memoradb.core.values import RelationshipRef, Value
+
+from ..types import Type
+from .registry import function, lookup
+
+
+@function("label names", (Type.ANY,), Type.LIST, variadic=True, null_propagates=False)
+def _names(*values: Value) -> Value:
+    """The distinct names in some strings and lists of strings."""
+    names: dict[str, None] = {}
+    for value in values:
+        for name in checked(value) if type(value) is list else (value,):
+            if type(name) is not str:
+                raise TypeMismatch(f"A dynamic label or type is a string or a list of strings, not {type_name(name)}.")
+            if not name:
+                raise ArgumentError("A dynamic label or type cannot be the empty string.")
+            names[name] = None
+    return list(names)
+
+
+@function("single type", (Type.LIST,), Type.LIST)
+def _single(names: Value) -> Value:
+    """The given names, of which there must be exactly one."""
+    if len(names) != 1:
+        raise ArgumentError(f"A relationship needs exactly one type, not {len(names)}.")
+    return names
+
+
+@function("has labels", (Type.ELEMENT, Type.LIST, Type.BOOLEAN), Type.BOOLEAN, needs_context=True)
+def _has(context: Any, element: Value, names: Value, any_of: Value) -> Value:
+    """Whether an element has all, or any, of the given labels or types."""
+    is_relationship = type(element) is RelationshipRef
+    definition = lookup("type" if is_relationship else "labels")
+    assert definition is not None
+    found = definition.evaluate(context, element)
+    own = {found} if is_relationship else set(found)
+    return not own.isdisjoint(names) if any_of else own.issuperset(names)
