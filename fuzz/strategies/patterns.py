@@ -63,6 +63,29 @@ class Patterns:
         left, right = self._arrows()
         return Matched(f"{name} = {word}(({start}){left}[{self._type()}*..3]{right}({end}))", {name: "path"}, 1.5)
 
+    def lookup(self, name: str, env: Env, depth: int = 2) -> str:
+        """Generate a condition on the element ``name`` that indexes or ids may answer."""
+        draw = self.draw
+        if depth and draw.chance(35 * depth):
+            terms = [self.lookup(name, env, depth - 1) for _ in range(draw.integer(2, 3))]
+            return f"({draw.choice((' OR ', ' OR ', ' AND ')).join(terms)})"
+        key, kind = draw.weighted(((6, ("x", "int")), (2, ("s", "str")), (1, ("y", "int")), (1, ("id", "int"))))
+        outer = {other: of for other, of in env.items() if other != name}
+        a, b, c = (self.expressions.expression(kind, outer, 0) for _ in range(3))
+        at, item = f"{name}.{key}", self.expressions.name("e")
+        labels = LABELS if env[name] == "node" else TYPES
+        forms = [
+            f"{at} = {a}",
+            f"{at} IN [{a}, {b}, 1.0, null, [1]]",
+            f"any({item} IN [{a}, {b}] WHERE {at} = {item})",
+            f"{a} < {at} <= {b}",
+            f"({at} >= {a} AND {at} > {b} AND {at} < {c})",
+            f"({name}:{draw.choice(labels)}|{draw.choice(labels)} AND {at} = {a})",
+        ]
+        for other in [other for other, of in outer.items() if of == env[name]][:1]:
+            forms += [f"elementId({name}) = elementId({other})", f"id({name}) IN [id({other}), -1]"]
+        return draw.choice(forms)
+
     # --- paths
 
     def path(self, env: Env, hops: int, naming: bool, plain: bool = False) -> Matched:

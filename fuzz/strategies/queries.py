@@ -172,6 +172,8 @@ class _Queries:
         if self.draw.chance(22):
             text += f" WHERE {self.expressions.where(state.env)}"
             state.rows /= 2
+        elif self.draw.chance(5) and (names := [name for name, of in state.env.items() if of in ("node", "rel")]):
+            text += f" WHERE {self.patterns.lookup(self.draw.choice(names), state.env)}"
         return text
 
     def _optional(self, state: State) -> str:

@@ -17,6 +17,7 @@ from memoradb.core import semantics
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError
 from memoradb.core.values import Value
+from memoradb.storage.index.condition import tightest
 from memoradb.storage.view import Element, Follows, RangeBound, Statistics, ValueSummary
 
 from ..plan import nodes
@@ -32,11 +33,13 @@ from ..plan.expr import (
     Or,
     Parameter,
     Property,
+    Quantifier,
     Subquery,
     Variable,
     free_variables,
 )
 from ..plan.expr import LabelOperator as Op
+from ..plan.membership import as_membership
 from ..syntax.ast_expr import SubqueryKind
 from .corrections import Applied, part_of_predicate
 from .inner import exists_share
@@ -134,6 +137,14 @@ class Selectivity:
         known = (self._statistics, self._labels, self._types, self._parameters, self._corrections)
         return Selectivity(*known, {**self._met_by, **met_by})
 
+    def length(self, items: Expr) -> int:
+        """Estimate the length of a list."""
+        try:
+            value = self._value(items)
+        except _Unknown:
+            return len(items.items) if isinstance(items, ListOf) else LIST_GUESS
+        return len(value) if isinstance(value, list) else 0
+
     def of(self, predicate: Expr) -> float:
         """Estimate the fraction of rows for which ``predicate`` is true, between 0 and 1."""
         known = self._known.get(id(predicate))
@@ -212,7 +223,7 @@ class Selectivity:
                 continue
             low = [RangeBound(value, op == ">=") for op, value, _ in found if op in (">", ">=")]
             high = [RangeBound(value, op == "<=") for op, value, _ in found if op in ("<", "<=")]
-            share = summary.range_share(low[0] if low else None, high[0] if high else None)
+            share = summary.range_share(tightest(low, 1)[0] if low else None, tightest(high, -1)[0] if high else None)
             if self._corrections:
                 for _, _, term in found:
                     share *= self._corrections.factor(self.part(term))
@@ -266,6 +277,8 @@ class Selectivity:
                 return self._membership(predicate, left, right)
             case Call(operator, (left, right)) if operator in RANGE_OPERATORS:
                 return self._range(predicate, operator, left, right)
+            case Quantifier() if (membership := as_membership(predicate)) is not predicate:
+                return self._share(membership)
             case Call("point.withinbbox"):
                 return POINT_GUESS
             case Call("STARTS WITH" | "ENDS WITH" | "CONTAINS" | "=~"):

@@ -1,6 +1,6 @@
 """A fast path that compiles point lookups and simple CREATEs into direct calls, bypassing the operators.
 
-Operators, frames and columns cost several microseconds even for one row. A plan qualifies if it looks up one value by
+Operators, frames and columns cost several microseconds even for one row. A plan qualifies if it looks up constants by
 index or id, optionally expands one hop, and returns only constants, elements and their properties. Such expressions
 cannot fail, so error ordering is not a concern. If the lookup finds too many rows, the caller falls back to the regular
 plan. A CREATE of nodes with constant properties also qualifies.
@@ -13,7 +13,7 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import IntArray, lift, node_column, relationship_column
+from memoradb.core.columns import IntArray, node_column, relationship_column
 from memoradb.core.values import Value
 from memoradb.storage.view import Element, GraphView
 
@@ -23,7 +23,9 @@ from .rows.project import Project
 from .rows.results import ProduceResults
 from .runtime.materialise import materialise, node_value, value_of
 from .runtime.operator import Operator
-from .scans.index_scan import NodeById, NodeIndexSeek, ids_of
+from .scans.index_lookup import AnyOf, ById, Lookup, Search
+from .scans.index_scan import NodeById, NodeIndexSeek
+from .scans.index_search import NodeIndexSearch
 from .scans.node_scan import ArgumentScan
 from .writes.update import Create
 
@@ -103,15 +105,20 @@ def _constant(expr: Expr | None) -> _Constant | None:
 
 
 def _found_by(source: Operator) -> tuple[str, _Find] | None:
-    """Compile a single-value lookup into its variable and a function that returns ascending slots."""
-    if not isinstance(source, (NodeIndexSeek, NodeById)) or source.many:
+    """Compile a lookup by equality into its variable and a function that returns ascending slots."""
+    if not isinstance(source, (NodeIndexSeek, NodeById, NodeIndexSearch)):
         return None
     if not isinstance(source.input, ArgumentScan) or source.input.variables:
         return None
-    value = _constant(source.value)
-    if value is None:
+    if isinstance(source, NodeIndexSearch):
+        find = _by_search(source.lookup, source.values)
+    elif isinstance(source, NodeById):
+        find = _by_search(source.search, (source.value,))
+    else:
+        value = _constant(source.value)
+        find = None if value is None or source.many else _by_index(source.index, value)
+    if find is None:
         return None
-    find = _by_index(source.index, value) if isinstance(source, NodeIndexSeek) else _by_id(value)
     return source.variable, _labelled(find, source.labels) if source.labels else find
 
 
@@ -119,12 +126,33 @@ def _by_index(index: str, value: _Constant) -> _Find:
     return lambda view, parameters: view.index_find(index, value(parameters))
 
 
-def _by_id(value: _Constant) -> _Find:
-    def find(view: GraphView, parameters: _Parameters) -> list[int]:
-        _, ids = ids_of(lift([value(parameters)]), False)
-        return [slot for slot in view.slots_of_ids(Element.NODE, ids).tolist() if slot >= 0]
+def _by_search(search: Search, values: Sequence[Expr]) -> _Find | None:
+    value = _constant(values[0]) if values else None
+    match search:
+        case _ if value is None:
+            return None
+        case Lookup(index, (_,), (False,)):
+            return _by_index(index, value)
+        case ById(many=False):
+            return lambda view, parameters: search.slots((value(parameters),), view).tolist()
+        case AnyOf(arms) if len(arms) <= ROWS_MAX:
+            finds = [find for arm, start, stop in arms if (find := _by_search(arm, values[start:stop])) is not None]
+            return _by_any(finds) if len(finds) == len(arms) else None
+        case _:
+            return None
 
-    return find
+
+def _by_any(finds: Sequence[_Find]) -> _Find:
+    def united(view: GraphView, parameters: _Parameters) -> Sequence[int]:
+        found: set[int] = set()
+        for find in finds:
+            slots = find(view, parameters)
+            if len(slots) > ROWS_MAX:
+                return slots  # enough for the caller to fall back
+            found.update(slots)
+        return sorted(found)
+
+    return united
 
 
 def _labelled(find: _Find, labels: tuple[str, ...]) -> _Find:

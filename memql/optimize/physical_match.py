@@ -174,6 +174,8 @@ class _Match:
             item = costed[position]
             live = later[position]
             parts = parts_of(item.step, self._labels, self._selectivity, self._name)
+            if isinstance(item.step, (BindNode, BindRelationship)) and item.step.path.is_union:
+                self._catalog.use("index_union")
             match item.step:
                 case Test() as step:
                     terms = [step.predicate]
@@ -304,7 +306,7 @@ class _Match:
             relationship.variable if relationship.variable in live or apart else None,
             source if source in wanted else None,
             target if target in wanted else None,
-            relationship.types[0],
+            relationship.types,
             relationship.direction,
             path.search,
             path.values,

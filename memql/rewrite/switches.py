@@ -17,6 +17,7 @@ from typing import Final
 ALTERNATIVES: Final[dict[str, str]] = {
     "fold_patterns": "Count the unused parts of a pattern instead of producing their rows.",
     "hash_join": "Match two halves of a pattern separately and combine them with a hash join.",
+    "index_union": "Find the matches of an OR, or of a choice of labels or types, with one lookup per arm.",
     "multiway_intersection": "Find a node by intersecting the adjacency lists of its bound neighbours.",
     "expand_into": "Close a cycle with ExpandInto even if an intersection could (off: only as a fallback).",
     "expand_halves": "Expand to a part of a pattern even if a hash join could reach it (off: only as a fallback).",

@@ -28,6 +28,18 @@ def between(value: Value, low: RangeBound | None, high: RangeBound | None) -> bo
     return True
 
 
+def tightest(bounds: Sequence[RangeBound], sign: int) -> list[RangeBound]:
+    """Reduce lower (``sign`` 1) or upper (-1) bounds to the strictest, followed by any that are not comparable."""
+    kept = list(bounds[:1])
+    for bound in bounds[1:]:
+        order = compare(bound.value, kept[0].value)
+        if order is None:
+            kept.append(bound)
+        elif order * sign > 0 or (order == 0 and not bound.inclusive):
+            kept[0] = bound
+    return kept
+
+
 class Keys(Struct, frozen=True):
     """A range index condition: the leading keys equal ``equal``, and the next may have bounds or a ``prefix``."""
 

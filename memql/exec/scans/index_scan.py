@@ -9,8 +9,6 @@ import numpy as np
 from memoradb.core.arrays import distinct
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, ConstantColumn, IntArray, node_column
-from memoradb.core.errors import TypeMismatch
-from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 from memoradb.storage.view import Element, RangeBound
 
@@ -20,6 +18,7 @@ from ...plan.printer import show
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import Frame, Operator
+from .index_lookup import ById, distinct_pairs, list_items, spread
 from .node_scan import cross
 
 _VALUE = " value"
@@ -68,42 +67,6 @@ def _for_all(
     return cross(batch, variable, slots, context.rows_max)
 
 
-def list_items(value: Value) -> list[Value]:
-    """Return the items of IN's right operand. Null has none; other non-lists raise TypeMismatch."""
-    if value is None:
-        return []
-    if type(value) is not list:
-        raise TypeMismatch(f"IN takes a list on its right, not {type_name(value)}.")
-    return value
-
-
-def _spread(lists: list[Value]) -> tuple[IntArray, list[Value]]:
-    """Flatten one list per row into parallel sequences of row positions and values."""
-    owners: list[int] = []
-    values: list[Value] = []
-    for i, found in enumerate(lists):
-        items = list_items(found)
-        owners.extend([i] * len(items))
-        values.extend(items)
-    return np.array(owners, np.int64), values
-
-
-def ids_of(column: Column, many: bool) -> tuple[IntArray, IntArray]:
-    """Return (row positions, ids), deduplicated per row. Values that cannot be ids are skipped."""
-    owners: list[int] = []
-    ids: list[int] = []
-    for i, found in enumerate(column.values()):
-        mine: dict[int, None] = {}
-        for one in list_items(found) if many else (found,):
-            if type(one) is float and one.is_integer():
-                one = int(one)
-            if type(one) is int and 0 <= one < 1 << 63:
-                mine[one] = None
-        owners.extend([i] * len(mine))
-        ids.extend(mine)
-    return np.array(owners, np.int64), np.array(ids, np.int64)
-
-
 class NodeIndexSeek(Operator):
     """Find nodes whose indexed property equals ``value`` or, with ``many``, any item of that list."""
 
@@ -139,10 +102,9 @@ class NodeIndexSeek(Operator):
                     yield from _for_all(piece, self.variable, slots, self.labels, context)
                     continue
                 if self.many:
-                    owners, values = _spread(column.values())
+                    owners, values = spread(column.values())
                     found, slots = context.view.index_seek(self.index, values)
-                    pairs = distinct(owners.take(found) << 32 | slots)
-                    positions, slots = pairs >> 32, pairs & 0xFFFFFFFF
+                    positions, slots = distinct_pairs(owners.take(found), slots)
                 else:
                     positions, slots = context.view.index_seek(self.index, column.values())
                 if self.labels:
@@ -241,21 +203,29 @@ class NodeById(Operator):
     value: Expr
     many: bool = False
     labels: tuple[str, ...] = ()
+    text: bool = False
+    """Whether the ids are element ids."""
     _value: Evaluator | None = None
 
     def __post_init__(self) -> None:
         self._value = compile_expression(self.value)
 
+    @property
+    def search(self) -> ById:
+        """The lookup to run."""
+        return ById(Element.NODE, self.text, self.many)
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         assert self._value is not None
         for batch in context.batches(self.input, frame):
             for piece, column in evaluated(batch, self._value, context):
-                positions, ids = ids_of(column, self.many)
-                slots = context.view.slots_of_ids(Element.NODE, ids)
-                kept = np.flatnonzero(slots >= 0)
-                positions, slots = positions.take(kept), slots.take(kept)
+                if isinstance(column, ConstantColumn):
+                    slots = self.search.slots([column.value], context.view)
+                    yield from _for_all(piece, self.variable, slots, self.labels, context)
+                    continue
+                positions, slots = self.search.pairs([column.values()], piece.length, context.view)
                 positions, slots = keep_labelled(positions, slots, self.labels, context)
                 yield from pieces(piece, positions, self.variable, slots, context)
 
     def describe(self) -> str:
-        return f"id({self.variable.strip()}) {'IN' if self.many else '='} {show(self.value)}"
+        return f"{self.search.name}({self.variable.strip()}) {'IN' if self.many else '='} {show(self.value)}"

@@ -1,13 +1,15 @@
-"""Operators that run a general index ``Lookup`` for each input row, on nodes or relationships."""
+"""Operators that run a general ``Search`` for each input row, on nodes or relationships."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 import numpy as np
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import ConstantColumn, IntArray, Kind, TypedColumn
+from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, node_column
+from memoradb.core.errors import MemQLError
 from memoradb.storage.view import Direction
 
 from ...kernels.compile import Evaluator, compile_expression
@@ -15,31 +17,94 @@ from ...plan.expr import Expr
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import arrow
-from .index_lookup import Lookup
+from .index_lookup import AnyOf, Search
 from .index_scan import keep_labelled
 from .node_scan import cross
-from .relationship_scan import with_ends
 
 _SLOTS = " slots"
 
+FIRST_ROWS: Final = 8
+"""The number of input rows that are looked up together before their fan-out is known."""
+
+GROWTH_MAX: Final = 128
+"""The largest factor by which that number grows from one lookup to the next."""
+
 
 def found(
-    batch: Batch, lookup: Lookup, evaluators: tuple[Evaluator, ...], kind: Kind, context: Context
+    batch: Batch, lookup: Search, evaluators: tuple[Evaluator, ...], kind: Kind, context: Context
 ) -> Iterator[tuple[Batch, IntArray]]:
     """Run the lookup for each row and yield bounded chunks of (repeated input rows, matching slots)."""
-    columns = [evaluate(batch, context) for evaluate in evaluators]
-    if all(isinstance(column, ConstantColumn) for column in columns):
-        slots = lookup.slots([column.item(0) for column in columns], context.view)
-        for piece in cross(batch, _SLOTS, slots, context.rows_max, kind):
-            column = piece.columns.pop(_SLOTS)
-            assert isinstance(column, TypedColumn)
-            yield piece, column.data
-        return
-    for i, values in enumerate(zip(*(column.values() for column in columns), strict=True)):
-        slots = lookup.slots(values, context.view)
-        for start in range(0, len(slots), context.rows_max):
-            part = slots[start : start + context.rows_max]
-            yield batch.take(np.full(len(part), i, np.int64)), part
+    start, size, rows_max = 0, FIRST_ROWS, context.rows_max
+    while start < batch.length:
+        context.check()
+        rows = batch if not start and batch.length <= size else batch.slice(start, start + size)
+        try:
+            positions, slots = _matches(rows, lookup, evaluators, context)
+        except MemQLError:
+            if rows.length > 1:  # the rows before the failing one come first
+                size = rows.length // 2
+                continue
+            if not isinstance(lookup, AnyOf) or lookup.fallback is None:
+                raise
+            positions, slots = None, lookup.fallback.slots((), context.view)
+        if positions is None:
+            for piece in cross(rows, _SLOTS, slots, rows_max, kind):
+                column = piece.columns.pop(_SLOTS)
+                assert isinstance(column, TypedColumn)
+                yield piece, column.data
+        else:
+            for first in range(0, len(slots), rows_max):
+                yield rows.take(positions[first : first + rows_max]), slots[first : first + rows_max]
+        start += rows.length
+        size = max(1, min(rows.length * GROWTH_MAX, rows.length * rows_max // (len(slots) + 1)))
+
+
+def _matches(
+    rows: Batch, lookup: Search, evaluators: tuple[Evaluator, ...], context: Context
+) -> tuple[IntArray | None, IntArray]:
+    """Return (row positions, slots); the positions are None if every row matches all the slots."""
+    columns = [evaluate(rows, context) for evaluate in evaluators]
+    if rows.length == 1 or all(isinstance(column, ConstantColumn) for column in columns):
+        return None, lookup.slots([column.item(0) for column in columns], context.view)
+    return lookup.pairs([column.values() for column in columns], rows.length, context.view)
+
+
+def with_ends(
+    batch: Batch,
+    slots: IntArray,
+    relationship: str | None,
+    source: str | None,
+    target: str | None,
+    direction: Direction,
+    context: Context,
+) -> Iterator[Batch]:
+    """Add the requested relationship and endpoint columns to ``batch``, given one slot per row.
+
+    With Direction.BOTH, each relationship appears in both orientations and a self-loop appears once.
+    """
+    starts, ends = context.view.endpoints(slots)
+    ways = {Direction.OUT: ((starts, ends),), Direction.IN: ((ends, starts),)}.get(
+        direction, ((starts, ends), (ends, starts))
+    )
+    for number, (first, last) in enumerate(ways):
+        columns: dict[str, Column] = {}
+        if relationship is not None:
+            columns[relationship] = TypedColumn(Kind.RELATIONSHIP, slots)
+        if source is not None:
+            columns[source] = node_column(first)
+        if target is not None:
+            columns[target] = node_column(last)
+        keep = None
+        if number == 1:
+            keep = starts != ends
+        if source is not None and source == target:
+            closed = starts == ends
+            keep = closed if keep is None else keep & closed
+        out = batch.with_columns(columns)
+        if keep is not None and not keep.all():
+            out = out.take(np.flatnonzero(keep))
+        if out.length:
+            yield out
 
 
 class NodeIndexSearch(Operator):
@@ -47,7 +112,7 @@ class NodeIndexSearch(Operator):
 
     input: Operator
     variable: str
-    lookup: Lookup
+    lookup: Search
     values: tuple[Expr, ...]
     labels: tuple[str, ...] = ()
     _values: tuple[Evaluator, ...] = ()
@@ -63,6 +128,10 @@ class NodeIndexSearch(Operator):
                     piece = piece if len(kept) == len(slots) else piece.take(rows)
                     yield piece.with_columns({self.variable: TypedColumn(Kind.NODE, kept)})
 
+    @property
+    def switches(self) -> tuple[str, ...]:
+        return ("index_union",) if isinstance(self.lookup, AnyOf) else ()
+
     def describe(self) -> str:
         return f"{self.variable.strip()} by {self.lookup.describe(self.values)}"
 
@@ -74,9 +143,9 @@ class RelationshipIndexSearch(Operator):
     relationship: str | None
     source: str | None
     target: str | None
-    type: str
+    types: tuple[str, ...]
     direction: Direction
-    lookup: Lookup
+    lookup: Search
     values: tuple[Expr, ...]
     closed: bool = False
     """Whether only self-loops match."""
@@ -97,6 +166,10 @@ class RelationshipIndexSearch(Operator):
                         piece, slots, self.relationship, self.source, self.target, self.direction, context
                     )
 
+    @property
+    def switches(self) -> tuple[str, ...]:
+        return ("index_union",) if isinstance(self.lookup, AnyOf) else ()
+
     def describe(self) -> str:
-        step = arrow(self.source or "", self.relationship, self.target, (self.type,), self.direction)
+        step = arrow(self.source or "", self.relationship, self.target, self.types, self.direction)
         return f"{step} by {self.lookup.describe(self.values)}"

@@ -4,6 +4,6 @@ Start with ``planner`` (dynamic programming); ``greedy`` takes over for large pa
 
 - ``bitsets`` indexes the pattern, ``subgraphs`` enumerates its connected parts, ``partial_plan`` is the search state.
 - ``extensions`` adds a node or relationship to a partial plan, and ``joins`` combines two plans.
-- ``access_path`` and ``index_conditions`` find the usable scans and index lookups.
+- ``lookups`` and ``index_conditions`` find the usable scans and lookups, each an ``access_path``.
 - ``estimates`` caches degrees and selectivities; ``parts`` names them for run-time feedback.
 """

@@ -11,7 +11,7 @@ from ...cost.evaluation import cheap_first
 from ...plan.expr import Expr, Subquery, children, free_variables
 from ...plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..catalog import PlanningCatalog
-from .access_path import access_paths, relationship_paths
+from .lookups import access_paths, relationship_paths
 from .partial_plan import State
 from .steps import Follow
 from .subgraphs import bits

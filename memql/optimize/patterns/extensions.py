@@ -58,7 +58,7 @@ class Extensions:
             return
         variable = self._pattern.vertices[second.bit_length() - 1]
         for path in self._pattern.paths[variable]:
-            if path.lookup != "scan" and self._pattern.mask_of(path.needs) & ~left.bound == 0:
+            if path.search is not None and self._pattern.mask_of(path.needs) & ~left.bound == 0:
                 if not self._pattern.path_answers[id(path)] & left.done:
                     yield self.bind(left, path)
         follows: list[State] = []
@@ -251,13 +251,18 @@ class Extensions:
         if whole and fresh is not None:
             again = sorted(set(bits(state.tested & ~state.done)).difference(ready))
             ready.extend(n for n in again if subqueries or not self._pattern.has_subquery[n])
+        if not ready:
+            return state
+        step = state.last and state.last.step
+        narrowed = set(map(id, step.path.narrows)) if isinstance(step, (BindNode, BindRelationship)) else ()
         # Cheap terms first; a subquery only on the rows that the others keep.
         ready.sort(key=self._pattern.rank.__getitem__)
         for number in checked(ready):
             predicate, bit = self._pattern.graph.predicates[number], 1 << number
             lenient = not whole and not cannot_fail(predicate)
             work = self._costs.operator_ns + state.rows * self._costs.filter_row_ns
-            rows = state.rows if bit & state.tested else state.rows * self._estimates.share_kept(number, state)
+            counted = bit & state.tested or id(predicate) in narrowed
+            rows = state.rows if counted else state.rows * self._estimates.share_kept(number, state)
             state = state.after(Test(predicate, lenient), rows, work, done=0 if lenient else bit)
             if lenient:
                 state.tested |= bit

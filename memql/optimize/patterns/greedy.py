@@ -84,7 +84,7 @@ class GreedySearch:
             self._offer_lookup(path, state)
 
     def _offer_lookup(self, path: AccessPath, state: State) -> None:
-        if path.lookup != "scan" and self._is_usable(path, state):
+        if path.search is not None and self._is_usable(path, state):
             self._offer(self._pattern.bit[path.variable], path.rows * self._estimates.share(path.variable, path))
 
     def _offer(self, vertices: int, fan_out: float) -> None:

@@ -3,80 +3,113 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import takewhile
+from typing import Final
 
-from msgspec import Struct, field
+from msgspec import Struct
 
-from memoradb.storage.view import IndexDefinition, IndexKind
+from memoradb.core.pieces import checked
+from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from ...cost.selectivity import MIRRORED, RANGE_OPERATORS
-from ...exec.scans.index_lookup import Lookup
+from ...exec.scans.index_lookup import ById, Lookup
 from ...plan.expr import Call, Expr, Property, Variable, free_variables
+from ...plan.membership import as_membership
 
+VARIANTS_MAX: Final = 4
+"""The number of alternatives for one key that are combined with all bounds; it keeps planning linear."""
+
+_EQUAL = ("=", "IN")
 _OPERATORS = RANGE_OPERATORS | {"=", "IN", "STARTS WITH"}
 _DISTANCE = ("point.distance", "distance")
 
 
 class Question(Struct, frozen=True):
-    """An index lookup with its values; ``answers`` are the predicates that it fully enforces."""
+    """A lookup with its values. It fully enforces the predicates ``answers``, and ``narrows`` only in part."""
 
-    lookup: Lookup
+    lookup: Lookup | ById
     values: tuple[Expr, ...]
     answers: tuple[Expr, ...]
+    narrows: tuple[Expr, ...] = ()
 
 
-class _Tests(Struct):
-    """The conditions on one property key, as (predicate, value); bounds also have an inclusive flag."""
+class _Test(Struct, frozen=True):
+    """A predicate read as ``subject operator value``; the value reads the variables ``needs``."""
 
-    equal: list[tuple[Expr, Expr]] = field(default_factory=list)
-    one_of: list[tuple[Expr, Expr]] = field(default_factory=list)
-    low: list[tuple[Expr, Expr, bool]] = field(default_factory=list)
-    high: list[tuple[Expr, Expr, bool]] = field(default_factory=list)
-    prefix: list[tuple[Expr, Expr]] = field(default_factory=list)
-
-
-def questions(
-    index: IndexDefinition, variable: str, predicates: Sequence[Expr], single: bool = False
-) -> list[Question]:
-    """Return the lookups in ``index`` that can bind ``variable``. ``single`` includes single-key range indexes."""
-    if index.kind is IndexKind.TEXT:
-        return _of_text(index, variable, predicates)
-    if index.kind is IndexKind.POINT:
-        return _of_points(index, variable, predicates)
-    if index.kind.is_ordered and (single or len(index.keys) > 1):
-        return _of_keys(index, _tests(variable, predicates))
-    return []
+    predicate: Expr
+    operator: str
+    value: Expr
+    needs: frozenset[str]
 
 
-def _tests(variable: str, predicates: Sequence[Expr]) -> dict[str, _Tests]:
-    """Group by property key the comparisons of ``variable`` with values that do not depend on it."""
-    found: dict[str, _Tests] = {}
-    for predicate in predicates:
-        match predicate:
-            case Call(operator, (left, right)) if operator in _OPERATORS:
-                sides = [(left, right, operator)]
-                if operator in MIRRORED:
-                    sides.append((right, left, MIRRORED[operator]))
-                for subject, value, as_read in sides:
-                    key = _key(subject, variable)
-                    if key is not None and variable not in free_variables(value):
-                        _note(found.setdefault(key, _Tests()), predicate, as_read, value)
+class Conditions:
+    """The comparisons of one element's properties and id with values that do not depend on the element."""
+
+    def __init__(self, variable: str, predicates: Sequence[Expr]) -> None:
+        self._variable, self._predicates = variable, predicates
+        self._keys: dict[str, list[_Test]] = {}
+        self._ids: list[tuple[str, _Test]] = []
+        for predicate in checked(predicates):
+            match as_membership(predicate, variable):
+                case Call(operator, (left, right)) if operator in _OPERATORS:
+                    self._note(predicate, left, operator, right)
+                    if operator in MIRRORED:
+                        self._note(predicate, right, MIRRORED[operator], left)
+                case _:
+                    pass
+
+    def _note(self, predicate: Expr, subject: Expr, operator: str, value: Expr) -> None:
+        needs = free_variables(value)
+        if self._variable in needs:
+            return
+        match subject:
+            case Property(Variable(self._variable), key):
+                self._keys.setdefault(key, []).append(_Test(predicate, operator, value, needs))
+            case Call("id" | "elementid" as function, (Variable(self._variable),)) if operator in _EQUAL:
+                self._ids.append((function, _Test(predicate, operator, value, needs)))
             case _:
                 pass
-    return found
 
+    def by_id(self, element: Element, types: tuple[str, ...]) -> list[Question]:
+        """Return the lookups by id or element id."""
+        return [
+            Question(ById(element, function != "id", test.operator == "IN", types), (test.value,), (test.predicate,))
+            for function, test in self._ids
+        ]
 
-def _note(tests: _Tests, predicate: Expr, operator: str, value: Expr) -> None:
-    match operator:
-        case "=":
-            tests.equal.append((predicate, value))
-        case "IN":
-            tests.one_of.append((predicate, value))
-        case "STARTS WITH":
-            tests.prefix.append((predicate, value))
-        case ">" | ">=":
-            tests.low.append((predicate, value, operator == ">="))
-        case _:
-            tests.high.append((predicate, value, operator == "<="))
+    def questions(self, index: IndexDefinition) -> list[Question]:
+        """Return the lookups in ``index``."""
+        if index.kind is IndexKind.TEXT:
+            return _of_text(index, self._variable, self._predicates)
+        if index.kind is IndexKind.POINT:
+            return _of_points(index, self._variable, self._predicates)
+        if not index.kind.is_ordered or index.keys[0] not in self._keys:
+            return []
+        found = self._following(index, [])
+        later = [self._equalities(key)[:1] for key in index.keys[1:]]
+        for number, first in enumerate(checked(self._equalities(index.keys[0]))):
+            leading = [first]
+            for (test,) in takewhile(bool, later):
+                if test.operator == "IN" or not test.needs <= first.needs:
+                    found.append(_of_keys(index, leading))  # fewer keys may be cheaper, or possible earlier
+                leading.append(test)
+            following = self._following(index, leading) if number < VARIANTS_MAX else []
+            found += following or [_of_keys(index, leading)]
+        return found
+
+    def _equalities(self, key: str) -> list[_Test]:
+        return [test for operator in _EQUAL for test in self._keys.get(key, ()) if test.operator == operator]
+
+    def _following(self, index: IndexDefinition, leading: Sequence[_Test]) -> list[Question]:
+        """Return the lookups with a prefix or a range on the key after the equalities ``leading``."""
+        tests = self._keys.get(index.keys[len(leading)], ()) if len(leading) < len(index.keys) else ()
+        found = [_of_keys(index, [*leading, test]) for test in tests if test.operator == "STARTS WITH"]
+        if bounds := [test for side in "><" for test in tests if test.operator[0] == side]:
+            # A bound that reads another variable must not keep the others from being used before that is bound.
+            needs = list(dict.fromkeys(test.needs for test in bounds))
+            for known in dict.fromkeys([frozenset[str]().union(*needs), *sorted(needs, key=len)[:VARIANTS_MAX]]):
+                found.append(_of_keys(index, [*leading, *(test for test in bounds if test.needs <= known)]))
+        return found
 
 
 def _key(expr: Expr, variable: str) -> str | None:
@@ -87,38 +120,16 @@ def _key(expr: Expr, variable: str) -> str | None:
             return None
 
 
-def _of_keys(index: IndexDefinition, tests: dict[str, _Tests]) -> list[Question]:
-    """Build lookups with equality on the leading keys and a range or string prefix on the next key."""
-    answers: list[Expr] = []
-    values: list[Expr] = []
-    for key in index.keys:
-        if key not in tests or not tests[key].equal:
-            break
-        predicate, value = tests[key].equal[0]
-        answers.append(predicate)
-        values.append(value)
-    equal = len(values)
-    found: list[Question] = []
-    if not equal and len(index.keys) == 1 and index.keys[0] in tests:
-        for predicate, value in tests[index.keys[0]].one_of[:1]:
-            found.append(Question(Lookup(index.name, index.keys, 1, True), (value,), (predicate,)))
-    following = tests.get(index.keys[equal]) if equal < len(index.keys) else None
-    if following is not None and following.prefix:
-        predicate, value = following.prefix[0]
-        lookup = Lookup(index.name, index.keys, equal, prefix=True)
-        return [*found, Question(lookup, (*values, value), (*answers, predicate))]
-    low = following.low[0] if following is not None and following.low else None
-    high = following.high[0] if following is not None and following.high else None
-    if not equal and low is None and high is None:
-        return found
-    for bound in (low, high):
-        if bound is not None:
-            answers.append(bound[0])
-            values.append(bound[1])
-    lookup = Lookup(
-        index.name, index.keys, equal, low=None if low is None else low[2], high=None if high is None else high[2]
-    )
-    return [*found, Question(lookup, tuple(values), tuple(answers))]
+def _of_keys(index: IndexDefinition, tests: Sequence[_Test]) -> Question:
+    """Build a range index lookup from tests in the order of its operands."""
+    operators = [test.operator for test in tests]
+    equal = tuple([op == "IN" for op in operators if op in _EQUAL])
+    low = tuple([op == ">=" for op in operators if op[0] == ">"])
+    high = tuple([op == "<=" for op in operators if op[0] == "<"])
+    lookup = Lookup(index.name, index.keys, equal, low, high, operators[-1] == "STARTS WITH")
+    exact = equal.index(True, equal.index(True) + 1) if sum(equal) > 1 else len(tests)
+    predicates = tuple([test.predicate for test in tests])
+    return Question(lookup, tuple([test.value for test in tests]), predicates[:exact], predicates[exact:])
 
 
 def _of_text(index: IndexDefinition, variable: str, predicates: Sequence[Expr]) -> list[Question]:

@@ -54,9 +54,7 @@ class Joins:
         assert item.last is not None
         match item.last.step:
             case BindNode(path) | BindRelationship(path, _):
-                bounds = [b[0] for b in (path.low, path.high) if b is not None]
-                values = [*path.values, *bounds, *([] if path.value is None else [path.value])]
-                if not all(map(is_safe, values)) or path.lookup in ("any", "ids", "search"):
+                if path.may_fail:
                     return False
             case Follow(relationship) if relationship.hop_predicate is not None:
                 if not cannot_fail(relationship.hop_predicate):

@@ -11,6 +11,7 @@ Patterns beyond ``VERTICES_MAX`` or ``PAIRS_MAX`` are planned by ``greedy``.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import chain
 from typing import Final
 
 from msgspec.structs import replace
@@ -19,6 +20,7 @@ from ...exec.runtime.operator import Alternative
 from ...plan.expr import free_variables
 from ...plan.pattern import PatternGraph
 from ..catalog import PlanningCatalog
+from .access_path import AccessPath
 from .bitsets import PatternIndex
 from .estimates import Estimates
 from .extensions import Extensions
@@ -57,6 +59,9 @@ class PatternPlanner:
         self._extensions = Extensions(self._pattern, self._estimates)
         self._joining = Joins(self._pattern, self._estimates, self._extensions)
         self._may_join = joins and catalog.enabled("hash_join")
+        paths = chain(*self._pattern.paths.values(), (path for _, path in self._pattern.relationship_paths))
+        self._may_cross = any(path.needs and path.rows > 1.0 for path in paths)
+        """Whether a lookup per row may cost more than matching its part of the pattern independently."""
         self._others: dict[int, list[State]] = {}
         """The rejected plans, keyed by the bitset of their bound nodes."""
 
@@ -96,14 +101,26 @@ class PatternPlanner:
         for variable, paths in self._pattern.paths.items():
             own = vertex(self._pattern.bit[variable])
             for path in paths:
-                needs = self._pattern.mask_of(path.needs) & self._pattern.all_nodes
+                needs = self._needed(path)
                 for bit in bits(needs):
                     join(own, vertex(1 << bit))
-                if not needs and path.lookup != "scan" and path.rows <= SEEK_ROWS_MAX:
+                if not needs and path.search is not None and path.rows <= SEEK_ROWS_MAX:
                     seekable |= own
+        for relationship, path in self._pattern.relationship_paths:
+            ends = self._pattern.ends[relationship.variable]
+            if not ends & (root.bound | self._pattern.mask_of(path.needs)):
+                for bit in bits(self._needed(path)):
+                    join(ends, vertex(1 << bit))
         for bit in bits(seekable & ~self._pattern.input):
             join(1 << bit, seekable & ~(1 << bit))
         return found
+
+    def _needed(self, path: AccessPath) -> int:
+        """Return the vertices that must be bound before ``path``; a relationship stands for its endpoints."""
+        needs = self._pattern.mask_of(path.needs)
+        for name in path.needs:
+            needs |= self._pattern.ends.get(name, 0)
+        return needs & self._pattern.all_nodes
 
     def _pairs(self, root: State) -> list[tuple[int, int]] | None:
         """Return the pairs of connected subgraphs, or None if there are too many."""
@@ -163,6 +180,10 @@ class PatternPlanner:
         for left in lefts:
             for states in self._extensions.extended(left, second):
                 self._offer(best, key, states)
+            if self._may_cross and not any(ends & first and ends & second for ends in self._pattern.ends.values()):
+                for right in best.get(second, ()):
+                    for crossed in self._joining.crossed(left, right, False):
+                        self._offer(best, key, self._extensions.closed(crossed, None))
             if not self._may_join:
                 continue
             rights = [(right, False) for right in best.get(second, ())]

@@ -111,7 +111,7 @@ class Count(Struct, frozen=True):
 
 
 class BindRelationship(Struct, frozen=True):
-    """Find a relationship, with both its ends, by an index on its properties."""
+    """Find a relationship, with both its ends, by its id or an index on its properties."""
 
     path: AccessPath
     relationship: PatternRelationship
@@ -179,11 +179,9 @@ def relationships_of(steps: tuple[Costed, ...]) -> frozenset[str]:
 def shown(step: Step) -> str:
     """Describe a step briefly for EXPLAIN."""
     match step:
-        case BindNode(path):
-            how = "scan" if path.lookup == "scan" else path.lookup if path.index is None else f"by {path.index}"
+        case BindNode(path) | BindRelationship(path, _):
+            how = "scan" if path.search is None else f"by {path.search.name}"
             return f"{show_variable(path.variable)} {how}"
-        case BindRelationship(path, relationship):
-            return f"{show_variable(relationship.variable)} by {path.index}"
         case Follow():
             return ("into " if step.into else "") + _arrow(step)
         case Intersection(_, legs):

@@ -384,6 +384,22 @@ def expand_into(p: Pieces) -> str:
     return multiway_intersection(p)
 
 
+def index_union(p: Pieces) -> str:
+    kind, pattern = p.one(
+        (
+            ("node", "(n:A)"),
+            ("node", "(n:A|B)"),
+            ("node", "(n:A)-->()"),
+            ("rel", "()-[n:R]-()"),
+            ("rel", "()<-[n:R|S]-()"),
+        )
+    )
+    before = "MATCH (m)" if kind == "node" else "MATCH ()-[m]->()"
+    arm = p.patterns.lookup("n", {"n": kind, "m": kind}, 1) if p.chance(70) else "id(n) = id(m)"
+    clause = p.one(("MATCH", "OPTIONAL MATCH"))
+    return f"{before} {clause} {pattern} WHERE {arm} OR elementId(n) = elementId(m) RETURN m, n"
+
+
 def expand_halves(p: Pieces) -> str:
     return hash_join(p) if p.chance(40) else multiway_intersection(p)
 
@@ -559,6 +575,7 @@ BIASED: Final[dict[str, Biased]] = {
         multiway_intersection,
         expand_into,
         expand_halves,
+        index_union,
         factorised_aggregation,
         first_nodes,
         reachability,

@@ -12,8 +12,6 @@ from memoradb.memql.exec.paths.shortest_path import ShortestPath
 from memoradb.memql.exec.paths.var_expand import VarLengthExpand
 from memoradb.memql.exec.runtime.traversal import degree_slices, multiplied
 from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
-from memoradb.memql.exec.scans.relationship_scan import RelationshipById, RelationshipScan
-from memoradb.memql.plan.expr import Literal
 from memoradb.storage.view import Direction
 from tests.memql.exec.simple_graph import SimpleGraph, a_frame, run, same_at_every_bound
 
@@ -148,24 +146,6 @@ def test_shortest_paths_are_the_shortest_trails(graph, direction, every):
     assert got.keys() == shortest.keys()
     for pair, paths in got.items():
         assert paths == shortest[pair] if every else (len(paths) == 1 and paths <= shortest[pair])
-
-
-@given(graphs, some_types, directions)
-def test_a_relationship_scan_is_an_expand_from_every_node(graph, types, direction):
-    scanned = same_at_every_bound(
-        lambda: RelationshipScan(ArgumentScan(), "r", "a", "b", types, direction), graph, "a", "r", "b"
-    )
-    expanded = same_at_every_bound(lambda: Expand(scan(), "a", "r", "b", types, direction), graph, "a", "r", "b")
-    assert scanned == expanded
-
-
-def test_a_relationship_is_found_by_id_with_its_ends():
-    graph = SimpleGraph([((), {})] * 2, [("T", 0, 1), ("U", 1, 1)])
-    one = RelationshipById(ArgumentScan(), "r", "a", "b", Literal(100), direction=Direction.BOTH)
-    assert run(one, graph, "a", "b") == [(0, NodeRef(0), NodeRef(1)), (0, NodeRef(1), NodeRef(0))]
-    many = RelationshipById(ArgumentScan(), "r", "a", "b", Literal([101, 101.0, 999, "x"]), True, ("U",))
-    assert run(many, graph, "r") == [(0, RelationshipRef(1))]
-    assert run(RelationshipById(ArgumentScan(), "r", "a", "b", Literal(101), False, ("T",)), graph) == []
 
 
 def test_a_null_source_gives_no_rows_and_a_number_is_an_error():

@@ -1,0 +1,229 @@
+"""Enumerate and cost the access paths of a pattern element.
+
+A disjunction (OR, or a choice of labels or types) becomes a union with the cheapest path of each arm. An arm may also
+use the predicates beside the disjunction, so ``(n:A|B {key: 1})`` looks the key up once per label.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import accumulate
+from math import prod
+from typing import Final
+
+from msgspec.structs import replace
+
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.pieces import checked
+from memoradb.storage.view import Element, IndexDefinition
+
+from ...cost.cardinality import label_rows
+from ...cost.selectivity import Selectivity
+from ...exec.scans.index_lookup import AnyOf, Lookup, Scan
+from ...plan.expr import And, Expr, HasLabels, LabelOperator, LabelTest, Or, Variable, free_variables
+from ...plan.failure import is_safe
+from ...plan.pattern import PatternNode, PatternRelationship
+from ..catalog import PlanningCatalog
+from .access_path import AccessPath, list_operands
+from .index_conditions import Conditions, Question
+
+LOOKUPS_MAX: Final = 6
+"""The number of competing lookups that are costed; each takes a pass over all predicates."""
+
+UNIONS_MAX: Final = 4
+"""The number of disjunctions of one conjunction that are tried as unions."""
+
+BESIDE_MAX: Final = 12
+"""The number of predicates beside a disjunction that its arms may use."""
+
+DEPTH_MAX: Final = 2
+"""The maximum nesting of unions."""
+
+
+def access_paths(
+    node: PatternNode, predicates: Sequence[Expr], catalog: PlanningCatalog, selectivity: Selectivity
+) -> list[AccessPath]:
+    """Return all access paths for ``node``, the label scan first."""
+    finder = _Finder(node.variable, Element.NODE, node.labels, catalog, selectivity)
+    return [finder.scan(), *finder.paths(predicates)] if predicates else [finder.scan()]
+
+
+def relationship_paths(
+    relationship: PatternRelationship, predicates: Sequence[Expr], catalog: PlanningCatalog
+) -> list[AccessPath]:
+    """Return the lookups for a single-hop relationship."""
+    if not predicates or relationship.length is not None or relationship.shortest is not None:
+        return []
+    variable, types = relationship.variable, tuple(dict.fromkeys(relationship.types))
+    finder = _Finder(variable, Element.RELATIONSHIP, types, catalog)
+    if len(types) < 2:
+        return finder.paths(predicates)
+    names = tuple(LabelTest(LabelOperator.NAME, name) for name in types)
+    choice = HasLabels(Variable(variable), LabelTest(LabelOperator.OR, operands=names))
+    paths = finder.paths([choice, *predicates])
+    return [replace(path, answers=tuple(p for p in path.answers if p is not choice)) for path in paths]
+
+
+class _Finder:
+    """Finds the access paths of a node with all of ``labels``, or of a relationship with any of them as its type."""
+
+    def __init__(
+        self,
+        variable: str,
+        element: Element,
+        labels: tuple[str, ...],
+        catalog: PlanningCatalog,
+        selectivity: Selectivity | None = None,
+    ) -> None:
+        self._variable, self._element, self._labels, self._catalog = variable, element, labels, catalog
+        statistics, scope = catalog.statistics, {variable: labels}
+        if element is Element.NODE:
+            self._total, self._certain, self._types, scopes = label_rows(statistics, labels), labels, (), (scope, {})
+        else:
+            self._total = float(sum(map(statistics.relationships, labels or (None,))))
+            self._certain, self._types, scopes = labels if len(labels) == 1 else (), labels, ({}, scope)
+        self._selectivity = selectivity or Selectivity(statistics, *scopes, catalog.parameters, catalog.corrections)
+
+    def scan(self) -> AccessPath:
+        """Return the label scan."""
+        costs = self._catalog.costs
+        return AccessPath(
+            self._variable, self._labels, self._total, costs.operator_ns + self._total * costs.scan_row_ns
+        )
+
+    def paths(self, predicates: Sequence[Expr]) -> list[AccessPath]:
+        """Return the cheapest lookups and unions."""
+        paths = [self._costed(*found) for found in checked(self._questions(predicates))]
+        if self._catalog.enabled("index_union"):
+            unions = self._unions(predicates, paths, DEPTH_MAX)
+            if any(path.needs for path in unions):
+                unions += self._unions([p for p in predicates if len(free_variables(p)) == 1], paths, DEPTH_MAX)
+            paths += map(self._guarded, unions)
+        return _cheapest(paths)
+
+    def _questions(self, predicates: Sequence[Expr]) -> list[tuple[Question, IndexDefinition | None]]:
+        conditions = Conditions(self._variable, predicates)
+        found: list[tuple[Question, IndexDefinition | None]] = []
+        found += [(question, None) for question in conditions.by_id(self._element, self._types)]
+        for index in self._catalog.indexes():
+            if index.element is self._element and index.labels and index.labels[0] in self._certain:
+                found += [(question, index) for question in conditions.questions(index)]
+        return found
+
+    def _costed(self, question: Question, index: IndexDefinition | None) -> AccessPath:
+        costs, lookup, values = self._catalog.costs, question.lookup, question.values
+        lists = list_operands(lookup, values)
+        keys = max(1.0, prod(map(self._selectivity.length, lists)))
+        if index is None or not isinstance(lookup, Lookup):
+            labels, rows = self._labels, min(keys, max(self._total, 1.0))
+            cost = costs.seek_ns + (rows * costs.range_row_ns if lists else 0.0)
+        else:
+            labels = tuple(x for x in self._labels if x != index.labels[0])
+            if index.kind.is_unique and len(lookup.equal) == len(index.keys) and not lists:
+                rows = 1.0
+            else:
+                rows = self._total * self._selectivity.together(question.answers + question.narrows)
+                rows = max(rows, 1.0) if lists else rows
+            cost = costs.seek_ns * (1.0 if lookup.is_seek else keys)
+            cost += rows * (costs.range_row_ns if index.kind.is_ordered else costs.text_row_ns)
+        needs = frozenset[str]().union(*map(free_variables, values))
+        return AccessPath(self._variable, labels, rows, cost, needs, question.answers, lookup, values, question.narrows)
+
+    # --- unions
+
+    def _unions(self, predicates: Sequence[Expr], known: Sequence[AccessPath], depth: int) -> list[AccessPath]:
+        """Return a union for each disjunction that the paths ``known`` do not already answer as an IN."""
+        choices = [p for p in predicates if len(_split(p, Or)) > 1] if depth else []
+        answered = {id(p) for path in known for p in path.answers}
+        found: list[AccessPath] = []
+        for choice in [p for p in choices if id(p) not in answered][:UNIONS_MAX]:
+            arms = _split(choice, Or)
+            beside = [p for p in predicates if p is not choice][:BESIDE_MAX]
+            if len(arms) > BESIDE_MAX:
+                beside = [p for p in beside if len(_split(p, Or)) <= BESIDE_MAX]  # or planning would be quadratic
+            paths: list[AccessPath] = []
+            for arm in arms:
+                if (path := self._arm(choice, arm, beside, depth)) is None:
+                    break
+                paths.append(path)
+            if len(paths) == len(arms) and any(path.values for path in paths):
+                found.append(self._united(paths, [choice, *beside]))
+        return found
+
+    def _arm(self, choice: Expr, arm: Expr, beside: Sequence[Expr], depth: int) -> AccessPath | None:
+        """Return the cheapest path that finds all matches of ``arm``. It answers ``choice`` if it finds no others."""
+        check_cancelled()
+        terms: list[Expr] = []
+        added: dict[str, None] = {}
+        for term in _split(arm, And):
+            match term:
+                case HasLabels(Variable(self._variable), LabelTest(LabelOperator.NAME, name)) if (
+                    self._element is Element.NODE or (not added and name in (self._types or (name,)))
+                ):
+                    added[name] = None
+                case _:
+                    terms.append(term)
+        finder, paths = self, list[AccessPath]()
+        if added:
+            labels = tuple(dict.fromkeys((*self._certain, *added)))
+            finder = _Finder(self._variable, self._element, labels, self._catalog)
+            scan = finder.scan()
+            cost = scan.cost + scan.rows * self._catalog.costs.range_row_ns
+            paths.append(replace(scan, labels=(), cost=cost, search=Scan(self._element, labels)))
+        own, predicates = set(map(id, terms)), [*terms, *beside]
+        for question, index in checked(finder._questions(predicates)):
+            if not own.isdisjoint(map(id, question.answers)) or (index is not None and index.labels[0] in added):
+                paths.append(finder._costed(question, index))
+        if added or any(len(_split(term, Or)) > 1 for term in terms):
+            paths += finder._unions(predicates, paths, depth - 1)
+        best = min(paths, key=lambda path: path.cost, default=None)
+        if best is None:
+            return None
+        if own <= set(map(id, best.answers)) and added.keys().isdisjoint(best.labels):
+            return replace(best, answers=(choice, *best.answers))
+        return replace(best, narrows=(choice, *best.narrows))
+
+    def _united(self, paths: Sequence[AccessPath], predicates: Sequence[Expr]) -> AccessPath:
+        exact = set(map(id, predicates)).intersection(*(map(id, path.answers) for path in paths))
+        used = set(map(id, predicates)).intersection(*(map(id, path.answers + path.narrows) for path in paths))
+        stops = accumulate(len(path.values) for path in paths)
+        arms = [(p.search, stop - len(p.values), stop) for p, stop in zip(paths, stops, strict=True) if p.search]
+        return AccessPath(
+            self._variable,
+            tuple(label for label in self._labels if any(label in path.labels for path in paths)),
+            min(self._total, sum(path.rows for path in paths)),
+            sum(path.cost for path in paths),
+            frozenset[str]().union(*(path.needs for path in paths)),
+            tuple(p for p in predicates if id(p) in exact),
+            AnyOf(tuple(arms)),
+            tuple(value for path in paths for value in path.values),
+            tuple(p for p in predicates if id(p) in used - exact),
+        )
+
+    def _guarded(self, union: AccessPath) -> AccessPath:
+        """Leave errors to a filter, because OR and AND may never reach the operand that fails."""
+        if not union.may_fail or (not union.narrows and all(map(is_safe, union.values))):
+            return union
+        assert isinstance(union.search, AnyOf)
+        search = replace(union.search, fallback=Scan(self._element, self._labels))
+        return replace(union, search=search, answers=(), narrows=union.answers + union.narrows)
+
+
+def _split(predicate: Expr, kind: type[And | Or]) -> list[Expr]:
+    """Return the operands of nested ANDs or ORs, including those within label expressions."""
+    if isinstance(predicate, kind):
+        return [part for operand in checked(predicate.operands) for part in _split(operand, kind)]
+    if isinstance(predicate, HasLabels):
+        if predicate.test.operator is (LabelOperator.OR if kind is Or else LabelOperator.AND):
+            return [part for test in predicate.test.operands for part in _split(replace(predicate, test=test), kind)]
+    return [predicate]
+
+
+def _cheapest(lookups: list[AccessPath]) -> list[AccessPath]:
+    """Keep the ``LOOKUPS_MAX`` cheapest lookups among those that need the same variables."""
+    if len(lookups) <= LOOKUPS_MAX:
+        return lookups
+    by_needs: dict[frozenset[str], list[AccessPath]] = {}
+    for path in sorted(lookups, key=lambda path: path.cost):
+        by_needs.setdefault(path.needs, []).append(path)
+    return [path for paths in by_needs.values() for path in paths[:LOOKUPS_MAX]]
