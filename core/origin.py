@@ -43,6 +43,9 @@ class Origin(Struct, frozen=True):
         return structs.replace(self, **known)
 
 
+PARTIAL_ANSWER: Final = b"\xc1"
+"""The ``answer`` of a transaction that is one of several of its request. MessagePack never uses this byte."""
+
 PROGRAM: Final[ContextVar[str | None]] = ContextVar("program", default=None)
 """The running command, such as ``memoradb import``: the default principal of its writes, and its name as a client."""
 

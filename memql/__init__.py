@@ -8,6 +8,7 @@ plans. ``functions`` and ``procedures`` declare what queries can call, in terms 
 - ``options`` and ``parameters`` are a statement's inputs; ``result`` and ``notifications`` are its outputs.
 - ``activity`` registers the running statements, so that they can be listed and terminated.
 - ``nested`` runs the statements that procedures issue.
+- ``batched`` runs CALL { } IN TRANSACTIONS; ``carried`` keeps its rows valid between transactions.
 - ``as_of`` and ``past`` implement time travel, and ``changes`` the change feed.
 """
 

@@ -28,6 +28,7 @@ class Options(Struct):
         as_of: a transaction number or time at which to read the graph, like AS OF in the text.
         origin: the principal and reason to record with the statement's changes.
         answer: encodes the result that is stored as the response to ``origin.request``.
+        import_directory: the absolute path that LOAD CSV may read below; empty turns it off. None uses the engine's.
     """
 
     timeout_ms: int | None = None
@@ -41,6 +42,7 @@ class Options(Struct):
     as_of: Value = None
     origin: Origin | None = None
     answer: Callable[[StatementResult], bytes] | None = None
+    import_directory: str | None = None
 
 
 PLAIN_OPTIONS: Final = Options()

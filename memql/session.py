@@ -90,6 +90,8 @@ class QueryEngine:
     functions: FunctionRegistry = field(default_factory=FunctionRegistry)
     procedures: ProcedureRegistry = field(default_factory=ProcedureRegistry)
     costs: Costs = DEFAULT_COSTS
+    import_directory: str = ""
+    """The default for ``Options.import_directory``."""
     preparation: Preparation = field(init=False)
     running: Running = field(default_factory=Running, init=False)
     """The statement that the current thread is running; detects procedures that call back into the database."""
@@ -100,6 +102,11 @@ class QueryEngine:
         self.preparation = Preparation(self.functions, self.procedures, self.costs)
         self.activity = Activity(self.storage)
         self._moments = Moments(self.storage, self.clock)
+
+    @property
+    def data_directory(self) -> str | None:
+        """The directory of the database's files, or None if it is in memory."""
+        return self.storage.path
 
     def prepare(
         self,
@@ -193,6 +200,10 @@ class QueryEngine:
                     statement, options = self._register(text, None, options, started)
                     previous = CURRENT.set(statement)
                 result = self._auto_commit(text, prepared, given, snapshot, options, statement)
+                if result is None:
+                    assert statement is not None
+                    schema, snapshot = snapshot.schema_version, None  # it would retain the undo of every batch
+                    result = self._in_batches(statement, prepared, given, options, schema)
         except MemoryError:
             raise out_of_memory() from None
         finally:
@@ -235,7 +246,7 @@ class QueryEngine:
         snapshot: GraphView,
         options: Options,
         statement: Statement | None,
-    ) -> StatementResult:
+    ) -> StatementResult | None:
         """Run a statement in its own transaction, and again if it conflicts after losing the writer lock."""
         while True:
             logical = prepared.plan.logical
@@ -244,6 +255,8 @@ class QueryEngine:
                     return self.run(text, prepared, given, snapshot, options)
                 if statement is None or prepared.plan.line is not None:
                     own = self.storage.begin(exclusive=True, origin=options.origin)
+                elif logical.is_batched:
+                    return None  # left to ``_in_batches``: committed batches must not run again
                 else:
                     may_call_out = self.procedures.has_user_defined and "CALL" in text.upper()
                     own = statement.begin(self.storage, options.origin, may_call_out, is_import(logical.root, given))
@@ -260,6 +273,16 @@ class QueryEngine:
                     raise
             snapshot = self.storage.snapshot()
             prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
+
+    def _in_batches(
+        self, statement: Statement, prepared: Prepared, given: Mapping[str, Value], options: Options, schema: int
+    ) -> StatementResult:
+        from .batched import BatchedRun
+
+        parameters = {**given, **prepared.literals}
+        if missing := prepared.plan.logical.parameters - parameters.keys():
+            raise _missing(statement.text, min(missing), given)
+        return BatchedRun(self, statement, prepared, parameters, options, schema).result()
 
     def _in_transaction(
         self,

@@ -31,6 +31,7 @@ class ServerConfig:
     log_statements: bool = False
     slow_statement_ms: int = 1_000
     log_file: str | None = None
+    import_directory: str | None = None
 
     def check(self, has_named_tokens: bool = False) -> None:
         """Raise ``ConfigurationError`` if a port is invalid or a non-loopback host has no token."""

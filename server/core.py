@@ -86,7 +86,8 @@ class SessionCore:
             and summary.query_type == "r"
             and summary.as_of is None  # a historical snapshot may have to be rebuilt first
             and len(query) <= SHORT_TEXT_MAX
-            and not any(word in query.upper() for word in ("CALL", "TRANSACTION"))  # SHOW depends on the access mode
+            # SHOW TRANSACTIONS and LOAD CSV depend on what the client may do.
+            and not any(word in query.upper() for word in ("CALL", "TRANSACTION", "CSV"))
         ):
             if len(self.short) >= SHORT_MAX:
                 self.short.clear()

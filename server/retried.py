@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.errors import ConnectionLost
+from memoradb.core.errors import ConnectionLost, OutcomeUnknown
 from memoradb.core.limits import ANSWER_BYTES_MAX
+from memoradb.core.origin import PARTIAL_ANSWER
 from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
 
@@ -33,7 +34,14 @@ def kept_result(found: Answered, query: str) -> StatementResult:
 
     Raises:
         ConnectionLost: the result was too large to be stored.
+        OutcomeUnknown: the statement commits in batches, and may not have finished.
     """
+    if found.answer == PARTIAL_ANSWER:
+        raise OutcomeUnknown(
+            f"The process that ran the statement ended after committing some or all of its batches, starting with "
+            f"transaction {found.transaction}.",
+            hint="Check what is missing before you send it again.",
+        )
     if not found.answer:
         raise ConnectionLost(
             f"The statement has happened, as transaction {found.transaction}, but its many rows were lost with the "

@@ -74,6 +74,7 @@ class Session:
         name: str = "",
         address: str = "",
         is_connection: bool = False,
+        import_directory: str = "",
     ) -> None:
         """Authenticate a client.
 
@@ -84,6 +85,7 @@ class Session:
             name: what the client calls itself. It is the principal only if no token is required.
             address: the client's host or process.
             is_connection: whether transactions end with this session, instead of belonging to the token.
+            import_directory: a local process's directory for LOAD CSV. Clients of a server get the server's.
 
         Raises:
             AuthenticationError: a token is required, and this one is not valid.
@@ -101,6 +103,7 @@ class Session:
         self.decoding_ns = 0
         """The time that the latest request took to decode. It counts towards the limits of the next task."""
         self._address = address
+        self._imports = import_directory if endpoint.is_local else endpoint.config.import_directory or ""
         self._origin = Origin(self.principal)
         self._owner = Owner(endpoint, token, object() if is_connection else None)
         self._tasks: set[Task] = set()
@@ -199,6 +202,7 @@ class Session:
                         as_of=as_of,
                         origin=self._signed(origin, inside),
                         answer=None if task.request is None else kept_answer,
+                        import_directory=self._imports,
                     )
                     if inside is None:
                         self._core.short.discard(query)
@@ -215,7 +219,7 @@ class Session:
         previous = CURRENT.set(budget)
         try:
             # Force read-only: registering a procedure may have changed the meaning of the text since it was timed.
-            return [execute(Options(cancellation=budget, read_only=True, origin=self._origin))]
+            return [execute(Options(cancellation=budget, read_only=True, origin=self._origin, import_directory=""))]
         except DeadlineExceeded:
             return []
         finally:
@@ -342,7 +346,9 @@ class Access:
     def execute(self, query: str, parameters: Mapping[str, Any] | None = None) -> Result:
         """Run one statement."""
         session, engine = self.session, self.session._engine
-        options = Options(cancellation=self._task, read_only=session.read_only, origin=session._origin)
+        options = Options(
+            cancellation=self._task, read_only=session.read_only, origin=session._origin, import_directory=""
+        )
         started = engine.clock.monotonic_ns()
         try:
             result = engine.execute(query, parameters, transaction=self._transaction, options=options)

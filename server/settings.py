@@ -109,6 +109,7 @@ _DECLARED: Final = (
         bounds=(-1, 1 << 62),
     ),
     Setting("log_file", None, "Append the statement log to this file instead of standard error.", "FILE"),
+    Setting("import_directory", None, "Let all clients read the files in this directory with LOAD CSV.", "DIRECTORY"),
 )
 SETTINGS: Final = {setting.name: setting for setting in _DECLARED}
 
@@ -153,7 +154,8 @@ class Settings:
         values = {**self.values, "query_timeout_ms": self.values["timeout_ms"]}
         if values["token_file"] is not None:
             values["token"] = _read_token(values["token_file"])
-        values["log_file"] = os.path.abspath(values["log_file"]) if values["log_file"] else None
+        for name in ("log_file", "import_directory"):
+            values[name] = os.path.abspath(values[name]) if values[name] else None
         return ServerConfig(**{field.name: values[field.name] for field in fields(ServerConfig)})
 
 

@@ -30,6 +30,7 @@ from .catalog import Catalog
 from .expressions import ExpressionBinder
 from .functions import counted_pattern
 from .index_options import remarks_on_options
+from .loading import load_csv
 from .patterns import GraphBuilder, PatternBinder, with_arguments
 from .projection import ProjectionBuilder
 from .remarks import remarks
@@ -43,13 +44,17 @@ UNSUPPORTED: Final[dict[type[a.Clause], tuple[str, str]]] = {
     a.Filter: ("FILTER", "WITH * WHERE condition does the same."),
     a.OrderAndPage: ("ORDER BY, SKIP or LIMIT as a clause of its own", "WITH * ORDER BY ... does the same."),
     a.Finish: ("FINISH", "A query that ends with a clause that writes needs no last word."),
-    a.LoadCsv: ("LOAD CSV", "Read the file where you are and pass its rows: UNWIND $rows AS row ..."),
 }
 """Clauses that parse but are not implemented, each with its display name and a workaround."""
 
 
 class StatementBuilder:
     """Builds the logical plan of one statement, delegating to a builder for each family of clauses."""
+
+    top_clauses: tuple[a.Clause, ...] = ()
+    """The clauses that are in no subquery or UNION."""
+    stages = 0
+    """The number of CALL { } IN TRANSACTIONS clauses so far."""
 
     def __init__(self, text: str, catalog: Catalog, parameter_types: Mapping[str, Type]) -> None:
         self.text = text
@@ -141,7 +146,9 @@ class StatementBuilder:
                     updates.append(clause)
                     if not isinstance(following, UPDATES):
                         plan, updates = self.writes.clauses(updates, plan, scope), []
-                case a.LoadCsv() | a.Let() | a.Filter() | a.OrderAndPage() | a.Finish():
+                case a.LoadCsv():
+                    plan = load_csv(self, clause, plan, scope)
+                case a.Let() | a.Filter() | a.OrderAndPage() | a.Finish():
                     name, hint = UNSUPPORTED[type(clause)]
                     raise UnsupportedFeature(f"{name} is not supported yet.", span=clause.span, hint=hint)
         return plan, columns, scope
@@ -159,8 +166,9 @@ class StatementBuilder:
                 )
         last = clauses[-1]
         if not isinstance(last, (a.Return, a.Call, a.CallSubquery, *UPDATES, *UNSUPPORTED)):
+            name = "LOAD CSV" if isinstance(last, a.LoadCsv) else type(last).__name__.upper()
             raise SemanticError(
-                f"A query cannot end with {type(last).__name__.upper()}.",
+                f"A query cannot end with {name}.",
                 span=last.span,
                 hint="End it with RETURN, or with a clause that writes.",
                 detail="InvalidClauseComposition",
@@ -345,6 +353,8 @@ def plan_statement(
         parameters = frozenset(builder.expressions.parameters)
         notes = remarks_on_options(body)
         return LogicalPlan(root, columns, statement.mode, read_only, parameters, kind, notes, statement.verbose)
+    if isinstance(body, a.SingleQuery):
+        builder.top_clauses = body.clauses
     plan, shown, _ = builder.query(body, Scope(), nodes.Argument())
     columns = shown or ()
     root = nodes.ProduceResults(plan, columns)
@@ -363,4 +373,5 @@ def plan_statement(
         remarks(statement, catalog),
         statement.verbose,
         may_write,
+        is_batched=builder.stages > 0,
     )

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from memoradb.core.errors import SemanticError, UnsupportedFeature
+from memoradb.core.errors import SemanticError
 from memoradb.core.spans import Span
 
 from ..plan import expr as b
@@ -19,6 +19,7 @@ from ..syntax.ast_expr import SubqueryKind
 from ..types import Type
 from .arguments import with_arguments_read
 from .expressions import Bound
+from .loading import in_transactions
 from .scope import BoundVariable, Scope
 from .updates import UPDATES
 
@@ -33,8 +34,10 @@ class SubqueryBuilder:
         self._builder = builder
 
     def clause(self, clause: a.CallSubquery, plan: LogicalNode, scope: Scope) -> LogicalNode:
-        if clause.in_transactions is not None:
-            raise UnsupportedFeature("CALL { } IN TRANSACTIONS is not supported yet.", span=clause.span)
+        call = self._call(clause, plan, scope)
+        return call if clause.in_transactions is None else in_transactions(self._builder, clause, call, scope)
+
+    def _call(self, clause: a.CallSubquery, plan: LogicalNode, scope: Scope) -> nodes.Apply:
         inner_scope = Scope()
         if clause.imports is not None or clause.import_star:
             wanted = scope.names() if clause.import_star else [v.name for v in clause.imports or ()]

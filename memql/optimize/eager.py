@@ -29,7 +29,15 @@ from ..plan.expr import (
 )
 from ..plan.expr import children as children_of
 from ..plan.nodes import LogicalNode, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
-from ..plan.properties import Effects, combined, expression_effects, own_effects, update_expressions, update_writes
+from ..plan.properties import (
+    Effects,
+    combined,
+    effects,
+    expression_effects,
+    own_effects,
+    update_expressions,
+    update_writes,
+)
 from ..plan.transform import children, map_children
 
 
@@ -51,6 +59,13 @@ def _placed(node: LogicalNode) -> tuple[LogicalNode, Effects]:
             return _over(replace(node, inner=place_barriers(inner)), "outer", outer)
         case nodes.Foreach(input, _, _, inner):
             return _over(replace(node, inner=place_barriers(inner)), "input", input)
+        case nodes.InTransactions(input, inner):
+            # The input has its own snapshot. Read the graph at once, before the commits make that snapshot too old.
+            placed = place_barriers(input)
+            before = effects(input)
+            if before.writes or any(not read.startswith("key:") for read in before.reads):
+                placed = nodes.Eager(placed)
+            return replace(node, input=placed, inner=place_barriers(inner)), Effects()
         case nodes.Merge(input):
             return _over(node, "input", input)
         case _:

@@ -47,6 +47,10 @@ GROUPS_GUESS = 0.1
 """The assumed fraction of distinct rows if a grouping key has no statistics."""
 
 
+FILE_ROWS_GUESS = 10_000.0
+"""The assumed number of rows in a CSV file."""
+
+
 FEW_ROWS = 10_000.0
 """Under a LIMIT of at most this many rows, prefer plans that produce their first rows early."""
 
@@ -228,6 +232,29 @@ class PhysicalPlanner:
         cost = _cost(outer) + _rows(outer) * max(_cost(inner), self._costs.apply_row_ns)
         return apply.Apply(outer, inner, kind, shown, arguments, updates, per_row, estimate=Estimate(rows, cost))
 
+    def _in_transactions(self, node: nodes.InTransactions, required: frozenset[str], context: PlanContext) -> Operator:
+        from ..exec.subqueries.in_transactions import InTransactions
+
+        passed = required & output_columns(node.input)
+        shown = tuple(v for v in node.variables if v in required - passed)
+        carried = tuple(sorted(passed.union(argument_variables(node.inner))))
+        source = self.plan(node.input, frozenset(carried), context.blocking())
+        call = nodes.Apply(nodes.Argument(carried), node.inner, node.kind, shown)
+        inner = self.plan(call, passed.union(shown), PlanContext(scope_of(node.input, context.outer)))
+        if isinstance(inner, apply.Apply) and _is_pipeline(node.inner):
+            inner = inner.with_fields(per_row=False)
+        batching = node.batching if node.batching.status in required else replace(node.batching, status=None)
+        return InTransactions(source, inner, batching, carried, tuple(sorted(passed)), shown)
+
+    def _load_csv(self, node: nodes.LoadCsv, required: frozenset[str], context: PlanContext) -> Operator:
+        from ..exec.scans.load_csv import LoadCsv
+
+        source = self.plan(node.input, (required - {node.variable}) | free_variables(node.source), context)
+        rows = _rows(source) * FILE_ROWS_GUESS
+        estimate = Estimate(rows, _cost(source) + rows * self._costs.other_row_ns)
+        url = self._expression(node.source, context)
+        return LoadCsv(source, url, node.variable, node.headers, node.terminator, estimate=estimate)
+
     def _eager(self, node: nodes.Eager, required: frozenset[str], context: PlanContext) -> Operator:
         return eager.Eager(self.plan(node.input, required, context.blocking()))
 
@@ -299,7 +326,9 @@ class PhysicalPlanner:
         nodes.DropIndex: _drop_index,
         nodes.Eager: _eager,
         nodes.Foreach: _foreach,
+        nodes.InTransactions: _in_transactions,
         nodes.Limit: _limit,
+        nodes.LoadCsv: _load_csv,
         nodes.Match: _match,
         nodes.Merge: _merge,
         nodes.ProcedureCall: _procedure_call,
@@ -366,6 +395,14 @@ class PhysicalPlanner:
 def plan_physical(root: LogicalNode, catalog: PlanningCatalog) -> Operator:
     """Return the physical plan of a whole statement."""
     return PhysicalPlanner(catalog, root).plan(root, frozenset(), PlanContext())
+
+
+def _is_pipeline(node: LogicalNode) -> bool:
+    """Return whether a plan streams without a barrier, so that its effects do not depend on the batch size."""
+    reading = (nodes.Match, nodes.Selection, nodes.Projection, nodes.Unwind)
+    while isinstance(node, (*reading, nodes.Create, nodes.Merge, nodes.Update, nodes.Delete)):
+        node = node.input
+    return isinstance(node, nodes.Argument)
 
 
 def _unweighted_for(expressions: Iterable[Expr], source: Operator) -> Operator:

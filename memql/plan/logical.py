@@ -23,6 +23,8 @@ class LogicalPlan(Struct, frozen=True):
     """Whether EXPLAIN or PROFILE also reports rejected alternatives and the reasons."""
     may_write: bool = False
     """Whether an otherwise read-only statement calls a procedure without a declared mode."""
+    is_batched: bool = False
+    """Whether the statement contains CALL { } IN TRANSACTIONS."""
 
     def writes(self, read_only: bool) -> bool:
         """Return whether the statement may write. With ``read_only``, procedures without a declared mode cannot."""

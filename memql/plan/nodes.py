@@ -135,6 +135,35 @@ class Apply(Struct, frozen=True):
     variables: tuple[str, ...] = ()
 
 
+class Batching(Struct, frozen=True):
+    """The options of IN TRANSACTIONS. ``stage`` numbers such clauses from 1; ``status`` is the column to report in."""
+
+    stage: int
+    rows: Expr
+    on_error: str
+    status: str | None
+
+
+class InTransactions(Struct, frozen=True):
+    """An Apply that commits after each batch of input rows. No rewrite moves anything across it."""
+
+    input: LogicalNode
+    inner: LogicalNode
+    kind: ApplyKind
+    variables: tuple[str, ...]
+    batching: Batching
+
+
+class LoadCsv(Struct, frozen=True):
+    """Yields one row per row of a file: a map if it has ``headers``, and a list otherwise."""
+
+    input: LogicalNode
+    source: Expr
+    variable: str
+    headers: bool
+    terminator: str | None
+
+
 class Foreach(Struct, frozen=True):
     """Runs the updates in ``inner`` for each list element, and passes the input rows on unchanged."""
 
@@ -335,6 +364,8 @@ LogicalNode: TypeAlias = (
     | Limit
     | Unwind
     | Apply
+    | InTransactions
+    | LoadCsv
     | Foreach
     | Union
     | ProcedureCall

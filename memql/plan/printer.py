@@ -166,9 +166,16 @@ def show_pattern(graph: PatternGraph) -> str:
 # --- trees -------------------------------------------------------------------
 
 
+def show_batching(batching: nodes.Batching) -> str:
+    """Format the options of IN TRANSACTIONS."""
+    return f"OF {show(batching.rows)} ROWS ON ERROR {batching.on_error}"
+
+
 def show_node(node: nodes.LogicalNode) -> str:
     """Format the details of a logical node, without its name and inputs."""
     match node:
+        case nodes.InTransactions():
+            return show_batching(node.batching)
         case nodes.Match(_, graph):
             return show_pattern(graph)
         case nodes.Projection(_, items, keep):

@@ -62,6 +62,10 @@ def output_columns(node: LogicalNode) -> frozenset[str]:
             return frozenset(v for _, v in columns)
         case nodes.CreateIndex() | nodes.DropIndex():
             return frozenset()
+        case nodes.LoadCsv():
+            return output_columns(node.input) | {node.variable}
+        case nodes.InTransactions():
+            return output_columns(node.input).union(node.variables, filter(None, (node.batching.status,)))
         case _:
             return output_columns(children(node)[0])
 
@@ -179,7 +183,7 @@ def own_effects(node: LogicalNode) -> Effects:
             own = own | Effects(_whole_reads(on_create + on_match), update_writes(on_create + on_match))
         case nodes.Update(_, items):
             own = Effects(_whole_reads(items), update_writes(items))
-        case nodes.Delete():
+        case nodes.Delete() | nodes.InTransactions():
             own = Effects(frozenset(), frozenset((ANY,)))
         case nodes.Foreach(_, _, _, inner):
             own = effects(inner)
@@ -335,7 +339,7 @@ def effects(node: LogicalNode) -> Effects:
 def _inputs(node: LogicalNode) -> list[LogicalNode]:
     """Return the children of ``node`` without its inner plan."""
     below = children(node)
-    return below[:-1] if isinstance(node, (nodes.Apply, nodes.Foreach, nodes.Merge)) else below
+    return below[:-1] if isinstance(node, (nodes.Apply, nodes.Foreach, nodes.Merge, nodes.InTransactions)) else below
 
 
 def writes(node: LogicalNode) -> bool:
@@ -346,7 +350,7 @@ def writes(node: LogicalNode) -> bool:
         case nodes.ProcedureCall() if node.writes:
             return True
         case _:
-            return any(map(writes, children(node)))
+            return type(node) is nodes.InTransactions or any(map(writes, children(node)))
 
 
 def as_writer(root: LogicalNode) -> LogicalNode:

@@ -26,6 +26,8 @@ _LOGICAL: tuple[type, ...] = (
     nodes.Limit,
     nodes.Unwind,
     nodes.Apply,
+    nodes.InTransactions,
+    nodes.LoadCsv,
     nodes.Foreach,
     nodes.Union,
     nodes.ProcedureCall,

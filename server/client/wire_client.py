@@ -73,6 +73,7 @@ class WireClient(Transactions):
         dial: Callable[[], socket.socket],
         token: str | None = None,
         watch: Callable[[], None] | None = None,
+        import_directory: str = "",
     ) -> None:
         """Connect using ``dial``.
 
@@ -81,6 +82,7 @@ class WireClient(Transactions):
         self._dial = dial
         self._token = token
         self._watch = watch
+        self._import_directory = import_directory
         self._lock = threading.Lock()
         self._number = 0
         self._is_closed = False
@@ -93,7 +95,7 @@ class WireClient(Transactions):
         self._first = self._number + 1
         """The number of this connection's first request."""
         try:
-            self._send(Hello(self._token, PROGRAM.get() or "memoradb-python"))
+            self._send(Hello(self._token, PROGRAM.get() or "memoradb-python", self._import_directory))
             match self._receive():
                 case Welcome():
                     pass

@@ -42,6 +42,7 @@ class Handlers:
         self._endpoint = endpoint
         self._address = address
         self._relayed = client.session
+        self._imports = client.import_directory
         self._repeated = dict(client.repeated)
         self._tools = {tool.name: tool for tool in tools_of(client)}
 
@@ -52,7 +53,7 @@ class Handlers:
 
         name = client.client_info.name if client else ""
         if context.request is None:
-            return Session(endpoint, "mcp", name=name, address=self._address)
+            return Session(endpoint, "mcp", name=name, address=self._address, import_directory=self._imports)
         try:
             return _http_session(endpoint, context.request.scope, name)
         except AuthenticationError as error:  # revoked while the body arrived

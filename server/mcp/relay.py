@@ -36,6 +36,8 @@ class Client(NamedTuple):
     """Identifies the session across failovers. Empty if there is no relay."""
     repeated: Mapping[str, int] = {}
     """First send time, in microseconds since the epoch, of requests an earlier server may have run, by ``key``."""
+    import_directory: str = ""
+    """The absolute path that LOAD CSV may read below; empty turns it off."""
 
     @property
     def line(self) -> bytes:

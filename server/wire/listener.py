@@ -113,7 +113,13 @@ class WireConnection(FrameConnection):
                 if self._session is not None:
                     raise RemoteProtocolError("HELLO is sent only once.", hint="Open another connection.")
                 self._session = Session(
-                    self._endpoint, "wire", secret=token, name=agent, address=self._address, is_connection=True
+                    self._endpoint,
+                    "wire",
+                    secret=token,
+                    name=agent,
+                    address=self._address,
+                    is_connection=True,
+                    import_directory=message.import_directory,
                 )
                 self._worker = asyncio.get_running_loop().create_task(self._work(self._session))
                 self._welcomed = True

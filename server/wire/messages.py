@@ -27,6 +27,8 @@ class Hello(msgspec.Struct, tag=True):
 
     token: str | None = None
     agent: str = ""
+    import_directory: str = ""
+    """The directory for LOAD CSV of a joined process. A server ignores it."""
 
 
 class Welcome(msgspec.Struct, tag=True):

@@ -176,6 +176,7 @@ class Database(Imports, Exports, HasMemory):
 
         Raises:
             MemoraDBError: the statement failed and had no effect. The error has a code, position and hint.
+                Only ``CALL { } IN TRANSACTIONS`` keeps the batches that it had committed.
 
         >>> import memoradb
         >>> db = memoradb.open(None)
@@ -420,6 +421,13 @@ def _load_costs(path: str | None) -> Costs:
     return Costs.from_names(from_json(Path(file).read_bytes(), file))
 
 
+def absolute_directory(path: str | os.PathLike[str] | None) -> str:
+    """Resolve an import directory against the working directory. Return an empty string if there is none."""
+    with suppress(FileNotFoundError):  # the working directory was deleted
+        return os.path.abspath(path) if path else ""
+    return ""
+
+
 def open_here(
     path: str | None,
     *,
@@ -431,6 +439,7 @@ def open_here(
     clock: Clock | None = None,
     random: Random | None = None,
     embedder: Embedder | EmbeddingFunction | None = None,
+    import_directory: str | os.PathLike[str] | None = None,
     note: str = "",
     lock: Lock | None = None,
     progress: Progress | None = None,
@@ -447,6 +456,7 @@ def open_here(
     clock = clock or SystemClock()
     limit = parse_limit(memory_limit, _machine_memory())
     costs = _load_costs(path)
+    imports = absolute_directory(import_directory)
     given = None
     if embedder is not None:
         from memoradb.memory.embed.embedder import as_embedder
@@ -467,6 +477,7 @@ def open_here(
     )
     database = Database(engine, clock, random or SystemRandom(), given, costs)
     database._path = path
+    database.query_engine.import_directory = imports
     if given is not None:
         from memoradb.memory.embed import upkeep
 

@@ -40,6 +40,10 @@ class Engine(Protocol):
     """Executes statements. For a nested statement, ``caller`` is the context that called the procedure."""
 
     running: Running
+    import_directory: str
+
+    @property
+    def data_directory(self) -> str | None: ...
 
     def transactions(self) -> Mapping[str, Active]: ...
 

@@ -4,4 +4,5 @@
 - ``index_scan``: nodes by id, or by equality, range or prefix on one indexed property.
 - ``index_search``: every other lookup, and unions of lookups; ``index_lookup`` describes and runs them.
 - ``search``: ranked vector and full-text search.
+- ``load_csv``: LOAD CSV, which opens files through ``import_directory`` and parses them with ``csv_rows``.
 """

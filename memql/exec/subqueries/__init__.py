@@ -1,6 +1,7 @@
 """Operators and expressions that run an inner plan. Start with ``apply``.
 
 - ``apply``: batched correlated subqueries, and FOREACH.
+- ``in_transactions``: subqueries that commit in batches.
 - ``expressions``: EXISTS, COUNT and COLLECT subqueries.
 - ``uncorrelated``: inner plans that run once and whose result is cached.
 - ``output_slices``: chooses how many outer rows to process at a time.

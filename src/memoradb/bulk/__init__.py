@@ -7,7 +7,7 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
 - Whole graphs: ``graph_import`` loads the parts (``rows``) produced by ``csv``, ``table_source``, ``jsonl`` or
   ``graphml``. ``ids`` maps external ids to nodes, ``storable`` and ``bad_rows`` handle invalid rows, and ``identity``
   fingerprints files for resuming.
-- Parsing: ``blocks`` reads text files, ``csv_arrow`` and ``records`` parse CSV, and ``assembly`` builds the parts.
+- Parsing: ``blocks`` reads text files, ``csv_arrow`` parses CSV, and ``assembly`` builds the parts.
 - Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules.
 - Conventions for both directions: ``header``, ``text_values``, ``typed_json`` and ``file_groups``.
 """

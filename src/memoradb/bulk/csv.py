@@ -14,6 +14,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.columns import Column, IntArray, lift
+from memoradb.core.csv_records import Dialect, Record, after_last_record, is_plain, records
 from memoradb.core.errors import ArgumentError, ConfigurationError, MemoraDBError
 from memoradb.core.values import Value
 
@@ -24,7 +25,6 @@ from .blocks import Block, read_blocks, size_of
 from .header import Field, Role, parse_header, reader_of
 from .identity import file_identity
 from .ids import Keys
-from .records import Dialect, Record, after_last_record, is_plain, records
 from .rows import NodeRows, RelationshipRows, choice_of
 
 if TYPE_CHECKING:

@@ -11,12 +11,12 @@ import pyarrow.compute
 import pyarrow.csv as arrow_csv
 
 from memoradb.core.columns import Column, IntArray, ListColumn
+from memoradb.core.csv_records import Dialect
 from memoradb.core.errors import MemoraDBError
 from memoradb.storage.arrow import column_of
 
 from .header import Field, Role, reader_of
 from .ids import Keys
-from .records import Dialect
 from .text_values import INTEGER_BITS, Parser, default_zone
 
 compute: Any = pyarrow.compute

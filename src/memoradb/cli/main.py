@@ -13,7 +13,7 @@ from memoradb.server.settings import SETTINGS, Settings
 from .config import config, with_settings
 from .fuzz import fuzz
 from .memory import memory
-from .options import data_option, format_option, store_option, target_options
+from .options import data_option, format_option, import_option, store_option, target_options
 from .tokens import token as token_command
 from .transfer import export_command, import_command
 
@@ -57,6 +57,7 @@ def serve(settings: Settings) -> None:
 @commands.command()
 @click.argument("text")
 @target_options
+@import_option()
 @click.option(
     "--param",
     "params",
@@ -77,6 +78,7 @@ def query(
     data: str | None,
     url: str | None,
     token: str | None,
+    import_directory: str | None,
     params: tuple[str, ...],
     form: str,
     plan_file: str | None,
@@ -102,7 +104,7 @@ def query(
             text = sys.stdin.buffer.read().decode("utf-8")
         except UnicodeDecodeError as error:
             raise click.UsageError(f"Standard input is not UTF-8: {error}.") from None
-    with opened(data, url, token) as database:
+    with opened(data, url, token, import_directory) as database:
         result = database.execute(text, parameters)
         if plan_file is not None:
             write_plan(result, plan_file)
@@ -112,7 +114,8 @@ def query(
 
 @commands.command()
 @target_options
-def shell(data: str | None, url: str | None, token: str | None) -> None:
+@import_option()
+def shell(data: str | None, url: str | None, token: str | None, import_directory: str | None) -> None:
     """Run statements interactively.
 
     End each statement with a semicolon; :help lists the shell commands. To run a script, use memoradb shell --data d <
@@ -121,7 +124,7 @@ def shell(data: str | None, url: str | None, token: str | None) -> None:
     from .shell import run_shell
     from .target import opened
 
-    with opened(data, url, token) as database:
+    with opened(data, url, token, import_directory) as database:
         went_well = run_shell(database)
     sys.exit(0 if went_well else 1)
 
@@ -228,7 +231,8 @@ def status(data: str | None, as_json: bool) -> None:
     help="core: query and the eight main memory tools; all: every operation of the memory layer.",
 )
 @click.option("--read-only", is_flag=True, help="Offer only read-only tools.")
-def mcp(data: str | None, tools: str, read_only: bool) -> None:
+@import_option("Without it, LOAD CSV is off.")
+def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | None) -> None:
     """Serve MCP over standard input and output.
 
     Configure an MCP client to start this command to give its model long-term memory. Any number of clients and other
@@ -241,7 +245,7 @@ def mcp(data: str | None, tools: str, read_only: bool) -> None:
 
     from .mcp import run
 
-    run(directory(data), Client(tools, read_only, secrets.token_hex(8)))
+    run(directory(data), Client(tools, read_only, secrets.token_hex(8), import_directory=import_directory or ""))
 
 
 @commands.command()

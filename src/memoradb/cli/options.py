@@ -17,6 +17,14 @@ def store_option() -> Any:
     return data_option(False, "Database directory. Defaults to MEMORADB_DATA, or else your own store.")
 
 
+def import_option(default: str = "Defaults to the working directory.") -> Any:
+    """Return the ``--import-directory`` option; ``default`` says what happens without it."""
+    help = f"The directory that LOAD CSV may read. {default}"
+    return click.option(
+        "--import-directory", type=click.Path(exists=True, file_okay=False, resolve_path=True), help=help
+    )
+
+
 def target_options(command: Any) -> Any:
     """Add ``--data``, ``--url`` and ``--token``, which select a directory or a server."""
     options: tuple[Any, ...] = (

@@ -19,15 +19,21 @@ if TYPE_CHECKING:
 
 
 @contextmanager
-def opened(data: str | None, url: str | None, token: str | None) -> Iterator[Target]:
+def opened(
+    data: str | None, url: str | None, token: str | None, import_directory: str | None = None
+) -> Iterator[Target]:
     """Connect to ``url`` or open ``data``. If neither is given, open the default store."""
     if data is not None and url is not None:
         raise click.UsageError("Give either --data DIRECTORY or --url ADDRESS.")
     if url is not None:
+        if import_directory is not None:
+            raise click.UsageError("A server reads its own files: give --import-directory to `memoradb serve`.")
         with memoradb.connect(url, token=token) as client:
             yield client
     else:
-        with memoradb.open(directory(data)) as database:
+        with memoradb.open(
+            directory(data), import_directory="." if import_directory is None else import_directory
+        ) as database:
             yield database
 
 

@@ -59,12 +59,19 @@ class JoinedDatabase(Database):
     """
 
     def __init__(
-        self, directory: str, open_here: Callable[[], Database], connection: socket, clock: Clock, random: Random
+        self,
+        directory: str,
+        open_here: Callable[[], Database],
+        connection: socket,
+        clock: Clock,
+        random: Random,
+        import_directory: str = "",
     ) -> None:
         """``open_here`` opens the directory in this process; ``connection`` speaks the wire protocol."""
         self._directory = directory
         self._absolute = str(Path(directory).absolute())
         self._open_here = open_here
+        self._import_directory = import_directory
         self._clock, self._random = clock, random
         self._lock = threading.Lock()
         """Guards the connection pool and the takeover."""
@@ -107,7 +114,7 @@ class JoinedDatabase(Database):
                 raise ConnectionLost("The connection to the holder is gone.")  # ``_place`` finds the next holder
             return connection
 
-        return WireClient(dial, watch=self._watch)
+        return WireClient(dial, watch=self._watch, import_directory=self._import_directory)
 
     def _watch(self) -> None:
         """Check that the holder is still responsive when a response is overdue."""

@@ -35,6 +35,7 @@ def open(
     clock: Clock | None = None,
     random: Random | None = None,
     embedder: Embedder | EmbeddingFunction | None = None,
+    import_directory: str | os.PathLike[str] | None = "import",
 ) -> Database:
     """Open or create the database in directory ``path``, or an in-memory database if ``path`` is None.
 
@@ -56,6 +57,7 @@ def open(
         random: the source of randomness.
         embedder: a function that returns a vector for each text in a list. Memories are embedded in the background, in
             the process that has the database open. Without an embedder they are found by their words alone.
+        import_directory: the only directory that ``LOAD CSV`` may read, or None to turn it off.
 
     Raises:
         DatabaseLocked: another process has the directory open and cannot be joined. The message says why.
@@ -71,6 +73,7 @@ def open(
     ...         db.execute("MATCH (n:Note) RETURN n.text").value()
     'remember me'
     """
+    imports = database.absolute_directory(import_directory)
     settings = {
         "durability": durability,
         "history": history,
@@ -80,6 +83,7 @@ def open(
         "clock": clock,
         "random": random,
         "embedder": embedder,
+        "import_directory": imports,
     }
     if path is None:
         return database.open_here(None, **settings)
@@ -96,7 +100,7 @@ def open(
         # Prepare for a takeover: validate the settings now, and fix the path in case the working directory changes.
         database.open_here(None, **settings).close()
         open_later = partial(hold, str(Path(where).absolute()), **settings)
-        joined = JoinedDatabase(where, open_later, found, clock or SystemClock(), random or SystemRandom())
+        joined = JoinedDatabase(where, open_later, found, clock or SystemClock(), random or SystemRandom(), imports)
         stack.pop_all()
     return joined
 

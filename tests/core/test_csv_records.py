@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.bulk.records import Dialect, after_last_record, is_plain, records
+from memoradb.core.csv_records import Dialect, after_last_record, is_plain, records
 
 cells = st.text(st.sampled_from('ab",;\n\r é'), max_size=6)
 tables = st.lists(st.lists(cells, min_size=2, max_size=4), max_size=6)

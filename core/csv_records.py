@@ -1,7 +1,7 @@
 r"""A strict RFC 4180 parser that tracks line numbers and reports errors per record.
 
-It is the slow, simple counterpart of pyarrow's reader. ``csv`` uses it when pyarrow is missing or a block contains
-anything unusual. The rules are:
+LOAD CSV always uses it. The bulk import uses it when pyarrow is missing or a block contains anything unusual.
+The rules are:
 
 - A record ends with ``\r\n`` or ``\n``. Empty lines are skipped.
 - A field that starts with a quote must end with one, followed by the delimiter or the end of the record. Inside it, a
@@ -15,8 +15,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Final
 
 import numpy as np
+
+NEVER_CLOSED: Final = "a quoted field is never closed"
+"""The error of a record that may continue in the next block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +86,7 @@ def _quoted_record(text: str, position: int, dialect: Dialect) -> tuple[list[str
             while place >= 0 and text.startswith(quote, place + 1):
                 place = text.find(quote, place + 2)
             if place < 0:
-                return "a quoted field is never closed"
+                return NEVER_CLOSED
             value = text[start:place].replace(quote * 2, quote)
             if not dialect.multiline and "\n" in value:
                 return "a quoted field does not end on its line (are multi-line fields allowed?)"
@@ -154,7 +158,7 @@ def after_last_record(data: bytes, dialect: Dialect) -> int:
     text = data.decode("utf-8", "surrogateescape")
     last = 0
     for record in records(text, dialect):
-        if record.error == "a quoted field is never closed":
+        if record.error == NEVER_CLOSED:
             break
         if record.end < len(text) or text.endswith("\n"):
             last = record.end

@@ -1,0 +1,52 @@
+"""Open the files that LOAD CSV names, and none outside the import directory."""
+
+from __future__ import annotations
+
+import os
+import re
+from io import BufferedReader
+from pathlib import Path
+from urllib.parse import unquote
+
+from memoradb.core.errors import ArgumentError
+
+
+def unreadable(message: str, hint: str | None = None) -> ArgumentError:
+    """Build the error for a file that cannot be loaded."""
+    return ArgumentError(message, hint=hint, code="Neo.ClientError.Statement.ExternalResourceFailed")
+
+
+def open_inside(directory: str, url: str, data_directory: str | None) -> BufferedReader:
+    """Open a ``file:`` URL or a path in ``directory``. The database's own files hold secrets, and are refused."""
+    try:
+        root = Path(os.path.realpath(directory))
+        path = Path(os.path.realpath(root / _path_of(url, directory)))
+        if not path.is_relative_to(root):
+            raise unreadable(f"{url!r} is outside the import directory.", f"Copy the file to {directory}.")
+        if data_directory is not None:
+            data = os.stat(data_directory)
+            if any(os.path.samestat(p.stat(), data) for p in path.parents if p.is_relative_to(root) and p.exists()):
+                raise unreadable(f"{url!r} is in the database's own directory.", "Keep files to load elsewhere.")
+        if not path.is_file():  # opening a pipe or device could block
+            raise unreadable(
+                f"There is no file {url!r} in the import directory, {directory}.",
+                "Copy it there, or choose another directory with import_directory or --import-directory.",
+            )
+        return path.open("rb")
+    except OSError as error:
+        raise unreadable(f"{url!r} cannot be read: {error.strerror}.") from None
+    except ValueError:
+        raise unreadable(f"{url!r} is not a valid file name.") from None
+
+
+def _path_of(url: str, directory: str) -> str:
+    """Convert a URL to a path. As in Neo4j, the root of a ``file:`` URL is the import directory."""
+    if local := re.match(r"file:(?://(?:localhost)?(?=/)|(?!//))", url, re.IGNORECASE):
+        path = unquote(url[local.end() :])
+        return path if Path(path).is_relative_to(directory) else path.lstrip("/")
+    if re.match(r"[A-Za-z][\w+.-]+:|[/\\]{2}", url):
+        raise unreadable(
+            f"LOAD CSV reads only local files, not {url!r}.",
+            "Save the file in the import directory, and write 'file:///name.csv'.",
+        )
+    return url

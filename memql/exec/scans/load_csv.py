@@ -1,0 +1,58 @@
+"""The operator for LOAD CSV."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import numpy as np
+
+from memoradb.core.batch import Batch
+from memoradb.core.columns import ListColumn
+from memoradb.core.errors import MemQLError, TypeMismatch
+from memoradb.core.semantics import type_name
+
+from ...kernels.compile import compile_expression
+from ...plan.expr import Expr
+from ...plan.printer import show, show_variable
+from ..runtime.context import Context
+from ..runtime.operator import Frame, Operator
+from ..runtime.traversal import unweighted
+from .csv_rows import CsvRows
+from .import_directory import open_inside
+
+
+class LoadCsv(Operator):
+    """Extend each input row with every row of the file that ``source`` names."""
+
+    input: Operator
+    source: Expr
+    variable: str
+    headers: bool
+    terminator: str | None
+
+    def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        assert context.engine is not None and context.options is not None
+        directory = context.options.import_directory
+        if directory is None:
+            directory = context.engine.import_directory
+        if not directory:
+            raise MemQLError(
+                "LOAD CSV is turned off.",
+                hint="Allow a directory: start the server with --import-directory, or pass import_directory to open().",
+                code="Neo.ClientError.Security.Forbidden",
+            )
+        source = compile_expression(self.source)
+        for batch in unweighted(context.batches(self.input, frame), context):
+            for i in range(batch.length):
+                url = source(batch.slice(i, i + 1), context).item(0)
+                if not isinstance(url, str):
+                    raise TypeMismatch(f"LOAD CSV takes the name of a file, not {type_name(url)}.")
+                with open_inside(directory, url, context.engine.data_directory) as file:
+                    for rows in CsvRows(url, self.headers, self.terminator).blocks(file):
+                        for start in range(0, len(rows), context.rows_max):
+                            some = rows[start : start + context.rows_max]
+                            out = batch.take(np.full(len(some), i, np.int64))
+                            yield out.with_columns({self.variable: ListColumn(some)})
+
+    def describe(self) -> str:
+        return f"{show(self.source)} AS {show_variable(self.variable)}"
