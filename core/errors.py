@@ -486,6 +486,8 @@ class LimitError(MemoraDBError):
         span: Span | None = None,
         hint: str | None = None,
     ) -> None:
+        if limit not in message:
+            message += f" The limit is {limit} = {value:,}."
         super().__init__(message, span=span, hint=hint)
         self.limit = limit
         self.value = value

@@ -13,13 +13,16 @@ QUERY_TEXT_MAX: Final = 1 << 20
 NESTING_DEPTH_MAX: Final = 100
 """Maximum nesting of brackets and prefix operators. Keeps recursive passes well below Python's recursion limit."""
 
+STATEMENT_DEPTH_MAX: Final = 1_024
+"""Maximum clauses plus chained operators, as in ``a + b + c``. A run of CREATE, UNION, AND or OR counts as one."""
+
 PATTERN_ELEMENTS_MAX: Final = 2_000
 """Maximum nodes and relationships in one CREATE or MERGE pattern."""
 
 MATCH_RELATIONSHIPS_MAX: Final = 200
 """Maximum relationships in one MATCH. Join ordering takes cubic time, about a second at this size."""
 
-STATEMENT_RELATIONSHIPS_MAX: Final = 400
+STATEMENT_RELATIONSHIPS_MAX: Final = 1_000
 """Maximum relationships in all MATCH clauses of a statement. Bounds the plan's depth, and with it recursion."""
 
 TOKENS_MAX: Final = 200_000

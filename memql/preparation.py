@@ -7,26 +7,29 @@ literals share a plan. A miss parses, binds, rewrites and plans. AS OF statement
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 
 from msgspec import Struct, field
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError, MemQLError, QueryTooComplex
-from memoradb.core.limits import NESTING_DEPTH_MAX, PLAN_CACHE_TEXT_BYTES
-from memoradb.core.spans import Position, Span, position_of
+from memoradb.core.limits import PLAN_CACHE_TEXT_BYTES, STATEMENT_DEPTH_MAX
+from memoradb.core.spans import Position, position_of
 from memoradb.core.values import Value
 from memoradb.storage.view import GraphView
 
 from .as_of import Timed, take_apart
 from .cost.constants import DEFAULT_COSTS, Costs
 from .cost.corrections import Applied
+from .depth import SHALLOW_CHARACTERS, SHALLOW_DEPTH, STACK_ROOM, too_complex
 from .functions.registry import FunctionRegistry
 from .notifications import Notification, NotificationKind, Remark
 from .optimize.feedback import Feedback
 from .optimize.plan_cache import PlanCache
 from .optimize.planner import PhysicalPlan, plan
 from .parameters import type_of
+from .plan.memo import remembering
 from .procedures.registry import ProcedureRegistry
 from .syntax.ast import StatementMode
 from .syntax.fingerprint import fingerprint, places_in_text
@@ -170,13 +173,30 @@ class Preparation(Struct):
 
         catalog = GraphCatalog(view, self.functions, self.procedures)
         statement = parse(text, labels)
+
+        def planned() -> PhysicalPlan:
+            with remembering():
+                logical = plan_statement(statement, text, catalog, parameter_types)
+                return plan(
+                    logical, view, disabled_rules, parameters=parameters, corrections=corrections, costs=self.costs
+                )
+
         try:
-            logical = plan_statement(statement, text, catalog, parameter_types)
-            return plan(logical, view, disabled_rules, parameters=parameters, corrections=corrections, costs=self.costs)
+            if len(text) < SHALLOW_CHARACTERS:
+                with suppress(RecursionError):
+                    return planned()
+            depth = deepest(statement)[1]
+            if depth > STATEMENT_DEPTH_MAX:
+                return planned()  # succeeds if most clauses leave nothing in the plan
+            if depth <= SHALLOW_DEPTH:
+                with suppress(RecursionError):
+                    return planned()
+            with STACK_ROOM:
+                return replace(planned(), deep=True)
         except (MemQLError, QueryTooComplex) as error:
             raise error.located(text) from None
         except RecursionError:
-            raise too_complex(deepest(statement).span).located(text) from None
+            raise too_complex(deepest(statement)[0].span).located(text) from None
 
     def forget(self) -> None:
         """Drop all cached plans, as needed after registering a procedure or function."""
@@ -223,14 +243,3 @@ def _prepared(text: str, plan: PhysicalPlan, literals: Mapping[str, Value], fing
         position = Position(at.start, position.line + step.line - 1, column)
         notifications.append((remark, Notification.of(remark, position, parts)))
     return Prepared(plan, literals, fingerprinted, notifications)
-
-
-def too_complex(span: Span | None = None) -> QueryTooComplex:
-    """Build the error for a statement that exceeds the recursion limit."""
-    return QueryTooComplex(
-        "The statement has too many clauses or nests too deep.",
-        span=span,
-        limit="NESTING_DEPTH_MAX",
-        value=NESTING_DEPTH_MAX,
-        hint="Split it, or pass data as a list parameter to UNWIND.",
-    )

@@ -45,6 +45,7 @@ from . import nested
 from .activity import Activity, Statement, is_import
 from .as_of import is_timed
 from .cost.constants import DEFAULT_COSTS, Costs
+from .depth import STACK_ROOM, too_complex
 from .exec.runtime.calls import Active, Committed, OwnTransaction, Running
 from .exec.runtime.context import Context, batch_bytes, writer_of
 from .exec.runtime.materialise import Meter, shown
@@ -60,7 +61,7 @@ from .optimize.planner import PhysicalPlan
 from .options import PLAIN_OPTIONS, Options
 from .parameters import normalise, normalise_parameters
 from .past import Moments
-from .preparation import Preparation, Prepared, too_complex
+from .preparation import Preparation, Prepared
 from .procedures.registry import ProcedureRegistry
 from .result import Shown, StatementResult, Summary
 from .rewrite.switches import KERNEL
@@ -371,6 +372,10 @@ class QueryEngine:
         caller: Context | None = None,
     ) -> StatementResult:
         """Run a prepared plan on ``view``. In a transaction, ``overlay`` holds the uncommitted changes behind it."""
+        if prepared.plan.deep:
+            with STACK_ROOM:
+                prepared = structs.replace(prepared, plan=structs.replace(prepared.plan, deep=False))
+                return self.run(text, prepared, given, view, options, overlay, caller)
         physical = prepared.plan.for_view(view, overlay)
         if overlay is not None and physical.logical.may_write and not options.read_only:
             physical = physical.for_writer(overlay)

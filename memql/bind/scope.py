@@ -94,11 +94,17 @@ class Scope:
 
     def items(self) -> list[tuple[str, BoundVariable]]:
         """Return (name, variable) for all visible variables."""
+        if self._outer is None:
+            return list(self._variables.items())
         return [(n, v) for n in self.names() if (v := self.get(n)) is not None]
 
     def columns(self) -> tuple[str, ...]:
         """Return the plan columns of all visible variables."""
-        return tuple(dict.fromkeys(v.column for _, v in self.items()))
+        return tuple(dict.fromkeys([v.column for _, v in self.items()]))
+
+    def added_since(self, copy: Scope) -> list[BoundVariable]:
+        """Return the variables that were declared after ``copy`` was taken."""
+        return [v for name, v in self._variables.items() if copy._variables.get(name) != v]
 
     def copy(self) -> Scope:
         """Return an independent scope with the same visible variables."""

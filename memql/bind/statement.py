@@ -195,16 +195,13 @@ class StatementBuilder:
             inner_start = structs.replace(search, input=inner_start)
         inner = self._matched(inner_start, builder, where)
         made = tuple(
-            dict.fromkeys(
-                [v.column for n, v in scope.items() if before.get(n) != v]
-                + [v.column for v in builder.declared.values()]
-            )
+            dict.fromkeys([v.column for v in scope.added_since(before)] + [v.column for v in builder.declared.values()])
         )
         for name, variable in builder.declared.items():
             scope.add(name, replace(variable, type=variable.type | Type.NULL))
         missing = frozenset(_reads(inner) - output_columns_of(inner))
         if missing:
-            inner = with_arguments(inner, missing & frozenset(v.column for _, v in before.items()))
+            inner = with_arguments(inner, missing & frozenset(before.columns()))
         return nodes.Apply(plan, inner, ApplyKind.OPTIONAL, made)
 
     def _outer_reads(self, builder: GraphBuilder, where: b.Expr | None, before: Scope) -> tuple[str, ...]:
@@ -216,7 +213,7 @@ class StatementBuilder:
                 reads |= b.free_variables(relationship.hop_predicate)
         if where is not None:
             reads |= b.free_variables(where)
-        outer = {v.column for _, v in before.items()}
+        outer = set(before.columns())
         return tuple(sorted(reads & outer))
 
     def _matched(self, plan: LogicalNode, builder: GraphBuilder, where: b.Expr | None) -> LogicalNode:

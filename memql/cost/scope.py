@@ -15,6 +15,7 @@ from memoradb.storage.view import Follows
 
 from ..plan import nodes
 from ..plan.expr import Expr, Variable, map_children
+from ..plan.memo import remembered
 from ..plan.nodes import LogicalNode
 from ..plan.properties import is_small
 from ..plan.transform import children
@@ -76,6 +77,7 @@ class Scope(Struct, frozen=True):
 EMPTY = Scope()
 
 
+@remembered
 def scope_of(node: LogicalNode, outer: Scope = EMPTY) -> Scope:
     """Return the scope of the output of ``node``, given the scope ``outer`` of its Argument leaf."""
     match node:

@@ -64,6 +64,8 @@ class PhysicalPlan(Struct, frozen=True):
     runs: RunState = field(default_factory=RunState)
     reasons: Reasons | None = None
     """The planning trace; recorded only for VERBOSE statements."""
+    deep: bool = False
+    """Running the plan needs ``depth.STACK_ROOM``."""
     _variants: dict[str, PhysicalPlan] = field(default_factory=dict)
     """The cached results of ``for_view`` and ``for_writer``."""
 

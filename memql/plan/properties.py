@@ -14,6 +14,7 @@ from memoradb.core.pieces import checked
 from ..functions.registry import lookup
 from . import expr as e
 from . import nodes
+from .memo import remembered
 from .nodes import LogicalNode
 from .pattern import PatternGraph, PatternRelationship
 from .transform import children, is_logical, rewrite_up
@@ -26,6 +27,7 @@ def graph_variables(graph: PatternGraph) -> frozenset[str]:
     return frozenset(n.variable for n in graph.nodes) | frozenset(r.variable for r in graph.relationships)
 
 
+@remembered
 def output_columns(node: LogicalNode) -> frozenset[str]:
     """Return the columns that ``node`` produces."""
     match node:
@@ -70,11 +72,12 @@ def output_columns(node: LogicalNode) -> frozenset[str]:
             return output_columns(children(node)[0])
 
 
+@remembered
 def bound_elements(node: LogicalNode) -> dict[str, tuple[str, ...]]:
     """Return the columns that always hold a non-null element, each with its guaranteed labels."""
     match node:
         case nodes.Match(input, graph):
-            found = bound_elements(input)
+            found = dict(bound_elements(input))
             for pattern in graph.nodes:
                 found[pattern.variable] = tuple(dict.fromkeys(found.get(pattern.variable, ()) + pattern.labels))
             found.update((r.variable, ()) for r in graph.relationships if r.length is None)
@@ -266,6 +269,7 @@ _CARRIERS = frozenset(
 """The classes within a logical node that can contain expressions."""
 
 
+@remembered
 def expressions_of(holder: object) -> list[e.Expr]:
     """Return the top-level expressions of a node, excluding those of its inputs."""
     found: list[e.Expr] = []
@@ -324,6 +328,7 @@ def is_volatile(expr: e.Expr) -> bool:
     return any(map(is_volatile, e.children(expr)))
 
 
+@remembered
 def plan_is_volatile(node: LogicalNode) -> bool:
     """Return whether a plan contains a volatile expression or a procedure call."""
     if isinstance(node, nodes.ProcedureCall) or any(map(is_volatile, expressions_of(node))):
@@ -331,6 +336,7 @@ def plan_is_volatile(node: LogicalNode) -> bool:
     return any(map(plan_is_volatile, children(node)))
 
 
+@remembered
 def effects(node: LogicalNode) -> Effects:
     """Return the read and write sets of a whole plan."""
     return combined(own_effects(node), [effects(child) for child in _inputs(node)])
@@ -342,6 +348,7 @@ def _inputs(node: LogicalNode) -> list[LogicalNode]:
     return below[:-1] if isinstance(node, (nodes.Apply, nodes.Foreach, nodes.Merge, nodes.InTransactions)) else below
 
 
+@remembered
 def writes(node: LogicalNode) -> bool:
     """Return whether a plan writes. Subqueries in expressions never do."""
     match node:

@@ -13,14 +13,15 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from memoradb.core.limits import MATCH_RELATIONSHIPS_MAX
-
 from ..plan.expr import Variable
 from ..plan.failure import cannot_fail
 from ..plan.nodes import LogicalNode, Match, Projection
 from ..plan.pattern import PatternGraph, PatternNode
 from ..plan.properties import is_volatile
 from .rule import RuleCatalog, rule
+
+MERGED_MAX = 32
+"""Maximum nodes, and relationships, of a merged pattern. Join ordering takes cubic time."""
 
 
 @rule(on=Match)
@@ -45,7 +46,7 @@ def merge_matches(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
 
 def _mergeable(first: PatternGraph, second: PatternGraph) -> bool:
     relationships = first.relationships + second.relationships
-    if len(relationships) > MATCH_RELATIONSHIPS_MAX:
+    if len(relationships) > MERGED_MAX or len({n.variable for n in first.nodes + second.nodes}) > MERGED_MAX:
         return False  # too large to plan as one pattern
     if any(r.shortest is not None for r in relationships) or any(map(is_volatile, first.predicates)):
         return False

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import cache
+from itertools import pairwise
 from typing import Any, Final
 
 from memoradb.core.cancellation import check_cancelled
 
+from . import ast as a
 from . import ast_expr as e
 from . import ast_pattern as p
 
@@ -44,8 +46,8 @@ def walk(node: e.Syntax, stop: tuple[type, ...] = ()) -> Iterator[Any]:
             waiting.extend(parts(at))
 
 
-def deepest(node: e.Syntax) -> e.Syntax:
-    """Return the most deeply nested node, used to locate a nesting-depth error."""
+def deepest(node: e.Syntax) -> tuple[e.Syntax, int]:
+    """Return the most deeply nested node and its depth, as ``STATEMENT_DEPTH_MAX`` counts it."""
     found, most = node, 0
     waiting = [(node, 0)]
     while waiting:
@@ -53,5 +55,24 @@ def deepest(node: e.Syntax) -> e.Syntax:
         at, depth = waiting.pop()
         if depth > most:
             found, most = at, depth
-        waiting.extend((part, depth + 1) for part in parts(at))
-    return found
+        if isinstance(at, (a.SingleQuery, a.Foreach)):
+            clauses = at.clauses if isinstance(at, a.SingleQuery) else at.updates
+            depth += sum(_levels(before, clause) for before, clause in pairwise((None, *clauses)))
+        if type(at) not in _LEAVES:
+            waiting.extend((part, depth + (not _is_flattened(at, part))) for part in parts(at))
+    return found, most
+
+
+def _levels(before: a.Clause | None, clause: a.Clause) -> int:
+    """Estimate the levels that a clause adds to the plan."""
+    check_cancelled()
+    if isinstance(clause, a.Match):
+        return sum(len(pattern.elements) // 2 or 1 for pattern in clause.patterns)
+    return not (isinstance(before, a.Create) and isinstance(clause, a.Create))
+
+
+def _is_flattened(node: e.Syntax, part: e.Syntax) -> bool:
+    """Return whether the binder makes one node of ``node`` and its child ``part``."""
+    if isinstance(node, e.Binary) and isinstance(part, e.Binary):
+        return node.operator == part.operator and node.operator in ("AND", "OR")
+    return isinstance(node, a.Union)
