@@ -442,8 +442,8 @@ _SCALARS: Final = frozenset(
 )
 
 
-def check_storable(value: Value) -> None:
-    """Raise TypeMismatch unless ``value`` can be stored as a property: a scalar or a homogeneous list of them."""
+def check_storable(value: Value, key: str | None = None) -> None:
+    """Raise TypeMismatch unless ``value`` can be stored as property ``key``: a scalar or a homogeneous list."""
     kind = type(value)
     if kind in _SCALARS or value is None:
         return
@@ -454,4 +454,6 @@ def check_storable(value: Value) -> None:
         what = "a list of mixed types or with nulls, lists or maps inside"
     else:
         what = type_name(value)
-    raise TypeMismatch(f"A property cannot hold {what}.", detail="InvalidPropertyType")
+    subject = "A property" if key is None else f"The property `{key}`"
+    hint = "Flatten it into several properties, or store it as JSON text." if kind in (dict, list) else None
+    raise TypeMismatch(f"{subject} cannot hold {what}.", detail="InvalidPropertyType", hint=hint)

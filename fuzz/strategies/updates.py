@@ -25,7 +25,7 @@ class Updates:
         """Generate one updating clause, and update ``env`` to the scope after it."""
         draw = self.draw
         elements = [n for n, k in env.items() if k in ("node", "rel")]
-        makers = [(4, self._create), (4, self._merge)]
+        makers = [(4, self._create), (4, self._merge), (1, self._upsert)]
         if elements:
             makers += [(5, self._set), (2, self._remove), (2, self._delete)]
         makers.append((2, self._foreach))
@@ -97,6 +97,16 @@ class Updates:
         if draw.chance(35):
             text += f" ON MATCH SET {name}.y = coalesce({name}.y, 0) + 1"
         return text
+
+    def _upsert(self, env: dict[str, Kind]) -> str:
+        """Generate a FOREACH that merges a node or a path for each of several maps, and writes the map to it."""
+        draw = self.draw
+        row, name = self.expressions.name("e"), self.expressions.name("n")
+        rest = ("", ", y: 1", ", y: null", ", s: 'a'", ", y: 2, s: 'b'")
+        rows = ", ".join(f"{{x: {draw.integer(0, 3)}{draw.choice(rest)}}}" for _ in range(draw.integer(1, 4)))
+        tail = draw.choice(("", "", f"-[:{draw.choice(TYPES)}]->(:{draw.choice(LABELS)})"))
+        update = f"{draw.choice(('', 'ON CREATE ', 'ON MATCH '))}SET {name} {draw.choice(('=', '+='))} {row}"
+        return f"FOREACH ({row} IN [{rows}] | MERGE ({name}:New {{x: {row}.x}}){tail} {update})"
 
     # --- SET, REMOVE, DELETE, FOREACH
 

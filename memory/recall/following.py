@@ -89,7 +89,8 @@ class RecallIndexes:
         return {space: RecallIndex().changed(memories) for space, memories in found.items()}
 
     def _with_own(self, overlay: Overlay) -> Spaces:
-        rolled_back = overlay.changes.versions["rollback"]
+        overlay.changes.seal()
+        rolled_back = overlay.changes.rollbacks
         known = self._written.pop(overlay, None)
         if known is None or known.rolled_back != rolled_back:
             known = _Written(self._at(overlay.base), rolled_back)

@@ -6,7 +6,8 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``folding``, ``factorising`` and ``physical_subquery`` avoid enumerating matches. They share ``pattern_tree``, and
   ``uniqueness``, which finds the relationships that could coincide.
 - ``outer_join`` plans OPTIONAL MATCH as a hash join; ``distinct_rows`` finds where duplicates do not matter.
-- ``eager`` places barriers between conflicting reads and writes.
+- ``eager`` places barriers between conflicting reads and writes; ``merging`` and ``update_bodies`` batch MERGE,
+  FOREACH and updating CALL.
 - ``catalog`` provides statistics, indexes, facts and costs; ``statistics_trace`` records lookups for EXPLAIN.
 - ``plan_cache`` stores plans, ``feedback`` triggers replanning, and ``calibration`` measures costs.
 """

@@ -7,27 +7,18 @@ size. A barrier cannot help a clause that conflicts with itself, so such a claus
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 
+from ..functions.registry import lookup
 from ..plan import nodes
-from ..plan.expr import (
-    AllProperties,
-    Expr,
-    ListComprehension,
-    Literal,
-    MapOf,
-    Property,
-    Quantifier,
-    Reduce,
-    Subquery,
-    Variable,
-)
+from ..plan.expr import Call, Expr, Literal, MapOf, Subquery, free_variables
 from ..plan.expr import children as children_of
+from ..plan.expr import map_children as map_expression
 from ..plan.nodes import LogicalNode, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
 from ..plan.properties import (
     Effects,
@@ -123,80 +114,47 @@ def update_conflict(items: Sequence[UpdateItem]) -> SelfConflict:
             case SetLabelsItem(_, labels, _):
                 written.extend(f"label:{x}" for x in labels)
     keys = [w for w in written if w.startswith("key:")]
+    conflict = read_conflict(update_expressions(items), update_writes(items))
     if len(written) != len(set(written)) or ("key:*" in keys and len(keys) > 1):
-        return SelfConflict(True)
-    writes = Effects(writes=update_writes(items))
-    return _joined_conflicts([_conflict(e, writes) for e in update_expressions(items)])
+        return conflict | _joined_conflicts([_through_variables(item.target) for item in items])
+    return conflict
+
+
+def read_conflict(expressions: Iterable[Expr], writes: frozenset[str]) -> SelfConflict:
+    """Return the condition under which ``expressions`` read something in ``writes``."""
+    return _joined_conflicts([_conflict(e, Effects(writes=writes)) for e in expressions] if writes else ())
 
 
 def _conflict(expr: Expr, writes: Effects) -> SelfConflict:
-    """Return the condition under which ``expr`` reads something in ``writes``."""
+    check_cancelled()
+    if not writes.conflicts_with(expression_effects(expr)):
+        return SelfConflict()
+    if isinstance(expr, (MapOf, Call)):
+        bare = map_expression(expr, lambda _: Literal(None))
+        if not writes.conflicts_with(expression_effects(bare)):
+            return _joined_conflicts([_conflict(c, writes) for c in children_of(expr)])
+    return _through_variables(expr)
+
+
+def _through_variables(expr: Expr) -> SelfConflict:
+    """Return a conflict with all elements that ``expr`` can reach."""
+    return SelfConflict(True) if _navigates(expr) else SelfConflict(subjects=free_variables(expr))
+
+
+def _navigates(expr: Expr) -> bool:
+    """Return whether ``expr`` may reach elements other than those in its variables."""
     check_cancelled()
     match expr:
-        case Property(Variable(name), key):
-            read = Effects(frozenset((f"key:{key}",)))
-            return SelfConflict(subjects=frozenset((name,))) if writes.conflicts_with(read) else SelfConflict()
-        case AllProperties(Variable(name)):
-            read = Effects(frozenset(("key:*",)))
-            return SelfConflict(subjects=frozenset((name,))) if writes.conflicts_with(read) else SelfConflict()
+        case Subquery():
+            return True
+        case Call(name) if name.lower() in ("startnode", "endnode") or lookup(name) is None:
+            return True
         case _:
-            inner = children_of(expr)
-            below = combined(Effects(), [expression_effects(c) for c in inner])
-            whole = expression_effects(expr)
-            own = Effects(whole.reads - below.reads)
-            if isinstance(expr, Subquery) or writes.conflicts_with(own):
-                return SelfConflict(writes.conflicts_with(Effects(whole.reads)))
-            found = _joined_conflicts([_conflict(c, writes) for c in inner])
-            # A variable local to the expression has no column to inspect, so assume that it holds elements.
-            local = found.subjects & _brought_by(expr)
-            return SelfConflict(found.always or bool(local), found.subjects - local)
-
-
-def _brought_by(expr: Expr) -> frozenset[str]:
-    match expr:
-        case ListComprehension() | Quantifier():
-            return frozenset((expr.variable,))
-        case Reduce():
-            return frozenset((expr.accumulator, expr.variable))
-        case _:
-            return frozenset()
+            return any(map(_navigates, children_of(expr)))
 
 
 def _joined_conflicts(parts: Sequence[SelfConflict]) -> SelfConflict:
     return SelfConflict(any(p.always for p in parts), frozenset[str]().union(*[p.subjects for p in parts]))
-
-
-def merge_conflict(node: nodes.Merge) -> SelfConflict:
-    """Return the condition under which a MERGE must run row by row.
-
-    A MERGE of one node, or of one directed relationship between bound nodes, can be batched if its writes affect
-    neither its keys nor its expressions. The first row of each key then creates the element, and later rows match it.
-    """
-    single_node = len(node.nodes) == 1 and not node.relationships
-    single_relationship = len(node.relationships) == 1 and not node.nodes and not node.undirected
-    elements = (*node.nodes, *node.relationships)
-    if not (single_node or single_relationship) or any(x.dynamic for x in elements):
-        return SelfConflict(True)
-    element = elements[0]
-    if element.properties is not None and not isinstance(element.properties, MapOf):
-        return SelfConflict(True)
-    keys = element.properties.entries if isinstance(element.properties, MapOf) else ()
-    items = node.on_create + node.on_match
-    if any(i.target != Variable(element.variable) for i in items):
-        return SelfConflict(True)
-    set_by_items = Effects(writes=update_writes(items))
-    matched = {f"key:{k}" for k, _ in keys}
-    matched |= {f"label:{x}" for x in element.labels} if isinstance(element, nodes.NewNode) else set()
-    if set_by_items.conflicts_with(Effects(frozenset(matched))):
-        return SelfConflict(True)
-    created = own_effects(nodes.Create(node.input, node.nodes, node.relationships)).writes
-    # The properties of a new element are left out: they cannot be read through an element that was bound earlier.
-    writes = Effects(writes=created | set_by_items.writes)
-    conflict = _joined_conflicts([_conflict(e, writes) for _, e in keys])
-    for part in (node.on_create, node.on_match):
-        conflict = conflict | _joined_conflicts([_conflict(e, writes) for e in update_expressions(part)])
-    # Reading the merged element itself is safe, because rows that share it are processed in turn.
-    return SelfConflict(conflict.always, conflict.subjects - {element.variable})
 
 
 def reads_what_it_writes(node: nodes.Create) -> bool:

@@ -37,11 +37,13 @@ from ..plan.properties import argument_variables, effects, is_volatile, output_c
 from ..syntax.ast_expr import SubqueryKind
 from .catalog import PlanningCatalog
 from .distinct_rows import matches_as_sets
-from .eager import merge_conflict, reads_what_it_writes, update_conflict
+from .eager import read_conflict, reads_what_it_writes, update_conflict
 from .factorising import bound_by_top, factorised
+from .merging import joints, key_writes, merge_conflict, other_matches
 from .outer_join import match_of, outer_join
 from .physical_match import plan_match
 from .physical_subquery import once, semijoin
+from .update_bodies import batched_body, keeps_order
 
 GROUPS_GUESS = 0.1
 """The assumed fraction of distinct rows if a grouping key has no statistics."""
@@ -221,11 +223,13 @@ class PhysicalPlanner:
             existential=kind in (ApplyKind.SEMI, ApplyKind.ANTI),
             optional=(match_of(node.inner), _rows(outer)) if may_join else None,
         )
-        inner = self.plan(node.inner, frozenset(shown), inside)
+        if updates:
+            inner, per_row = self._body(node.inner, frozenset(shown), inside)
+        else:
+            inner, per_row = self.plan(node.inner, frozenset(shown), inside), False
         repeated = not isinstance(node.outer, nodes.Argument) and kind in (ApplyKind.CROSS, ApplyKind.OPTIONAL)
         if repeated and not updates and not volatile:
             inner = once(inner, arguments, self._catalog)
-        per_row = updates and (own := effects(node.inner)).conflicts_with(own)
         rows = _rows(outer) * (max(_rows(inner), 1.0) if kind is ApplyKind.OPTIONAL else _rows(inner))
         if kind in (ApplyKind.SEMI, ApplyKind.ANTI, ApplyKind.UNIT):
             rows = _rows(outer)
@@ -282,9 +286,11 @@ class PhysicalPlanner:
         below = required | set(node.arguments) | _creation_reads(node) | _item_reads(node.on_create + node.on_match)
         below |= _read(e for e, _ in node.non_null)
         conflict = merge_conflict(node)
+        plan = partial(self.plan, required=frozenset(node.variables), context=context)
+        match = plan(node.match)
         return Merge(
             self.plan(node.input, below & output_columns(node.input), context),
-            self.plan(node.match, frozenset(node.variables), context),
+            match,
             self._items(node.nodes, context),
             self._items(node.relationships, context),
             self._items(node.on_create, context),
@@ -294,15 +300,30 @@ class PhysicalPlanner:
             tuple((self._expression(e, context), v) for e, v in node.non_null),
             conflict.always,
             tuple(sorted(conflict.subjects)),
-            bool(update_conflict(node.on_match)),
+            tuple(sorted(update_conflict(node.on_match).subjects)),
+            () if conflict.always else key_writes(node),
+            joints(node),
+            node.undirected,
+            *other_matches(node, match, not conflict.always, self._catalog, plan),
         )
 
     def _foreach(self, node: nodes.Foreach, required: frozenset[str], context: PlanContext) -> Operator:
         arguments = argument_variables(node.inner)
         below = required | free_variables(node.source) | (frozenset(arguments) - {node.variable})
         source = self.plan(node.input, below, context)
-        body = self.plan(node.inner, frozenset(), context)
-        return apply.Foreach(source, node.variable, self._expression(node.source, context), body, arguments, True)
+        body, per_row = self._body(node.inner, frozenset(), context)
+        conflict = read_conflict((node.source,), effects(node.inner).writes)
+        items, subjects = self._expression(node.source, context), tuple(sorted(conflict.subjects))
+        return apply.Foreach(source, node.variable, items, body, arguments, per_row or conflict.always, subjects)
+
+    def _body(self, body: LogicalNode, required: frozenset[str], context: PlanContext) -> tuple[Operator, bool]:
+        """Plan an inner plan that writes; also return whether it must run for one row at a time."""
+        batched = batched_body(body, self._catalog)
+        plan = self.plan(batched or body, required, context)
+        if batched is None or not keeps_order(plan):
+            return plan, True
+        self._catalog.use("batch_updates")
+        return plan, False
 
     # --- schema
 

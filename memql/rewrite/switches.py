@@ -23,6 +23,8 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "expand_halves": "Expand to a part of a pattern even if a hash join could reach it (off: only as a fallback).",
     "factorised_aggregation": "Compute aggregates over a tree pattern by message passing.",
     "first_nodes": "Pass only the best-ranked nodes to a Top that sorts by a per-node aggregate.",
+    "merge_by_key": "Find the matches of a MERGE by an index or a hash join instead of filtering them for each row.",
+    "batch_updates": "Run the body of a FOREACH or an updating CALL for many rows at once.",
     "run_once": "Run an uncorrelated subquery once instead of once per row.",
     "outer_join": "Evaluate an OPTIONAL MATCH once for all rows and combine them with an outer join.",
     "semijoin_exists": "Evaluate EXISTS over a tree pattern rooted at one node as a semijoin with a node set.",

@@ -46,6 +46,8 @@ def contained(slots: IntArray, bitmap: BitMap) -> BoolArray:
         return np.zeros(len(slots), np.bool_)
     if len(slots) < 64:
         return np.fromiter((s >= 0 and s in bitmap for s in slots.tolist()), np.bool_, len(slots))
+    if len(bitmap) > 16 * len(slots):
+        bitmap = bitmap & bitmap_of(slots)
     return np.isin(slots, slots_of(bitmap))
 
 

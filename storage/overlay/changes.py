@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import bisect
-from collections import defaultdict
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from operator import attrgetter, sub
-from typing import Final, Generic, Protocol, TypeVar
+from typing import Any, Final, Generic, Protocol, TypeVar
 
 import msgspec
 import numpy as np
@@ -14,7 +13,7 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columns import Column, IntArray, concat, take_or_null
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
@@ -23,6 +22,9 @@ from ..view import Counters, Element, IndexDefinition
 
 _NONE: Final = BitMap()
 """The shared initial value of the copy-on-write bitmaps."""
+
+INITIALISED_PART: Final = 8
+"""An update becomes a column of a chunk only if it covers at least 1/8 of the chunk."""
 
 
 class _Chunk(Protocol):
@@ -74,6 +76,8 @@ class Chunks(Struct, Generic[C]):
     items: list[C] = field(default_factory=list)
     starts: list[int] = field(default_factory=list)
     """The first slot of each chunk."""
+    sealed: int = 0
+    """The number of leading chunks whose properties must stay as they are."""
 
     def __bool__(self) -> bool:
         return bool(self.items)
@@ -87,6 +91,7 @@ class Chunks(Struct, Generic[C]):
     def cut(self, count: int) -> None:
         """Keep the first ``count`` chunks."""
         del self.items[count:], self.starts[count:]
+        self.sealed = count
         self.top = self.items[-1].start + self.items[-1].count if self.items else self.base
 
     def at(self, slot: int) -> C:
@@ -102,7 +107,7 @@ class Chunks(Struct, Generic[C]):
 
     def ids(self, slots: IntArray) -> IntArray:
         """Map the slots of new elements to ids."""
-        if len(slots) < 64:
+        if len(slots) < 64 + len(self.items) // 8:
             chunks = ((slot, self.at(slot)) for slot in slots.tolist())
             return np.array([chunk.first_id + slot - chunk.start for slot, chunk in chunks], np.int64)
         starts = np.array(self.starts, np.int64)
@@ -146,6 +151,8 @@ class Changes:
     dropped_indexes: frozenset[str] = frozenset()
     origin: Origin | None = None
     """The transaction's provenance."""
+    rollbacks = 0
+    """The number of rollbacks to a savepoint so far."""
     _journal: list[Callable[[], None]] | None = None
 
     def __init__(self, nodes_top: int, relationships_top: int) -> None:
@@ -161,8 +168,9 @@ class Changes:
         self.notes: dict[str, Value] = {}
         """Pending updates to ``GraphStore.notes``; None deletes an entry. Copy-on-write."""
         self.counters = Counters()
-        self.versions: defaultdict[Hashable, int] = defaultdict(int)
-        """Change counters for keys, labels, deletions and rollbacks. They invalidate private indexes."""
+        self.watchers: dict[Hashable, dict[str, BitMap]] = {}
+        """Bitmaps, by index name, that collect the slots written under an (element kind, key), a label, or an element
+        kind for deletions."""
 
     @property
     def created_with(self) -> dict[str, BitMap]:
@@ -222,17 +230,53 @@ class Changes:
 
             self._journal.append(take_back)
         patches.update(zip(slots, values, strict=True))
-        self.versions[element, key] += 1
+        self._notify((element, key), slots)
+
+    def initialise(self, element: Element, key: str, slots: IntArray, values: Column) -> bool:
+        """Try to store an update of just created elements as a column of their chunk, which is cheaper to commit."""
+        chunks: Chunks[Any] = self.chunks(element)
+        if len(chunks.items) == chunks.sealed or not len(slots):
+            return False
+        place = bisect.bisect_right(chunks.starts, slots.item(0)) - 1
+        if place < chunks.sealed:
+            return False
+        chunk = chunks.items[place]
+        span = range(chunk.start, chunk.start + chunk.count)
+        patches = self.patches.get((element, key))
+        if len(slots) * INITIALISED_PART < len(span) or (patches and not patches.keys().isdisjoint(span)):
+            return False
+        if len(slots) != len(span) or (len(span) > 1 and (slots != np.arange(span.start, span.stop)).any()):
+            if slots.min() < span.start or slots.max() >= span.stop:
+                return False
+            positions = np.full(len(span), -1)
+            np.maximum.at(positions, slots - span.start, np.arange(len(slots)))  # the last write wins
+            if key in chunk.properties and len(kept := np.flatnonzero(positions < 0)):
+                positions[kept] = len(values) + kept
+                values = concat([values, chunk.properties[key]])
+            values = take_or_null(values, positions)
+        chunks.items[place] = replace(chunk, properties={**chunk.properties, key: values})
+        self._notify((element, key), span)
+        return True
+
+    def seal(self) -> None:
+        """Make all later updates of the elements created so far appear in ``patches``."""
+        self.nodes.sealed, self.relationships.sealed = len(self.nodes.items), len(self.relationships.items)
+
+    def _notify(self, subject: Hashable, slots: Iterable[int]) -> None:
+        if self.watchers and subject in self.watchers:
+            written = BitMap(slots)
+            for stale in self.watchers[subject].values():
+                stale |= written
 
     def put(self, table: dict[str, BitMap], label: str, nodes: BitMap) -> None:
         """Replace a label's bitmap in ``labels_added`` or ``labels_removed``."""
+        self._notify(label, nodes ^ table.get(label, _NONE))
         self._put(table, label, nodes)
-        self.versions[label] += 1
 
     def bury(self, element: Element, slots: BitMap) -> None:
         """Replace the set of deleted elements of a kind."""
+        self._notify(element, slots - self.dead[element])
         self._put(self.dead, element, slots)
-        self.versions[element] += 1
 
     def put_index(self, definition: IndexDefinition) -> None:
         """Record the creation of an index."""
@@ -275,6 +319,7 @@ class Changes:
         """Create a savepoint, enabling the journal on first use."""
         if self._journal is None:
             self._journal = []
+        self.seal()
         return Savepoint(
             len(self._journal),
             len(self.nodes.items),
@@ -296,7 +341,7 @@ class Changes:
         self._labelled = min(self._labelled, mark.node_chunks)
         self.undetached = mark.undetached
         self.counters = replace(mark.counters)
-        self.versions["rollback"] += 1
+        self.rollbacks += 1
 
 
 def _assign(table: dict[K, V], key: K, value: V | None) -> None:

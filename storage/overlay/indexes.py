@@ -1,9 +1,9 @@
 """Index lookups that see a transaction's uncommitted changes.
 
 A lookup merges the snapshot's still-valid hits with those of a private index, which holds the elements that the
-transaction created or modified. An index created in the transaction is entirely private. Inserts extend a private
-index; any other relevant change rebuilds it. The two parts compute full-text term statistics separately, so rankings
-are final only after commit.
+transaction created or modified. An index created in the transaction is entirely private. Each lookup first applies
+the writes since the previous one to the private index; a rollback rebuilds it. The two parts compute full-text term
+statistics separately, so rankings are final only after commit.
 """
 
 from __future__ import annotations
@@ -12,15 +12,17 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 import numpy as np
-from msgspec import Struct
+from msgspec import Struct, field
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import EntityNotFound
+from memoradb.core.pieces import ITEMS
 from memoradb.core.values import Value
 
-from ..graph.bitmaps import contained
+from ..graph.bitmaps import below, contained
 from ..index.condition import Condition
 from ..index.index import Index
 from ..index.range_index import RangeIndex
@@ -36,14 +38,51 @@ _NONE = np.zeros(0, np.int64)
 
 
 class _Private(Struct):
-    """A private index and the version stamp of the changes it was built from."""
+    """A private index and the state needed to keep it up to date."""
 
     index: Index
-    stamp: tuple[int, ...]
+    rollbacks: int
     dirty: BitMap
     """Existing elements whose entries in the snapshot's index are stale."""
     top: int
     """New elements below this slot are already indexed."""
+    stale: BitMap = field(default_factory=BitMap)
+    """Elements written since the last lookup."""
+    rows: dict[int, tuple[Value, ...]] = field(default_factory=dict)
+    """The indexed values by slot, which the index needs to remove an entry. Excludes ``added``."""
+    added: list[tuple[IntArray, list[Column]]] = field(default_factory=list)
+    """Batches of entries that move to ``rows`` on the next update."""
+    count: int = 0
+    """The number of entries in ``rows`` and ``added``."""
+
+    def add(self, view: OverlayView, slots: IntArray) -> None:
+        """Index elements that have no entry yet."""
+        slots, columns = _entries(view, self.index.definition, slots)
+        if len(slots):
+            self.index.add(slots, columns, 0)
+            self.added.append((slots, columns))
+            self.count += len(slots)
+
+    def update(self, view: OverlayView, stale: BitMap) -> None:
+        """Replace the entries of ``stale`` with the current values."""
+        index, rows = self.index, self.rows
+        while self.added:
+            check_cancelled()
+            rows.update(_rows(*self.added.pop()))
+        for slots in np.array_split(slots_of(stale), 1 + len(stale) // ITEMS):
+            check_cancelled()
+            current = _rows(*_entries(view, index.definition, slots))
+            updates = [(s, rows.pop(s, None), current.get(s)) for s in slots.tolist() if s in rows or s in current]
+            rows.update(current)
+            if isinstance(index, RangeIndex):
+                index.replace_all(updates, 0)
+            else:
+                for slot, old, new in updates:
+                    check_cancelled()
+                    index.replace(slot, old, new, 0)
+        index.prune(None)
+        self.count = len(rows)
+        self.dirty |= below(stale, view.changes.chunks(index.definition.element).base)
 
 
 class OwnIndexes:
@@ -61,22 +100,20 @@ class OwnIndexes:
         definition = _definition(view, name)
         changes = view.changes
         chunks = changes.chunks(definition.element)
-        versions = changes.versions
-        stamp = (
-            versions["rollback"],
-            versions[definition.element],
-            *(versions[definition.element, key] for key in definition.keys),
-            *(versions[label] for label in definition.labels),
-        )
-        found = self._private.get(name)
-        if found is None or found.stamp != stamp or found.index.definition != definition:
-            dirty = _dirty(view, definition)
-            found = _Private(view.base.store.make_index(definition), stamp, dirty, chunks.base)
-            _add(view, found.index, _older(view, definition) if _is_own(view, name) else slots_of(dirty))
-            self._private[name] = found
+        found = self._private.pop(name, None)  # an interrupted update must not leave a partial index behind
+        if found is None or found.rollbacks != changes.rollbacks or found.index.definition != definition:
+            found = _built(view, definition)
+        elif found.stale:
+            stale = below(found.stale, found.top)
+            if len(stale) > found.count + len(found.dirty) // 2:  # a bulk build is cheaper
+                found = _built(view, definition)
+            elif stale:
+                found.update(view, stale)
+            found.stale.clear()
         if found.top < chunks.top:
-            _add(view, found.index, np.arange(found.top, chunks.top))
+            found.add(view, np.arange(found.top, chunks.top))
             found.top = chunks.top
+        self._private[name] = found
         return found
 
     # --- lookups
@@ -163,6 +200,17 @@ class OwnIndexes:
         return _best(parts, k)
 
 
+def _built(view: OverlayView, definition: IndexDefinition) -> _Private:
+    """Build a private index of the snapshot's elements, and subscribe it to the writes that affect it."""
+    changes, element, dirty = view.changes, definition.element, _dirty(view, definition)
+    private = _Private(view.base.store.make_index(definition), changes.rollbacks, dirty, changes.chunks(element).base)
+    private.add(view, _older(view, definition) if _is_own(view, definition.name) else slots_of(dirty))
+    labels = definition.labels if element is Element.NODE else ()
+    for subject in (element, *labels, *((element, key) for key in definition.keys)):
+        changes.watchers.setdefault(subject, {})[definition.name] = private.stale
+    return private
+
+
 def _definition(view: OverlayView, name: str) -> IndexDefinition:
     for definition in view.indexes():
         if definition.name == name:
@@ -192,9 +240,8 @@ def _dirty(view: OverlayView, definition: IndexDefinition) -> BitMap:
     return dirty & BitMap(range(changes.chunks(element).base))
 
 
-def _add(view: OverlayView, index: Index, slots: IntArray) -> None:
-    """Index those ``slots`` that are live and have one of the index's labels or types."""
-    definition = index.definition
+def _entries(view: OverlayView, definition: IndexDefinition, slots: IntArray) -> tuple[IntArray, list[Column]]:
+    """Return those ``slots`` that are live and have one of the index's labels or types, and their values."""
     live = slots.compress(~contained(slots, view.changes.dead[definition.element]))
     covered = np.zeros(len(live), np.bool_)
     if definition.element is Element.NODE:
@@ -204,8 +251,11 @@ def _add(view: OverlayView, index: Index, slots: IntArray) -> None:
         types = view.relationship_type(live)
         covered = np.fromiter((type in definition.labels for type in types), np.bool_, len(types))
     live = live.compress(covered)
-    if len(live):
-        index.add(live, [view.property(definition.element, live, key) for key in definition.keys], 0)
+    return live, [view.property(definition.element, live, key) for key in definition.keys] if len(live) else []
+
+
+def _rows(slots: IntArray, columns: list[Column]) -> dict[int, tuple[Value, ...]]:
+    return dict(zip(slots.tolist(), zip(*(column.values() for column in columns), strict=True), strict=True))
 
 
 def _untouched(view: OverlayView) -> bool:
@@ -218,7 +268,9 @@ def _untouched(view: OverlayView) -> bool:
 
 
 def _merged(known: IntArray, dirty: BitMap, own: IntArray) -> IntArray:
-    return np.union1d(known.compress(~contained(known, dirty)), own)
+    if len(known) and dirty:
+        known = known.compress(~contained(known, dirty))
+    return np.union1d(known, own) if len(known) and len(own) else known if len(known) else own
 
 
 def _clean(hits: Scored, dirty: BitMap) -> Scored:

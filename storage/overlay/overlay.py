@@ -48,7 +48,7 @@ class Overlay(OverlayView):
             if value is not None:
                 if value.__class__ is not int:
                     if value.__class__ is not str:
-                        check_storable(value)
+                        check_storable(value, key)
                     size += value_bytes(value, stored=True)
                 size += VALUE_BYTES
                 columns[key] = ConstantColumn(value, 1)
@@ -100,13 +100,18 @@ class Overlay(OverlayView):
         self._check_live(element, slots)
         if self.memory is not None:
             self.memory.take_elements(len(slots) if columns else 0, PATCH_BYTES, columns)
-        items = values.values()
-        if items[0] is None if len(items) == 1 else None in items:
-            held = self.property(element, slots, key).values()
-            self.counters.properties_set += sum(not (h is None and v is None) for h, v in zip(held, items, strict=True))
+        values = columns.get(key, values)
+        if values.item(0) is None if len(slots) == 1 else values.nulls() is not None:
+            # Removing an absent property does not count.
+            held = dict(zip(slots.tolist(), self.property(element, slots, key).values(), strict=True))
+            counters = self.counters
+            for slot, value in zip(slots.tolist(), values.values(), strict=True):
+                counters.properties_set += value is not None or held[slot] is not None
+                held[slot] = value
         else:
-            self.counters.properties_set += len(items)
-        self.changes.patch(element, key, slots.tolist(), items)
+            self.counters.properties_set += len(slots)
+        if not (columns and self.changes.initialise(element, key, slots, values)):
+            self.changes.patch(element, key, slots.tolist(), values.values())
 
     def replace_properties(self, element: Element, slot: int, properties: Mapping[str, Value]) -> None:
         one = np.array([slot], np.int64)
@@ -267,24 +272,24 @@ def _checked_columns(properties: Mapping[str, Column]) -> dict[str, Column]:
             if value is None:
                 continue
             if value.__class__ is not str and value.__class__ is not int:
-                check_storable(value)
+                check_storable(value, key)
         elif isinstance(column, TypedColumn) and column.kind not in _REFERENCES:
             pass  # numbers and booleans are always storable
         elif not isinstance(column, (StringColumn, TemporalColumn)):
-            column = _checked(column)
+            column = _checked(column, key)
         out[key] = column
     return out
 
 
-def _checked(column: Column) -> Column:
+def _checked(column: Column, key: str) -> Column:
     """Check that all values are storable, and convert long scalar lists to typed columns if possible."""
     values = column.values()
     if len(values) == 1:
-        check_storable(values[0])
+        check_storable(values[0], key)
         return column
     if not set(map(type, values)) <= _SCALARS:
         for value in values:
-            check_storable(value)
+            check_storable(value, key)
     elif len(values) >= LIFTED_MIN and isinstance(column, ListColumn):
         return lift(column.items)
     return column

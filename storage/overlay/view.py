@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import chain
 
 import numpy as np
 from numpy.typing import NDArray
@@ -54,7 +55,7 @@ class OverlayView:
     @property
     def _adjacency(self) -> OwnAdjacency:
         if self._own_adjacency is None:
-            self._own_adjacency = OwnAdjacency(self.changes.relationships)
+            self._own_adjacency = OwnAdjacency(self.changes)
         return self._own_adjacency
 
     @property
@@ -259,6 +260,12 @@ class OverlayView:
     def degrees(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
         if self._has_base_adjacency:
             return self.base.degrees(sources, types, direction)
+        if not self.changes.dead_relationships:
+            counts = self._adjacency.degrees(sources, types, direction)
+            known = np.flatnonzero(sources < self.changes.nodes.base)
+            if len(known):
+                counts[known] += self.base.degrees(sources.take(known), types, direction)
+            return counts
         nodes = distinct(sources)  # a hub can occur in every row
         found = self.expand(nodes, types, direction)
         return np.bincount(found.source_position, minlength=len(nodes)).take(nodes.searchsorted(sources))
@@ -281,12 +288,14 @@ class OverlayView:
         if new is None or not new.any():
             column = self.base.property(element, slots, key)
             return _patched(column, slots, patches) if patches else column
-        items: list[Value] = [None] * len(slots)
-        old = np.flatnonzero(~new)
-        _fill(items, old, self.base.property(element, slots.take(old), key))
-        own = np.flatnonzero(new)
-        _fill(items, own, self._own_values(element, slots.take(own), key))
-        column = lift(items)
+        if new.all():
+            column = self._own_values(element, slots, key)
+        else:
+            items: list[Value] = [None] * len(slots)
+            old, own = np.flatnonzero(~new), np.flatnonzero(new)
+            _fill(items, old, self.base.property(element, slots.take(old), key))
+            _fill(items, own, self._own_values(element, slots.take(own), key))
+            column = lift(items)
         return _patched(column, slots, patches) if patches else column
 
     def _own_values(self, element: Element, slots: IntArray, key: str) -> Column:
@@ -307,9 +316,20 @@ class OverlayView:
         return self.property(element, np.array([slot], np.int64), key).item(0)
 
     def all_properties(self, element: Element, slots: IntArray) -> dict[str, Column]:
-        rows = [self.properties(element, slot) for slot in slots.tolist()]
-        keys = dict.fromkeys(key for row in rows for key in row)
-        return {key: lift([row.get(key) for row in rows]) for key in keys}
+        chunks = self.changes.chunks(element)
+        if len(slots) < 8 or contained(slots, self.changes.dead[element]).any():
+            rows = [self.properties(element, slot) for slot in slots.tolist()]
+            return {key: lift([row.get(key) for row in rows]) for key in dict.fromkeys(chain.from_iterable(rows))}
+        old, own = slots.compress(slots < chunks.base), slots.compress(slots >= chunks.base)
+        stored = self.base.all_properties(element, old) if len(old) else {}
+        changed: list[str] = []
+        if len(own):
+            only = chunks.only(own)
+            changed += only.properties if only else (k for slot in own.tolist() for k in chunks.at(slot).properties)
+            changed += stored
+        changed += (key for kind, key in self.changes.patches if kind is element)
+        columns = stored | {key: self.property(element, slots, key) for key in dict.fromkeys(changed)}
+        return {key: column for key, column in columns.items() if (nulls := column.nulls()) is None or not nulls.all()}
 
     def labels_of(self, slots: IntArray) -> list[tuple[str, ...]]:
         return [self.node_labels(slot) for slot in slots.tolist()]

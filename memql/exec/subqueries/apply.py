@@ -8,11 +8,12 @@ rows before the failing one are emitted first.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain, islice
 
 import numpy as np
 
 from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import ConstantColumn, IntArray, ListColumn, take_or_null
+from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn, take_or_null
 from memoradb.core.errors import MemQLError
 from memoradb.core.semantics import type_name
 
@@ -21,8 +22,10 @@ from ...plan.expr import Expr
 from ...plan.nodes import ApplyKind
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context, batch_bytes
+from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import multiplied, unweighted
+from ..writes.turns import holds_elements, single_rows
 from .expressions import argument_frame
 from .output_slices import OutputSlices
 
@@ -153,7 +156,11 @@ class Apply(Operator):
 
 
 class Foreach(Operator):
-    """Run ``inner`` for its side effects on each element of a list. Input rows pass through unchanged."""
+    """Run ``inner`` for its side effects on each element of a list. Input rows pass through unchanged.
+
+    With ``per_row``, the list elements run one at a time. ``inner`` can change the lists of later rows if a column in
+    ``subjects`` holds graph elements.
+    """
 
     input: Operator
     variable: str
@@ -161,26 +168,43 @@ class Foreach(Operator):
     inner: Operator
     arguments: tuple[str, ...]
     per_row: bool = True
+    subjects: tuple[str, ...] = ()
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         source = compile_expression(self.source)
-        outer = tuple(a for a in self.arguments if a != self.variable)
         for batch in unweighted(context.batches(self.input, frame.whole()), context):
-            for i in range(batch.length):
+            one_by_one = self.per_row or any(holds_elements(batch.columns[name]) for name in self.subjects)
+            for piece in single_rows(batch) if one_by_one else (batch,):
                 context.check()
-                row = batch.slice(i, i + 1)
-                items = source(row, context).item(0)
-                if items is None:
-                    continue
-                if not isinstance(items, list):
-                    raise MemQLError(
-                        f"FOREACH takes a list, not {type_name(items)}.", kind="TypeError", detail="InvalidArgumentType"
-                    )
-                for item in items:
-                    columns = {a: row.columns[a] for a in outer} | {self.variable: ListColumn([item])}
-                    for _ in context.batches(self.inner, Frame(Batch(columns, 1), 1)):
-                        pass
+                for rows in prefixed(piece, lambda b: b.with_columns({self.variable: _lists(source(b, context))})):
+                    self._run_body(rows, context)
             yield batch
 
+    def _run_body(self, batch: Batch, context: Context) -> None:
+        """Run ``inner`` on the elements of the lists in the column ``variable``."""
+        lists = batch.columns[self.variable].values()
+        outer = batch.narrowed(frozenset(self.arguments) - {self.variable})
+        ends, items, done = np.cumsum(list(map(len, lists))), chain.from_iterable(lists), 0
+        while some := list(islice(items, 1 if self.per_row else context.rows_max)):
+            if len(some) == batch.length == 1:
+                rows = outer.with_columns({self.variable: ListColumn(some)})
+            else:
+                owners = ends.searchsorted(np.arange(done, done + len(some)), "right")
+                rows = outer.take(owners).with_columns({self.variable: context.lifted(some)})
+            done += len(some)
+            for _ in context.batches(self.inner, argument_frame(rows, self.arguments)):
+                pass
+
     def describe(self) -> str:
-        return f"{show_variable(self.variable)} IN {show(self.source)}"
+        return f"{show_variable(self.variable)} IN {show(self.source)}" + ("  row by row" if self.per_row else "")
+
+
+def _lists(column: Column) -> Column:
+    """Check that FOREACH was given lists, and replace null by an empty one."""
+    values = column.values()
+    for value in values:
+        if value is not None and not isinstance(value, list):
+            raise MemQLError(
+                f"FOREACH takes a list, not {type_name(value)}.", kind="TypeError", detail="InvalidArgumentType"
+            )
+    return ListColumn([value or [] for value in values])

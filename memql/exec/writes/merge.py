@@ -1,14 +1,14 @@
 """MERGE: match the whole pattern or create all of it. Each row sees what earlier rows created.
 
-The general case runs row by row. The planner allows batching for a single node, or a single directed relationship
-between bound nodes, if the clause's own reads and updates do not interfere with the match. Rows are then grouped by key
-equality, so NaN keys never share a group. The first row of each group matches or creates, and the others match its
-result. ON MATCH runs last, in row order.
+Where the planner allows batching (``optimize.merging``), rows are grouped by their key: the pattern's property values
+and bound nodes. The first row of each group matches or creates, and the others match its result. ON MATCH runs last, in
+turns. A batch is cut before each row whose matches may depend on an earlier row in any other way.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
+from itertools import pairwise, repeat
 from typing import Any, Final
 
 import numpy as np
@@ -17,27 +17,36 @@ from msgspec import field
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, concat
 from memoradb.core.errors import MemQLError
-from memoradb.core.footprint import weighed
-from memoradb.core.semantics import equals, equivalence_key
-from memoradb.core.values import Value
+from memoradb.storage.view import Direction
 
 from ...kernels.compile import Evaluator, compile_expression
-from ...plan.expr import Expr, MapOf
+from ...plan.expr import Expr, MapOf, Property, Variable
 from ...plan.nodes import NewNode, NewRelationship, UpdateItem
 from ...plan.printer import show_variable
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import unweighted
+from ..runtime.traversal import element_slots
 from ..subqueries.expressions import argument_frame
-from .update import Creation, Effect, apply_items, compile_items, holds_elements, row_by_row
+from .merge_keys import KeyColumns, KeyWrites, Place, hashable, numbered, zipped
+from .turns import holds_elements, single_rows
+from .update import Creation, Effect, apply_items, compile_items, end_slots, in_pieces, row_by_row, update_turns
+
+SHARED_ROWS_MIN: Final = 8
+"""From this many keys per combination of bound nodes, hashing the candidates beats filtering them for each key."""
+
+HUB_DEGREE_MIN: Final = 16
+"""From this mean degree of the bound nodes, an index seek beats expanding from them."""
 
 
 class Merge(Operator):
     """Match a pattern for each input row and create it if there is no match.
 
     The ``match`` plan reads ``arguments`` and binds ``variables``. Rows run one at a time if ``per_row`` is set or a
-    column in ``subjects`` holds graph elements. ``match_per_row`` means that ON MATCH reads or overwrites its own
-    writes, so rows that share an element must be updated sequentially.
+    column in ``subjects`` holds graph elements. Rows that share an element in ``match_subjects`` take turns at ON
+    MATCH. ``key_writes`` predict changes to keys, and ``joints`` are the bound nodes inside the pattern.
+
+    Two optional plans replace ``match`` if it would compare each key with many elements: ``seek`` starts from an index
+    instead of the bound nodes, and ``candidates`` matches the pattern without its properties, for a hash join.
     """
 
     input: Operator
@@ -51,8 +60,14 @@ class Merge(Operator):
     non_null: tuple[tuple[Expr, str], ...] = ()
     per_row: bool = True
     subjects: tuple[str, ...] = ()
-    match_per_row: bool = True
-    _keys: list[Evaluator] = field(default_factory=list)
+    match_subjects: tuple[str, ...] = ()
+    key_writes: tuple[KeyWrites, ...] = ()
+    joints: tuple[str, ...] = ()
+    undirected: bool = False
+    seek: Operator | None = None
+    candidates: Operator | None = None
+    _keys: list[tuple[Place, Evaluator]] = field(default_factory=list)
+    _bound: tuple[str, ...] = ()
     _checks: list[tuple[Evaluator, str]] = field(default_factory=list)
     _create: Creation = field(default_factory=Creation)
     _on_create: tuple[Effect, ...] = ()
@@ -64,25 +79,58 @@ class Merge(Operator):
         self._checks = [(compile_expression(e), v) for e, v in self.non_null]
         for element in (*self.nodes, *self.relationships):
             if isinstance(element.properties, MapOf):
-                self._keys.extend(compile_expression(value) for _, value in element.properties.entries)
+                entries = element.properties.entries
+                self._keys.extend(((element.variable, key), compile_expression(value)) for key, value in entries)
+        ends = (name for r in self.relationships for name in (r.source, r.target))
+        self._bound = tuple(name for name in ends if name not in self.variables)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        for batch in unweighted(context.batches(self.input, frame.whole()), context):
-            one_by_one = self.per_row or any(holds_elements(batch.columns[name]) for name in self.subjects)
-            if one_by_one or batch.length == 1:
-                out = concat_batches([self._row(batch.slice(i, i + 1), context) for i in range(batch.length)])
-            else:
-                out = self._batch(batch, context)
+        for batch in in_pieces(context.batches(self.input, frame.whole()), context):
+            out = self._row(batch, context) if batch.length == 1 else concat_batches(self._merged(batch, context))
             size = context.rows_max
             for start in range(0, out.length, size):
                 yield out.slice(start, start + size)
+
+    # --- matching
+
+    def _matches(self, batch: Batch, context: Context) -> list[Batch]:
+        plan = self.seek if self.seek is not None and self._at_hubs(batch, context) else self.match
+        return list(context.batches(plan, argument_frame(batch, self.arguments)))
+
+    def _at_hubs(self, batch: Batch, context: Context) -> bool:
+        for r in self.relationships:
+            for name, direction in ((r.source, Direction.OUT), (r.target, Direction.IN)):
+                if name in self._bound:
+                    slots, _ = element_slots(batch.columns[name], Kind.NODE)
+                    degrees = context.view.degrees(slots, (r.type,), Direction.BOTH if self.undirected else direction)
+                    if degrees.sum() >= HUB_DEGREE_MIN * batch.length:
+                        return True
+        return False
+
+    def _matches_by_key(self, leaders: Batch, keys: list[Hashable], context: Context) -> list[Batch]:
+        """Find the matches of the first rows of the distinct ``keys``, by a hash join if that pays."""
+        if self.candidates is None or leaders.length < SHARED_ROWS_MIN:
+            return self._matches(leaders, context)
+        _, first = numbered(zipped(self._ends(leaders), leaders.length))
+        if leaders.length < SHARED_ROWS_MIN * len(first):
+            return self._matches(leaders, context)
+        numbers = {key: number for number, key in enumerate(dict.fromkeys(keys))}
+        stored = [compile_expression(Property(Variable(variable), key)) for (variable, key), _ in self._keys]
+        frame, found = argument_frame(leaders.take(first), self._bound), list[Batch]()
+        for batch in context.batches(self.candidates, frame):
+            columns = [hashable(evaluate(batch, context).values()) for evaluate in stored]
+            held = zipped(columns + self._ends(frame.argument.take(batch.rows())), batch.length)
+            groups = np.fromiter(map(numbers.get, held, repeat(-1)), np.int64, batch.length)
+            if len(hits := np.flatnonzero(groups >= 0)):
+                found.append(Batch(batch.columns, batch.length, groups, batch.weight).take(hits))
+        return found
 
     # --- row by row
 
     def _row(self, row: Batch, context: Context) -> Batch:
         context.check()
         self._check(row, context)
-        found = list(context.batches(self.match, argument_frame(row, self.arguments)))
+        found = self._matches(row, context)
         if found:
             out = self._joined(row, concat_batches(found).expanded())
             for i in range(out.length if self.on_match else 0):
@@ -111,11 +159,65 @@ class Merge(Operator):
 
     # --- a batch at a time
 
-    def _batch(self, batch: Batch, context: Context) -> Batch:
-        self._check(batch, context)
-        groups, first = self._groups(batch, context)
-        leaders = batch.take(first)
-        found = list(context.batches(self.match, argument_frame(leaders, self.arguments)))
+    def _merged(self, batch: Batch, context: Context) -> list[Batch]:
+        planned = None if self.per_row else self._keys_and_cuts(batch, context)
+        if planned is None:
+            return [self._row(row, context) for row in single_rows(batch)]
+        keys, cuts = planned
+        pieces = ((batch.slice(a, b), keys[a:b]) for a, b in pairwise((0, *cuts, batch.length)))
+        return [self._batch(p, own, context) if p.length > 1 else self._row(p, context) for p, own in pieces]
+
+    def _keys_and_cuts(self, batch: Batch, context: Context) -> tuple[list[Hashable], list[int]] | None:
+        """Return each row's key and the rows that must start a new batch, or None to run row by row."""
+        if any(self._may_be_matched(batch.columns[name]) for name in self.subjects):
+            return None
+        try:
+            self._check(batch, context)
+            values = {place: hashable(evaluate(batch, context).values()) for place, evaluate in self._keys}
+            ends = self._ends(batch)
+            changes = [found for writes in self.key_writes if (found := writes.changes(batch, values, context))]
+        except MemQLError:
+            return None  # an earlier row may fail first, or the failing item may never run
+        keys = zipped([*values.values(), *ends], batch.length)
+        if len(self.variables) > 1:
+            return keys, self._pattern_cuts(batch, values, changes)
+        outcomes = [zipped([*(values | changed).values(), *ends], batch.length) for changed in changes]
+        return keys, _element_cuts(keys, outcomes) if outcomes else []
+
+    def _may_be_matched(self, column: Column) -> bool:
+        """Return whether ``column`` may hold an element that ON MATCH updates."""
+        if isinstance(column, TypedColumn) and column.kind == Kind.NODE:
+            return any(item.target == Variable(node.variable) for node in self.nodes for item in self.on_match)
+        return holds_elements(column)
+
+    def _ends(self, batch: Batch) -> list[list[Any]]:
+        """Return the slots of the bound nodes, which are part of the key."""
+        columns = [end_slots(batch.columns, name) for name in self._bound]
+        if self.undirected and len(self.variables) == 1:
+            columns = [np.minimum(*columns), np.maximum(*columns)]
+        return [slots.tolist() for slots in columns]
+
+    def _pattern_cuts(self, batch: Batch, values: KeyColumns, changes: list[KeyColumns]) -> list[int]:
+        """Cut after each row that changes a key, and before each row that repeats a joint."""
+        cuts: set[int] = set()
+        for changed in changes:
+            for place, after in changed.items():
+                pairs = zip(values.get(place, repeat(False)), after[:-1], strict=False)
+                cuts.update(row for row, (old, new) in enumerate(pairs, 1) if old != new)
+        for name in self.joints:
+            seen: set[int] = set()
+            for row, slot in enumerate(end_slots(batch.columns, name).tolist()):
+                if slot in seen or row in cuts:
+                    cuts.add(row)
+                    seen.clear()
+                seen.add(slot)
+        return sorted(cuts)
+
+    def _batch(self, batch: Batch, keys: list[Hashable], context: Context) -> Batch:
+        context.check()
+        groups, first = numbered(keys)
+        leaders = batch if len(first) == batch.length else batch.take(first)
+        found = self._matches_by_key(leaders, keys, context)
         hit = np.zeros(len(first), np.bool_)
         parts: list[tuple[IntArray, dict[str, Column]]] = []  # (group of each match, columns by variable)
         if found:
@@ -131,31 +233,9 @@ class Merge(Operator):
         if self.on_match:
             # ON MATCH applies to every row except those that created an element.
             matched = np.flatnonzero(~is_first | hit.take(leader))
-            rows = out.take(matched)
-            size = 1 if self.match_per_row and not _all_different(rows, self.variables) else max(1, rows.length)
-            for start in range(0, rows.length, size):
-                apply_items(rows.slice(start, start + size), self._on_match, context)
+            for turn in update_turns(out.take(matched), self.on_match, self.match_subjects) if len(matched) else ():
+                apply_items(turn, self._on_match, context)
         return out
-
-    def _groups(self, batch: Batch, context: Context) -> tuple[IntArray, IntArray]:
-        """Group rows by property values and bound endpoints; return each row's group and each group's first row."""
-        ends = [name for r in self.relationships for name in (r.source, r.target)]
-        columns = [key(batch, context).values() for key in self._keys]
-        columns += [_ends(batch.columns[name]) for name in ends]
-        if not columns:
-            return np.zeros(batch.length, np.int64), np.zeros(1, np.int64)
-        if all(set(map(type, values)) <= _OWN_KEYS for values in columns):
-            keys: list[Any] = columns[0] if len(columns) == 1 else list(zip(*columns, strict=True))
-            return _numbered(keys)
-        numbers: dict[Any, int] = {}
-        groups: list[int] = []
-        first: list[int] = []
-        for i, row in enumerate(zip(*map(weighed, columns), strict=True)):
-            number = numbers.setdefault(_key(row, i), len(first))
-            if number == len(first):
-                first.append(i)
-            groups.append(number)
-        return np.array(groups, np.int64), np.array(first, np.int64)
 
     def _spread(
         self, batch: Batch, groups: IntArray, first: IntArray, parts: list[tuple[IntArray, dict[str, Column]]]
@@ -178,40 +258,15 @@ class Merge(Operator):
         return ", ".join(map(show_variable, self.variables)) + row_by_row(self.per_row, self.subjects)
 
 
-def _ends(column: Column) -> list[Any]:
-    """Return grouping keys for endpoint nodes: plain slots if the column is typed and has no nulls."""
-    if isinstance(column, TypedColumn) and column.kind == Kind.NODE and column.mask is None:
-        return column.data.tolist()
-    return column.values()
-
-
-_OWN_KEYS: Final = frozenset((int, str))
-"""The types whose Python equality matches MemQL's, so that values can serve directly as dict keys."""
-
-
-def _numbered(keys: list[Any]) -> tuple[IntArray, IntArray]:
-    """Number keys in order of first appearance; return each key's number and each number's first position."""
-    numbers = {key: number for number, key in enumerate(dict.fromkeys(keys))}
-    groups = np.fromiter(map(numbers.__getitem__, keys), np.int64, len(keys))
-    first = np.empty(len(numbers), np.int64)
-    first[groups[::-1]] = np.arange(len(keys) - 1, -1, -1)  # written in reverse, so the first position wins
-    return groups, first
-
-
-def _key(row: tuple[Value, ...], position: int) -> Any:
-    """Return a grouping key for ``row``. A value unequal to itself, such as NaN, makes the key unique."""
-    for value in row:
-        kind = type(value)
-        if kind is float or kind is list or kind is dict:
-            if equals(value, value) is not True:
-                return ("alone", position)
-    return tuple(map(equivalence_key, row))
-
-
-def _all_different(rows: Batch, variables: tuple[str, ...]) -> bool:
-    """Return whether each variable is known to hold a different element in every row."""
-    for name in variables:
-        column = rows.columns[name]
-        if not isinstance(column, TypedColumn) or len(np.unique(column.data)) < len(column.data):
-            return False
-    return True
+def _element_cuts(keys: list[Hashable], outcomes: list[list[Hashable]]) -> list[int]:
+    """Cut before each row whose key an earlier row may take from an element or give to one."""
+    cuts: list[int] = []
+    changed: set[Hashable] = set()
+    for row, key in enumerate(keys):
+        if key in changed:
+            cuts.append(row)
+            changed.clear()
+        for after in outcomes:
+            if after[row] != key:
+                changed.update((key, after[row]))
+    return cuts

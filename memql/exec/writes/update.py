@@ -1,13 +1,12 @@
 """CREATE, SET, REMOVE and DELETE, which write to the transaction's overlay.
 
-Writes are applied a column at a time. If a clause reads what it writes, the planner sets ``per_row`` and it runs row by
-row. Weights are expanded first, so a row of weight two is updated twice.
+Writes are applied a column at a time. If a clause reads what it writes, rows that share an element take
+``turns``. Weights are expanded first, so a row of weight two is updated twice.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import chain
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final, TypeAlias
 
 import numpy as np
@@ -16,7 +15,6 @@ from msgspec import field
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import (
     Column,
-    ConstantColumn,
     IntArray,
     Kind,
     ListColumn,
@@ -39,6 +37,8 @@ from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots, unweighted
 from .dynamic import by_names
+from .maps import add_properties, as_maps, replace_properties
+from .turns import holds_elements, single_rows, turns
 
 Effect: TypeAlias = Callable[[Batch, "Context"], None]
 """A compiled SET or REMOVE item, which updates every row of a batch."""
@@ -95,7 +95,7 @@ class Creation:
             columns[node.variable] = node_column(slots)
         for new, properties in self._relationships:
             context.check()
-            sources, targets = _ends(columns, new.source), _ends(columns, new.target)
+            sources, targets = end_slots(columns, new.source), end_slots(columns, new.target)
             if new.dynamic is None:
                 slots = writer.create_relationships(new.type, sources, targets, properties(batch, context))
             else:
@@ -107,7 +107,7 @@ class Creation:
         return batch
 
 
-def _ends(columns: Mapping[str, Column], name: str) -> IntArray:
+def end_slots(columns: Mapping[str, Column], name: str) -> IntArray:
     """Return the slots of a new relationship's endpoint variable; raise if any value is null."""
     slots, live = element_slots(columns[name], Kind.NODE)
     if live is not None:
@@ -133,7 +133,7 @@ class Create(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         create = self._create
-        for batch in _in_pieces(context.batches(self.input, frame.whole()), context):
+        for batch in in_pieces(context.batches(self.input, frame.whole()), context):
             if self.per_row and batch.length > 1:
                 yield concat_batches([create(batch.slice(i, i + 1), context) for i in range(batch.length)])
             else:
@@ -152,7 +152,7 @@ WRITE_ROWS: Final = 8_192
 """The number of rows written between cancellation checks; about 20 ms of work."""
 
 
-def _in_pieces(batches: Iterator[Batch], context: Context) -> Iterator[Batch]:
+def in_pieces(batches: Iterator[Batch], context: Context) -> Iterator[Batch]:
     """Expand weights and yield slices of up to ``WRITE_ROWS`` rows, checking for cancellation before each."""
     for batch in unweighted(batches, context):
         for start in range(0, batch.length, WRITE_ROWS):
@@ -165,33 +165,6 @@ def row_by_row(always: bool, subjects: tuple[str, ...] = ()) -> str:
     if always:
         return "  row by row"
     return f"  row by row where elements are in {', '.join(map(show_variable, subjects))}" if subjects else ""
-
-
-def holds_elements(column: Column) -> bool:
-    """Return whether ``column`` contains a node, relationship or path, including inside lists and maps."""
-    if isinstance(column, TypedColumn):
-        return column.kind in (Kind.NODE, Kind.RELATIONSHIP)
-    if isinstance(column, ConstantColumn):
-        return _is_or_holds_element(column.value)
-    values = column.values()
-    kinds = set(map(type, values))
-    if dict in kinds:  # typical for UNWIND over maps: check all their values in one pass
-        maps = values if len(kinds) == 1 else [v for v in values if type(v) is dict]
-        inner = set(map(type, chain.from_iterable(map(dict.values, maps))))
-        kinds = kinds - {dict} if inner <= _SCALARS else kinds
-    return not kinds <= _SCALARS and any(map(_is_or_holds_element, weighed(values)))
-
-
-_SCALARS: Final = frozenset((type(None), bool, int, float, str, bytes))
-
-
-def _is_or_holds_element(value: Value) -> bool:
-    kind = type(value)
-    if kind is dict:
-        return any(map(_is_or_holds_element, value.values()))
-    if kind is list:
-        return any(map(_is_or_holds_element, weighed(value)))
-    return kind is NodeRef or kind is RelationshipRef or kind is PathRef
 
 
 def _split(column: Column) -> list[tuple[Element, IntArray, IntArray | None]]:
@@ -240,6 +213,8 @@ def _compile_item(item: UpdateItem) -> Effect:
                 _set_dynamic(column, keys(batch, context), new, context)
 
             return set_dynamic
+        case SetPropertiesItem(_, MapOf() as value, True):
+            return _add_entries(target, compile_properties(value))
         case SetPropertiesItem(_, value, merge):
             maps = compile_expression(value)
             return lambda batch, context: _set_all(target(batch, context), maps(batch, context), merge, context)
@@ -278,41 +253,46 @@ def _set_labels(column: Column, labels: tuple[str, ...], remove: bool, context: 
             context.writer.add_labels(slots, labels)
 
 
-def _rows(slots: IntArray, positions: IntArray | None) -> Iterator[tuple[int, int]]:
-    """Pair each slot with its row position."""
-    rows: Sequence[int] = range(len(slots)) if positions is None else positions.tolist()
-    return zip(slots.tolist(), rows, strict=True)
+def _at(column: Column, positions: IntArray | None) -> list[Value]:
+    return (column if positions is None else column.take(positions)).values()
 
 
 def _set_dynamic(column: Column, keys: Column, values: Column, context: Context) -> None:
     for element, slots, positions in _split(column):
-        for slot, position in _rows(slots, positions):
-            context.check()
-            key = keys.item(position)
+        names = _at(keys, positions)
+        for key in names:
             if type(key) is not str:
                 raise TypeMismatch(f"A property is named by a string, not {type_name(key)}.")
-            one = np.array([slot], np.int64)
-            context.writer.set_property(element, one, key, ListColumn([values.item(position)]))
+        maps = [{key: value} for key, value in zip(names, _at(values, positions), strict=True)]
+        add_properties(element, slots, maps, context)
 
 
 def _set_all(column: Column, values: Column, merge: bool, context: Context) -> None:
-    maps = values.values()
+    write = add_properties if merge else replace_properties
     for element, slots, positions in _split(column):
-        for slot, position in _rows(slots, positions):
-            context.check()
-            value = maps[position]
-            if value is None:
-                if merge:
-                    continue
-                value = {}
-            properties = properties_of(context, value, "SET")
-            if merge:
-                one = np.array([slot], np.int64)
-                for key, new in properties.items():
-                    context.check()
-                    context.writer.set_property(element, one, key, ListColumn([new]))
-            else:
-                context.writer.replace_properties(element, slot, properties)
+        write(element, slots, as_maps(_at(values, positions), context), context)
+
+
+def _add_entries(target: Evaluator, entries: _PropertyColumns) -> Effect:
+    def effect(batch: Batch, context: Context) -> None:
+        column, properties = target(batch, context), entries(batch, context)
+        for element, slots, positions in _split(column):
+            for key, values in properties.items():
+                context.check()
+                context.writer.set_property(
+                    element, slots, key, values if positions is None else values.take(positions)
+                )
+
+    return effect
+
+
+def update_turns(batch: Batch, items: tuple[UpdateItem, ...], subjects: tuple[str, ...]) -> Iterable[Batch]:
+    """Split ``batch`` for ``items``, whose rows can conflict only through elements in the columns ``subjects``."""
+    read = {name for name in subjects if holds_elements(batch.columns[name])} if batch.length > 1 else None
+    if not read:
+        return (batch,)
+    targets = [item.target.name for item in items if isinstance(item.target, Variable)]
+    return turns(batch, set(targets), read) if len(targets) == len(items) else single_rows(batch)
 
 
 class Update(Operator):
@@ -332,25 +312,10 @@ class Update(Operator):
         self._effects = compile_items(self.items)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        for batch in _in_pieces(context.batches(self.input, frame.whole()), context):
-            if batch.length > 1 and (self.per_row or self._reads_itself(batch)):
-                for i in range(batch.length):
-                    apply_items(batch.slice(i, i + 1), self._effects, context)
-            else:
-                apply_items(batch, self._effects, context)
+        for batch in in_pieces(context.batches(self.input, frame.whole()), context):
+            for turn in single_rows(batch) if self.per_row else update_turns(batch, self.items, self.subjects):
+                apply_items(turn, self._effects, context)
             yield batch
-
-    def _reads_itself(self, batch: Batch) -> bool:
-        read = [name for name in self.subjects if holds_elements(batch.columns[name])]
-        if not read:
-            return False
-        # Rows are independent if each reads and updates only its own, distinct element.
-        targets = {item.target for item in self.items}
-        if len(read) == 1 and targets == {Variable(read[0])}:
-            column = batch.columns[read[0]]
-            if isinstance(column, TypedColumn) and column.mask is None:
-                return len(np.unique(column.data)) < len(column.data)
-        return True
 
     def describe(self) -> str:
         parts = []

@@ -5,11 +5,11 @@ import pytest
 import memoradb
 from memoradb.memql.optimize.eager import (
     SelfConflict,
-    merge_conflict,
     place_barriers,
     reads_what_it_writes,
     update_conflict,
 )
+from memoradb.memql.optimize.merging import merge_conflict
 from memoradb.memql.plan import nodes
 from memoradb.memql.plan.transform import children
 
@@ -38,20 +38,20 @@ def find(db, text, kind):
         ("MATCH (a), (b) SET a.x = b.y", SelfConflict()),
         ("MATCH (a), (b) SET a.x = b.x", SelfConflict(subjects=frozenset("b"))),
         ("UNWIND $rows AS r MATCH (a) SET a.x = r.x", SelfConflict(subjects=frozenset("r"))),
-        ("MATCH (a), (b) SET a.x = 1, b.x = 2", SelfConflict(True)),
+        ("MATCH (a), (b) SET a.x = 1, b.x = 2", SelfConflict(subjects=frozenset("ab"))),
         ("MATCH (a), (b) SET a.x = 1, b.y = 2", SelfConflict()),
         ("MATCH (a), (b) SET a = b", SelfConflict(subjects=frozenset("b"))),
         ("MATCH (a) SET a += $map", SelfConflict()),
         ("MATCH (a) SET a += {x: a.y}", SelfConflict(subjects=frozenset("a"))),
-        ("MATCH (a) SET a.x = 1, a += $map", SelfConflict(True)),
-        ("MATCH (a) SET a.x = keys(a)", SelfConflict(True)),
+        ("MATCH (a) SET a.x = 1, a += $map", SelfConflict(subjects=frozenset("a"))),
+        ("MATCH (a) SET a.x = keys(a)", SelfConflict(subjects=frozenset("a"))),
         ("MATCH (a) SET a.x = labels(a)", SelfConflict()),
-        ("MATCH (a) SET a:B, a.x = labels(a)", SelfConflict(True)),
-        ("MATCH (a), (b) SET a.x = b:C, b:C", SelfConflict(True)),
+        ("MATCH (a) SET a:B, a.x = labels(a)", SelfConflict(subjects=frozenset("a"))),
+        ("MATCH (a), (b) SET a.x = b:C, b:C", SelfConflict(subjects=frozenset("b"))),
         ("MATCH (a), (b) SET a.x = b:C", SelfConflict()),
         ("MATCH (a) SET a.x = COUNT { ({x: 1}) }", SelfConflict(True)),
         ("MATCH (a) SET a.x = COUNT { ({y: 1}) }", SelfConflict()),
-        ("MATCH (a) SET a.x = a['x']", SelfConflict(True)),
+        ("MATCH (a) SET a.x = a['x']", SelfConflict(subjects=frozenset("a"))),
     ],
 )
 def test_a_set_conflicts_with_itself_where_it_reads_or_writes_twice_what_it_writes(db, text, conflict):
@@ -63,15 +63,15 @@ def test_a_set_conflicts_with_itself_where_it_reads_or_writes_twice_what_it_writ
     [
         ("UNWIND [1] AS x MERGE (n:A {k: x})", SelfConflict()),
         ("UNWIND [1] AS x MERGE (n:A {k: x}) ON CREATE SET n.c = 1 ON MATCH SET n.c = n.c + 1", SelfConflict()),
-        ("UNWIND $rows AS r MERGE (n:A {k: r.k}) ON CREATE SET n.v = r.v", SelfConflict(subjects=frozenset("r"))),
-        ("UNWIND [1] AS x MERGE (n:A {k: x}) ON MATCH SET n.k = 2", SelfConflict(True)),
+        ("UNWIND $rows AS r MERGE (n:A {k: r.k}) ON MATCH SET n.v = r.v", SelfConflict(subjects=frozenset("r"))),
+        ("UNWIND [1] AS x MERGE (n:A {k: x}) ON MATCH SET n.k = 2", SelfConflict()),
         ("UNWIND [1] AS x MERGE (n:A {k: x}) ON MATCH SET n:B", SelfConflict()),
         ("UNWIND [1] AS x MERGE (n:A {k: x}) ON MATCH SET n:A", SelfConflict(True)),
         ("UNWIND [1] AS x MERGE (n:A {k: COUNT { (:A) }})", SelfConflict(True)),
         ("UNWIND [1] AS x MERGE (n:A {k: COUNT { (:B) }})", SelfConflict()),
         ("MATCH (a), (b) MERGE (a)-[:T]->(b)", SelfConflict()),
-        ("MATCH (a), (b) MERGE (a)-[:T]-(b)", SelfConflict(True)),
-        ("MATCH (a) MERGE (a)-[:T]->(:B)", SelfConflict(True)),
+        ("MATCH (a), (b) MERGE (a)-[:T]-(b)", SelfConflict()),
+        ("MATCH (a) MERGE (a)-[:T]->(:B)", SelfConflict()),
         ("MATCH (a), (b) MERGE (a)-[:T]->(b)-[:T]->(a)", SelfConflict(True)),
         ("MATCH (a), (b) MERGE (a)-[:T]->(b) ON CREATE SET a.x = 1", SelfConflict(True)),
     ],

@@ -356,6 +356,24 @@ def fold_patterns(p: Pieces) -> str:
     return f"MATCH {p.chain(*names)}{other}{where} RETURN {key}count(*) AS c"
 
 
+def _upsert(p: Pieces) -> tuple[str, str]:
+    """Return a list of maps, and a MERGE for each ``row`` of it."""
+    rest = ("", ", y: 1", ", y: null", ", s: 'a'")
+    rows = ", ".join(f"{{x: {p.draw.integer(-2, 14)}{p.one(rest)}}}" for _ in range(14))
+    pattern = p.one(("(n:C {x: row.x})", "(n:New {x: row.x})", "(:C)-[n:S {x: row.x}]->(:New)"))
+    return f"[{rows}]", f"MERGE {pattern} {p.one(('', 'ON CREATE', 'ON MATCH'))} SET n += row"
+
+
+def merge_by_key(p: Pieces) -> str:
+    rows, merge = _upsert(p)
+    return f"UNWIND {rows} AS row {merge} RETURN row.x AS x, n.y AS y"
+
+
+def batch_updates(p: Pieces) -> str:
+    rows, merge = _upsert(p)
+    return p.one((f"FOREACH (row IN {rows} | {merge})", f"UNWIND {rows} AS row CALL {{ WITH row {merge} }}"))
+
+
 def run_once(p: Pieces) -> str:
     inner = f"MATCH {p.chain('a', 'b')} WHERE {p.either('a')}"
     call = f"CALL () {{ {inner} RETURN a.x AS x, count(*) AS c ORDER BY x LIMIT {p.draw.integer(0, 3)} }}\n"
@@ -570,6 +588,8 @@ BIASED: Final[dict[str, Biased]] = {
         push_limit_down,
         order_terms,
         fold_patterns,
+        merge_by_key,
+        batch_updates,
         run_once,
         hash_join,
         multiway_intersection,

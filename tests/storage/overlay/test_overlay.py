@@ -175,6 +175,7 @@ def test_what_was_created_and_deleted_again_leaves_no_trace_but_its_ids(engine: 
     view = transaction.overlay
     made = view.create_nodes(5, ["A"], {"x": lift([1, 2, 3, 4, 5])})
     links = view.create_relationships("R", made, made, {"w": lift([1, 2, 3, 4, 5])})
+    view.savepoint()
     view.set_property(NODE, made[1:3], "y", lift([0, 0]))
     view.delete_nodes(made[[0, 2, 4]], detach=True)
     changeset = view.changeset()

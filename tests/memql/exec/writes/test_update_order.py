@@ -11,8 +11,8 @@ import memoradb
 from memoradb.core.columns import ListColumn
 from memoradb.core.semantics import equals
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef
-from memoradb.memql.exec.writes.merge import _numbered
-from memoradb.memql.exec.writes.update import holds_elements
+from memoradb.memql.exec.writes.merge_keys import numbered
+from memoradb.memql.exec.writes.turns import holds_elements
 from memoradb.memql.session import Options
 
 BOUNDS = (1, 2, 3, None)
@@ -201,7 +201,7 @@ def test_elements_are_seen_in_any_list_or_map_of_a_column(values, expected):
 
 @given(st.lists(st.one_of(st.integers(0, 5), st.text("ab", max_size=1)), min_size=1))
 def test_keys_are_numbered_in_the_order_in_which_they_come(keys):
-    groups, first = _numbered(keys)
+    groups, first = numbered(keys)
     assert [keys[i] for i in first.tolist()] == list(dict.fromkeys(keys))
     assert [keys[first[g]] for g in groups.tolist()] == keys
     assert all(keys.index(keys[i]) == i for i in first.tolist())

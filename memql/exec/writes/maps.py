@@ -1,0 +1,101 @@
+"""Write one map per row as properties, a key at a time, with the results and counters of row-by-row execution."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from itertools import chain
+from operator import itemgetter
+from typing import TypeAlias
+
+import numpy as np
+
+from memoradb.core.columns import Column, IntArray, ListColumn, take_or_null
+from memoradb.core.footprint import weighed
+from memoradb.core.values import Value
+from memoradb.storage.view import Element
+
+from ...functions.graph import properties_of
+from ..runtime.context import Context
+
+Maps: TypeAlias = list[dict[str, Value]]
+
+
+def as_maps(values: list[Value], context: Context) -> Maps:
+    """Convert the right-hand sides of a SET to maps. Null is an empty map."""
+    if set(map(type, values)) == {dict}:
+        return values
+    return [{} if value is None else properties_of(context, value, "SET") for value in weighed(values)]
+
+
+def add_properties(element: Element, slots: IntArray, maps: Maps, context: Context) -> None:
+    """Apply ``SET n += map`` to each slot."""
+    for key, rows, values in _by_key(maps, context):
+        context.writer.set_property(element, slots if rows is None else slots.take(rows), key, values)
+
+
+def replace_properties(element: Element, slots: IntArray, maps: Maps, context: Context) -> None:
+    """Apply ``SET n = map`` to each slot."""
+    writer, count = context.writer, len(slots)
+    if count == 1:
+        writer.replace_properties(element, slots.item(0), maps[0])
+        return
+    held = dict(writer.all_properties(element, slots))
+    order = np.argsort(slots, kind="stable")
+    repeats = np.flatnonzero(np.diff(slots.take(order)) == 0)
+    earlier, later = order.take(repeats), order.take(repeats + 1)
+
+    def write(key: str, rows: IntArray | None, values: Column) -> None:
+        before = held.pop(key, None)
+        if rows is None and None not in values.values():
+            writer.set_property(element, slots, key, values)
+            return
+        positions = np.full(count, -1)
+        present = _present(values)
+        positions[present if rows is None else rows.take(present)] = present
+        had = np.zeros(count, np.bool_)
+        if before is not None:
+            had[_present(before)] = True
+        had[later] = positions.take(earlier) >= 0  # a repeated element has what its previous row gave it
+        written = np.flatnonzero(had | (positions >= 0))
+        if len(written):
+            writer.set_property(element, slots.take(written), key, take_or_null(values, positions.take(written)))
+
+    for part in _by_key(maps, context):
+        write(*part)
+    for key in list(held):
+        context.check()
+        write(key, order[:0], ListColumn([]))
+
+
+def _present(column: Column) -> IntArray:
+    nulls = column.nulls()
+    return np.arange(len(column)) if nulls is None else np.flatnonzero(~nulls)
+
+
+def _by_key(maps: Maps, context: Context) -> Iterator[tuple[str, IntArray | None, Column]]:
+    """Yield each key with the rows that have it (None for all rows) and their values."""
+    common: set[str] = set()
+    for key in maps[0] if maps else ():
+        context.check()
+        try:
+            values = list(map(itemgetter(key), maps))
+        except KeyError:
+            continue
+        common.add(key)
+        yield key, None, ListColumn(values)
+    if sum(map(len, maps)) == len(common) * len(maps):
+        return
+    shapes: defaultdict[tuple[str, ...], list[int]] = defaultdict(list)
+    for row, shape in enumerate(map(tuple, weighed(maps))):
+        shapes[shape].append(row)
+    parts: defaultdict[str, list[list[int]]] = defaultdict(list)
+    for shape, rows in shapes.items():
+        context.check()
+        for key in shape:
+            if key not in common:
+                parts[key].append(rows)
+    for key, part in parts.items():
+        context.check()
+        rows = sorted(chain.from_iterable(part))
+        yield key, np.array(rows, np.int64), ListColumn([maps[row][key] for row in rows])
