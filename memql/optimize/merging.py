@@ -23,7 +23,7 @@ from ..plan import nodes
 from ..plan.expr import Expr, Literal, MapOf, Variable, free_variables, subqueries_in
 from ..plan.nodes import LogicalNode, NewNode, NewRelationship, SetPropertiesItem, SetPropertyItem, UpdateItem
 from ..plan.pattern import PatternGraph, PatternNode
-from ..plan.properties import Effects, is_volatile, own_effects, update_expressions, update_writes
+from ..plan.properties import ANY, Effects, is_volatile, own_effects, update_expressions, update_writes
 from .catalog import PlanningCatalog
 from .eager import SelfConflict, read_conflict
 
@@ -35,12 +35,13 @@ def merge_conflict(node: nodes.Merge) -> SelfConflict:
     """Return the condition under which a MERGE must run row by row."""
     elements, items, own = (*node.nodes, *node.relationships), node.on_create + node.on_match, frozenset(node.variables)
     keys = _entries(elements)
-    values = [value for _, value in keys]
-    labels = Effects(frozenset(f"label:{x}" for n in node.nodes for x in n.labels))
+    names = [e.dynamic for e in elements if e.dynamic is not None]
+    values = [value for _, value in keys] + names
+    labels = Effects(frozenset(f"label:{x}" for n in node.nodes for x in ((ANY,) if n.dynamic else n.labels)))
     predicted = [item.value for item in _key_items(items, _places(node, True))]
     if (
         any(e.properties is not None and not isinstance(e.properties, MapOf) for e in elements)
-        or any(e.dynamic for e in elements)
+        or (names and len(elements) > 1)
         or len(dict(keys)) < len(keys)
         or not all(isinstance(i.target, Variable) and i.target.name in own for i in items)
         or (keys and any(isinstance(i, SetPropertyItem) and not isinstance(i.key, Literal) for i in items))
@@ -149,7 +150,7 @@ def other_matches(
         if any(found.estimate is not None and found.estimate.rows <= HUB_DEGREE_MIN for found in _seeks(seek)):
             catalog.use("merge_by_key")
             return seek, None
-    if not batched or not any(free_variables(value) for _, value in keys):
+    if not batched or any(r.dynamic for r in node.relationships) or not any(free_variables(value) for _, value in keys):
         return None, None
     catalog.use("merge_by_key")
     return None, plan(nodes.Match(nodes.Argument(tuple(sorted(graph.arguments))), replace(graph, predicates=())))

@@ -164,9 +164,8 @@ class OwnIndexes:
         known = _NONE if _is_own(view, name) else view.base.index_search(name, condition)
         own = index.candidates(condition, 0)
         if not index.is_exact(condition):
-            definition = index.definition
-            columns = [view.property(definition.element, own, key).values() for key in definition.keys]
-            right = (condition.holds(row) for row in zip(*columns, strict=True))
+            own, columns = _entries(view, index.definition, own)  # candidates may include removed entries
+            right = map(condition.holds, _rows(own, columns).values())
             own = own.compress(np.fromiter(right, np.bool_, len(own)))
         return _merged(known, private.dirty, own)
 

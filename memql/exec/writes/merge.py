@@ -8,7 +8,7 @@ turns. A batch is cut before each row whose matches may depend on an earlier row
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
-from itertools import pairwise, repeat
+from itertools import chain, pairwise, repeat
 from typing import Any, Final
 
 import numpy as np
@@ -68,6 +68,7 @@ class Merge(Operator):
     candidates: Operator | None = None
     _keys: list[tuple[Place, Evaluator]] = field(default_factory=list)
     _bound: tuple[str, ...] = ()
+    _names: list[Evaluator] = field(default_factory=list)
     _checks: list[tuple[Evaluator, str]] = field(default_factory=list)
     _create: Creation = field(default_factory=Creation)
     _on_create: tuple[Effect, ...] = ()
@@ -78,6 +79,8 @@ class Merge(Operator):
         self._on_create, self._on_match = compile_items(self.on_create), compile_items(self.on_match)
         self._checks = [(compile_expression(e), v) for e, v in self.non_null]
         for element in (*self.nodes, *self.relationships):
+            if element.dynamic is not None:
+                self._names.append(compile_expression(element.dynamic))
             if isinstance(element.properties, MapOf):
                 entries = element.properties.entries
                 self._keys.extend(((element.variable, key), compile_expression(value)) for key, value in entries)
@@ -120,6 +123,10 @@ class Merge(Operator):
         for batch in context.batches(self.candidates, frame):
             columns = [hashable(evaluate(batch, context).values()) for evaluate in stored]
             held = zipped(columns + self._ends(frame.argument.take(batch.rows())), batch.length)
+            if self._names:  # a node is a candidate once for each of its labels
+                labels = context.view.labels_of(end_slots(batch.columns, self.variables[0]))
+                held = [(key, label) for key, own in zip(held, labels, strict=True) for label in own]
+                batch = batch.take(np.repeat(np.arange(batch.length), list(map(len, labels))))
             groups = np.fromiter(map(numbers.get, held, repeat(-1)), np.int64, batch.length)
             if len(hits := np.flatnonzero(groups >= 0)):
                 found.append(Batch(batch.columns, batch.length, groups, batch.weight).take(hits))
@@ -175,9 +182,15 @@ class Merge(Operator):
             self._check(batch, context)
             values = {place: hashable(evaluate(batch, context).values()) for place, evaluate in self._keys}
             ends = self._ends(batch)
+            names = [evaluate(batch, context).values() for evaluate in self._names]
             changes = [found for writes in self.key_writes if (found := writes.changes(batch, values, context))]
         except MemQLError:
             return None  # an earlier row may fail first, or the failing item may never run
+        if names:
+            # A node has several labels, so it can match rows with other names. One name per row keeps new nodes apart.
+            if changes or set(map(len, names[0])) != {1} or any(node.labels for node in self.nodes):
+                return None
+            return list(zip(zipped([*values.values(), *ends], batch.length), chain(*names[0]), strict=True)), []
         keys = zipped([*values.values(), *ends], batch.length)
         if len(self.variables) > 1:
             return keys, self._pattern_cuts(batch, values, changes)

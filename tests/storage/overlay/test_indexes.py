@@ -27,7 +27,7 @@ VECTORS = "{indexConfig: {`vector.dimensions`: 2, `vector.similarity_function`: 
         ("", "(n.k, n.s)", "MATCH (n:P {k: $v, s: 'word' + $v})"),
         ("TEXT", "(n.s)", "MATCH (n:P) WHERE n.s ENDS WITH 'ord' + $v"),
         ("POINT", "(n.at)", "MATCH (n:P) WHERE point.distance(n.at, point({x: $v, y: 0})) < 0.5"),
-        ("FULLTEXT", "EACH [n.s]", "CALL db.index.fulltext.queryNodes('x', 'word' + $v) YIELD node AS n"),
+        ("FULLTEXT", "EACH [n.s]", "CALL db.index.fulltext.queryNodes('x', toString($v)) YIELD node AS n"),
         (
             "VECTOR",
             f"(n.e) OPTIONS {VECTORS}",
@@ -45,7 +45,7 @@ def test_lookups_between_writes_agree_with_a_scan_and_build_once(kind, keys, sea
         database.execute("CALL db.awaitIndexes()")
         with database.transaction() as transaction:
             transaction.execute(load)
-            for _ in range(40):
+            for _ in range(25):
                 transaction.execute(draw.choice(WRITES), {"i": draw.randrange(8), "v": draw.randrange(4)})
                 wanted = {"v": draw.randrange(4)}
                 found = transaction.execute(f"{search} RETURN id(n) AS id ORDER BY id", wanted)

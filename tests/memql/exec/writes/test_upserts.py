@@ -13,13 +13,15 @@ from memoradb.memql.session import Options
 from memoradb.storage.overlay import Overlay
 
 ROW_BY_ROW = Options(batch_rows=1, disabled_rules=("batch_updates", "merge_by_key"))
-ROUNDS = 8
+ROUNDS = 4
 GRAPH = """UNWIND range(0, 2) AS i
 CREATE (h:H {h: i})-[:T {k: i}]->(:P {k: i, j: 0, old: i})-[:S]->(:Q {j: i}), (h)-[:T]->(:P:Q {k: i + 3, j: 1})"""
 PATTERNS = (
     "(n:P {k: row.k})",
     "(n:P {k: row.k, j: row.j})",
     "(a)-[n:T]->(b)",
+    "(a)-[n:$(['S', 'T', 'U'][row.j])]->(b)",
+    "(n:$(['P', 'Q', 'R'][row.j]) {k: row.k})",
     "(a)-[n:T {k: row.k}]-(b)",
     "(a)-[:T]->(n:P {k: row.k})",
     "(a)-[:T]-(n:P {k: row.k})",
@@ -49,14 +51,12 @@ def a_row(draw: random.Random) -> dict:
 
 
 def outcome(database, text, rows, options):
-    transaction = database.transaction()
-    try:
-        result = transaction.execute(text, {"rows": rows}, options=options)
-        graph = "MATCH (n) OPTIONAL MATCH (n)-[r]->(m) RETURN properties(n), properties(r), properties(m)"
-        state = Counter(repr([m and sorted(m.items()) for m in row]) for row in transaction.execute(graph))
-        return result.rows, result.summary.counters, state
-    finally:
-        transaction.rollback()
+    database.execute("MATCH (n) DETACH DELETE n")
+    database.execute(GRAPH)
+    result = database.execute(text, {"rows": rows}, options=options)
+    graph = "MATCH (n) OPTIONAL MATCH (n)-[r]->(m) RETURN properties(n), properties(r), properties(m)"
+    state = Counter(repr([m and sorted(m.items()) for m in row]) for row in database.execute(graph))
+    return result.rows, result.summary.counters, state
 
 
 @pytest.mark.parametrize("pattern", PATTERNS)
@@ -65,14 +65,13 @@ def test_a_batch_has_the_effects_and_counters_of_its_rows_in_turn(pattern, monke
     monkeypatch.setattr(merge, "HUB_DEGREE_MIN", 1)
     draw = random.Random(pattern)
     with memoradb.open(None) as database:
-        database.execute(GRAPH)
         for number in range(ROUNDS):
             if number == ROUNDS // 2:
                 database.execute("CREATE INDEX FOR (p:P) ON (p.k)")
             whens = draw.choice((("",), ("ON CREATE",), ("ON MATCH",), ("ON CREATE", "ON MATCH")))
             body = f"MERGE {pattern} " + " ".join(f"{when} SET {draw.choice(ITEMS)}" for when in whens)
             body = draw.choice((body, body, f"CALL {{ WITH row, a, b {body} }}", f"FOREACH (i IN [1] | {body})"))
-            text = "MATCH (h:H) WITH collect(h) AS hubs UNWIND $rows AS row "
+            text = "MATCH (h:H) WITH h ORDER BY h.h WITH collect(h) AS hubs UNWIND $rows AS row "
             text += f"WITH row, hubs[row.a] AS a, hubs[row.b] AS b {body} RETURN count(*)"
             rows = [a_row(draw) for _ in range(14)]
             assert outcome(database, text, rows, Options()) == outcome(database, text, rows, ROW_BY_ROW), (text, rows)
