@@ -198,9 +198,9 @@ def _transactions(row: Retagger, i: int, _: str) -> None:
         types[i - 1] = "CONCURRENT"
     for j in checked(range(i + 1, len(types))):
         word = row.word(j)
-        if types[j] in _CLAUSES or types[j] == "RBRACE":
+        if types[j] in _CLAUSES or types[j] == "RBRACE" or (word == "LOAD" and row.word(j + 1) == "CSV"):
             return
-        if types[j] != "IDENT":
+        if types[j] != "IDENT" or types[j - 1] in ("AS", "DOT"):
             continue
         if word in ("OF", "ROWS", "ROW", "ERROR", "CONTINUE", "BREAK", "FAIL"):
             types[j] = "ROWS" if word == "ROW" else word

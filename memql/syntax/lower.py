@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 from typing import Any
 
 from msgspec.structs import replace
@@ -218,17 +217,20 @@ class Lower(LowerExpressions):
         return bool(tokens(c, "STAR")), tuple(variable_of(t) for t in tokens(c, "IDENT"))
 
     def in_transactions(self, c: list[Any]) -> a.InTransactions:
-        concurrency = rows = None
-        for before, child in itertools.pairwise(c):
-            if isinstance(before, Token) and before.type == "IN":
-                concurrency = child
-            elif isinstance(before, Token) and before.type == "OF":
-                rows = child
-        on_error = next((t.type for t in tokens(c, "CONTINUE", "BREAK", "FAIL")), None)
-        return a.InTransactions(concurrency, rows, on_error, c[-1], span=span_of(c))
+        options: dict[str, Any] = {}
+        span = span_of(tokens(c, "IN", "TRANSACTIONS"))
+        for name, value, place in (child for child in c if type(child) is tuple):
+            if name in options:
+                raise MemQLSyntaxError("IN TRANSACTIONS has this option already.", span=place)
+            options[name], span = value, Span(span.start, place.end)
+        return a.InTransactions(None if isinstance(c[1], Token) else c[1], **options, span=span)
 
-    def report(self, c: list[Any]) -> e.Variable:
-        return variable_of(c[3])
+    def batch_option(self, c: list[Any]) -> tuple[str, object, Span]:
+        if c[0].type == "OF":
+            return "rows", c[1], span_of(c)
+        if c[0].type == "ON":
+            return "on_error", c[2].type, span_of(c)
+        return "report", variable_of(c[3]), span_of(c)
 
     def load_csv(self, c: list[Any]) -> a.LoadCsv:
         source = nodes(c)[0]

@@ -53,6 +53,11 @@ def test_status_reports_each_row(db, mode, last):
     assert found == [(10, True, True), (5, True, True), (None, True, False), (None, True, False), last]
 
 
+def test_options_come_in_any_order(db):
+    text = "CALL () { CREATE () } IN CONCURRENT TRANSACTIONS REPORT STATUS AS error ON ERROR BREAK OF $p.rows ROWS"
+    assert db.execute(f"{text} RETURN error.committed", {"p": {"rows": 1}}).value() is True
+
+
 def test_a_violation_at_commit_fails_only_its_batch(db):
     db.execute("CREATE CONSTRAINT FOR (n:N) REQUIRE n.v IS UNIQUE")
     db.execute("UNWIND [1, 1, 2] AS i CALL (i) { CREATE (:N {v: i}) } IN TRANSACTIONS OF 1 ROW ON ERROR CONTINUE")
@@ -108,6 +113,7 @@ def test_a_node_that_an_earlier_batch_deleted_cannot_be_written(db, write, form)
         ("CALL () { @ }", "inside a subquery"),
         ("@ RETURN 1 AS x UNION RETURN 2 AS x", "UNION"),
         ("@ REPORT STATUS AS s RETURN s", "needs ON ERROR"),
+        ("@ OF 1 ROW OF 2 ROWS", "already"),
         ("@ OF 0 ROWS", "positive integer"),
         ("@ OF $n ROWS", "Expected parameter"),
         ("AS OF TRANSACTION 0 @", "past"),

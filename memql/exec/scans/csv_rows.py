@@ -44,7 +44,7 @@ class CsvRows:
         try:
             for record in self._records(file):
                 fields = record.fields
-                if not fields[0] and fields.count(None) == len(fields):
+                if (not fields[0] and fields.count(None) == len(fields)) or record.text.isspace():
                     continue  # a spreadsheet's empty row
                 if not self._headers:
                     rows.append(fields)
@@ -93,7 +93,8 @@ class CsvRows:
                 is_suspect = _NOT_TEXT.search(text)
                 for record in records(text[:end], dialect, line):
                     if is_suspect and _NOT_TEXT.search(record.text):
-                        raise self._error(record.line, "the text is not UTF-8", _SAVE_AGAIN)
+                        cause = "contains a NUL byte" if "\0" in record.text else "is not UTF-8"
+                        raise self._error(record.line, f"the text {cause}", _SAVE_AGAIN)
                     if record.error == NEVER_CLOSED and more:
                         end = done
                         break

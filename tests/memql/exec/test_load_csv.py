@@ -35,7 +35,7 @@ def load(folder, data, text=LOAD):
     [
         TEXT.rstrip(",\n"),
         *(TEXT.encode(encoding) for encoding in ("utf-8-sig", "utf-16")),
-        *(TEXT.replace("\n", end) for end in ("\r\n", "\r", "\r\r\n", ",,\n", "\n\n,\n")),
+        *(TEXT.replace("\n", end) for end in ("\r\n", "\r", "\r\r\n", ",,\n", "\n\n,\n  \n")),
         gzip.compress(TEXT.encode(), mtime=0),
         'sep=;\nid; name\n1;"Å, ""b"""\n2;',
     ],
