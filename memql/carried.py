@@ -47,7 +47,7 @@ def earlier_deletions(overlay: Overlay, slots: dict[Element, BitMap]) -> Generat
     gone = {
         Element.NODE: slots[Element.NODE] - base.nodes(),
         Element.RELATIONSHIP: BitMap(
-            s for s in checked(slots[Element.RELATIONSHIP]) if not base.relationship_is_live(s)
+            s for s in checked(slots[Element.RELATIONSHIP].to_array()) if not base.relationship_is_live(s)
         ),
     }
     for element, dead in gone.items():

@@ -245,8 +245,6 @@ class PhysicalPlanner:
         source = self.plan(node.input, frozenset(carried), context.blocking())
         call = nodes.Apply(nodes.Argument(carried), node.inner, node.kind, shown)
         inner = self.plan(call, passed.union(shown), PlanContext(scope_of(node.input, context.outer)))
-        if isinstance(inner, apply.Apply) and _is_pipeline(node.inner):
-            inner = inner.with_fields(per_row=False)
         batching = node.batching if node.batching.status in required else replace(node.batching, status=None)
         return InTransactions(source, inner, batching, carried, tuple(sorted(passed)), shown)
 
@@ -416,14 +414,6 @@ class PhysicalPlanner:
 def plan_physical(root: LogicalNode, catalog: PlanningCatalog) -> Operator:
     """Return the physical plan of a whole statement."""
     return PhysicalPlanner(catalog, root).plan(root, frozenset(), PlanContext())
-
-
-def _is_pipeline(node: LogicalNode) -> bool:
-    """Return whether a plan streams without a barrier, so that its effects do not depend on the batch size."""
-    reading = (nodes.Match, nodes.Selection, nodes.Projection, nodes.Unwind)
-    while isinstance(node, (*reading, nodes.Create, nodes.Merge, nodes.Update, nodes.Delete)):
-        node = node.input
-    return isinstance(node, nodes.Argument)
 
 
 def _unweighted_for(expressions: Iterable[Expr], source: Operator) -> Operator:

@@ -186,7 +186,9 @@ def own_effects(node: LogicalNode) -> Effects:
             own = own | Effects(_whole_reads(on_create + on_match), update_writes(on_create + on_match))
         case nodes.Update(_, items):
             own = Effects(_whole_reads(items), update_writes(items))
-        case nodes.Delete() | nodes.InTransactions():
+        case nodes.InTransactions():
+            own = effects(node.inner) | Effects(writes=frozenset(("commit",)))
+        case nodes.Delete():
             own = Effects(frozenset(), frozenset((ANY,)))
         case nodes.Foreach(_, _, _, inner):
             own = effects(inner)

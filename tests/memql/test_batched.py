@@ -7,6 +7,11 @@ import pytest
 
 import memoradb
 from memoradb.core import errors
+from memoradb.core.clock import ManualClock
+from memoradb.fuzz.strategies.drawing import RandomDraw
+from memoradb.fuzz.strategies.expressions import Expressions
+from memoradb.fuzz.strategies.graphs import generate_graph
+from memoradb.fuzz.strategies.updates import Updates
 from memoradb.memql.options import Options
 
 DIVIDE = "UNWIND [1, 2, 5, 0, 10] AS i CALL (i) { CREATE (n:N {v: 10 / i}) RETURN n } IN TRANSACTIONS OF 2 ROWS "
@@ -96,6 +101,30 @@ def test_batches_do_what_one_transaction_does(text):
             graph = rows(db, "MATCH (n) OPTIONAL MATCH (n)-[r]->(m) RETURN labels(n), n.v, n.w, type(r), m.v")
             found.append((sorted(map(repr, result.to_dicts())), result.summary.counters, sorted(map(repr, graph))))
     assert found == found[:1] * 4
+
+
+def test_generated_updates_do_the_same_in_batches():
+    def outcome(graph, text):
+        with memoradb.open(None, clock=ManualClock()) as db:
+            db.execute(graph)
+            try:
+                counters = db.execute(text).summary.counters
+            except errors.MemoraDBError:
+                return None
+            whole = "MATCH (n) OPTIONAL MATCH (n)-[r]->(m) RETURN n.x, n.y, n.s, type(r), r.x, m.x"
+            return counters, sorted(map(repr, rows(db, whole)))
+
+    compared = 0
+    for seed in range(60):
+        draw = RandomDraw(str(seed))
+        graph, env = generate_graph(draw, 3).statement(), {"a": "node", "r": "rel", "b": "node"}
+        updates = Updates(draw, Expressions(draw, False))
+        body = " ".join(updates.clause(env) for _ in range(2))
+        text = f"MATCH (a)-[r]->(b) WITH * ORDER BY id(r) CALL (*) {{ {body} }}"
+        if expected := outcome(graph, text):
+            assert outcome(graph, f"{text} IN TRANSACTIONS OF 2 ROWS") == expected, text
+            compared += 1
+    assert compared > 20
 
 
 @pytest.mark.parametrize("write", ["SET n.v = 1", "SET n:L", "CREATE (n)-[:R]->()", "MERGE (n)-[:R]->()"])
