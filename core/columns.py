@@ -35,6 +35,9 @@ _CONVERTED_MAX: Final = 1 << 17
 too, so this module never checks for cancellation.
 """
 
+_SHARED_ITEMS_MIN: Final = 32
+"""The mean length above which rows that repeat a ragged list share one Python list instead of copying its items."""
+
 
 class Kind(IntEnum):
     """The element type of a typed column, with the numpy type of its data."""
@@ -94,6 +97,8 @@ class ListColumn:
 
     def take(self, positions: IntArray) -> Column:
         items = self.items
+        if len(items) == 1 and type(items[0]) is list and len(positions) > 1:
+            return ConstantColumn(items[0], len(positions))
         return ListColumn([items[i] for i in positions.tolist()])
 
     def slice(self, start: int, stop: int) -> Column:
@@ -250,12 +255,13 @@ class StringColumn:
 class RaggedColumn:
     """A column of lists. Row i is ``child[offsets[i]:offsets[i+1]]``; ``mask`` is True for null lists."""
 
-    __slots__ = ("child", "mask", "offsets")
+    __slots__ = ("_lists", "child", "mask", "offsets")
 
     def __init__(self, offsets: IntArray, child: Column, mask: BoolArray | None = None) -> None:
         self.offsets = offsets
         self.child = child
         self.mask = mask
+        self._lists: ListColumn | None = None
 
     def __len__(self) -> int:
         return len(self.offsets) - 1
@@ -279,6 +285,11 @@ class RaggedColumn:
         return lists
 
     def take(self, positions: IntArray) -> Column:
+        if len(positions) > 8 * len(self) and len(self.child) > _SHARED_ITEMS_MIN * len(self):
+            are_walks = len(self) > 1 and isinstance(self.child, TypedColumn) and self.child.kind == Kind.RELATIONSHIP
+            if not are_walks:  # traversals work on the arrays
+                self._lists = self._lists or ListColumn(self.values())
+                return self._lists.take(positions)
         offsets, inner = ragged_positions(self.offsets, positions)
         mask = None if self.mask is None else self.mask.take(positions)
         return RaggedColumn(offsets, self.child.take(inner), mask)
@@ -462,9 +473,8 @@ def concat(columns: Sequence[Column]) -> Column:
     return ListColumn(items)
 
 
-def _spread(column: Column, places: IntArray, length: int) -> Column:
+def _spread(column: RaggedColumn | PathColumn, places: IntArray, length: int) -> Column:
     """Scatter a list or path column to ``places`` in a column of ``length`` rows; other rows are null."""
-    assert isinstance(column, (RaggedColumn, PathColumn))
     lengths = np.zeros(length, np.int64)
     lengths[places] = np.diff(column.offsets)
     offsets = np.zeros(length + 1, np.int64)
@@ -495,7 +505,9 @@ def take_or_null(column: Column, positions: IntArray) -> Column:
     if len(column) == 0:
         return ConstantColumn(None, len(positions))
     if isinstance(column, (RaggedColumn, PathColumn)):
-        return _spread(column.take(positions.compress(~missing)), np.flatnonzero(~missing), len(positions))
+        hits = column.take(positions.compress(~missing))
+        if isinstance(hits, (RaggedColumn, PathColumn)):
+            return _spread(hits, np.flatnonzero(~missing), len(positions))
     taken = column.take(np.where(missing, 0, positions))
     if isinstance(taken, TypedColumn):
         mask = missing if taken.mask is None else taken.mask | missing

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from enum import Enum, IntEnum
-from typing import TYPE_CHECKING, Final, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Protocol, TypeAlias, TypeVar
 
 import numpy as np
 from msgspec import Struct
@@ -21,6 +21,7 @@ from pyroaring import BitMap
 from memoradb.core.arrays import run_starts
 from memoradb.core.codec import digest
 from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
+from memoradb.core.name_sets import NameSets
 from memoradb.core.origin import Origin
 from memoradb.core.serde import encode
 from memoradb.core.values import Value
@@ -180,7 +181,13 @@ class LoopFree(Struct, frozen=True):
     type: str
 
 
-Fact: TypeAlias = NeverNull | EndsLabelled | LoopFree
+class OnlyTypes(Struct, frozen=True):
+    """Every relationship has one of ``types``."""
+
+    types: tuple[str, ...]
+
+
+Fact: TypeAlias = NeverNull | EndsLabelled | LoopFree | OnlyTypes
 """An invariant of the data that lets a plan skip checks. ``store.facts`` evaluates it."""
 
 
@@ -372,6 +379,10 @@ class GraphView(Protocol):
         """Return the type of each relationship."""
         ...
 
+    def coded_types(self, slots: IntArray) -> tuple[NDArray[Any], Sequence[str]]:
+        """Return the type of each relationship as an index into a list of names, which may repeat a name."""
+        ...
+
     def endpoints(self, slots: IntArray) -> tuple[IntArray, IntArray]:
         """Return the start and end node slots of each relationship."""
         ...
@@ -433,8 +444,16 @@ class GraphView(Protocol):
         """Return a column for every key that any of the elements has, in order of first use in the graph."""
         ...
 
-    def labels_of(self, slots: IntArray) -> list[tuple[str, ...]]:
-        """Return the labels of each node."""
+    def property_maps(self, element: Element, slots: IntArray) -> list[dict[str, Value]]:
+        """Return the properties of each element. Deleted ones raise EntityNotFound."""
+        ...
+
+    def key_sets(self, element: Element, slots: IntArray) -> NameSets:
+        """Return the property keys of each element. Deleted ones raise EntityNotFound."""
+        ...
+
+    def labels_of(self, slots: IntArray) -> NameSets:
+        """Return the labels of each node. Deleted ones raise EntityNotFound."""
         ...
 
     def properties(self, element: Element, slot: int) -> dict[str, Value]:

@@ -35,6 +35,21 @@ def shared(people: int) -> memoradb.Database:
     return built(graph.STATEMENTS, {"people": people})
 
 
+_PRIVATE: dict[tuple[tuple[str, ...], str], memoradb.Database] = {}
+
+
+def readable(pair: Pair, people: int) -> memoradb.Database:
+    """Return the graph that a pair reads. Consecutive pairs with the same setup share theirs."""
+    if pair.setup is None:
+        return shared(people)
+    key = (pair.setup, repr(pair.parameters))
+    if key not in _PRIVATE:
+        if _PRIVATE:
+            _PRIVATE.popitem()[1].close()
+        _PRIVATE[key] = built(pair.setup, pair.parameters)
+    return _PRIVATE[key]
+
+
 def run(database: memoradb.Database, pair: Pair, form: Form) -> list[Any]:
     return database.execute(form, pair.parameters).rows if isinstance(form, str) else form(database)
 
@@ -62,7 +77,7 @@ def measure(name: str, pair: Pair, people: int, rounds: int) -> Row:
     if pair.written is not None:
         sample = partial(write, pair)
     else:
-        sample = partial(read, shared(people) if pair.setup is None else built(pair.setup, pair.parameters), pair)
+        sample = partial(read, readable(pair, people), pair)
     if sorted(map(repr, sample(pair.form)[1])) != sorted(map(repr, sample(pair.fastest)[1])):
         raise SystemExit(f"{name}: the two forms return different rows")
     seconds = alternate({"form": lambda: sample(pair.form)[0], "fastest": lambda: sample(pair.fastest)[0]}, rounds)

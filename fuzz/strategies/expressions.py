@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from .drawing import Draw
 from .values import VALUES, Kind, literal_text
-from .vocabulary import COMPONENTS, FUNCTIONS, ID_KEY, KEYS, LABELS, MIXED_KEY, PARAMETERS, WORDS
+from .vocabulary import COMPONENTS, FUNCTIONS, ID_KEY, KEYS, LABELS, MIXED_KEY, PARAMETERS, TYPES, WORDS
 
 if TYPE_CHECKING:
     from .patterns import Patterns
@@ -356,9 +356,29 @@ class Expressions:
         label = draw.choice(LABELS)
         other = draw.choice(LABELS)
         test = draw.choice((label, f"{label}:{other}", f"{label}|{other}", f"!{label}", f"{label}&!{other}", "%"))
-        if draw.chance(30):
-            return f"('{label}' IN labels({draw.choice(nodes)}))"
+        if draw.chance(50):
+            return self.name_test(env)
         return f"({draw.choice(nodes)}:{test})"
+
+    def name_test(self, env: Env) -> str:
+        """Generate a condition on an element's type, labels or keys that does not depend on their order."""
+        draw = self.draw
+        x = draw.choice([name for name, of in env.items() if of in ("node", "rel")])
+        a, b = (draw.choice(LABELS if env[x] == "node" else TYPES) for _ in range(2))
+        names = draw.choice((f"['{a}']", f"['{a}', '{b}']", f"['{a}', null]", "[]"))
+        forms = [f"'{draw.choice(('x', 's', 'm'))}' IN keys({x})"]
+        if env[x] == "rel":
+            forms += [f"type({x}) = '{a}'", f"'{a}' <> type({x})", f"type({x}) IN {names}", f"{x}:{a}|{b}"]
+        else:
+            word, item = draw.choice(("any", "all", "none", "single")), self.name("v")
+            forms += [
+                f"'{a}' IN labels({x})",
+                f"labels({x}) = ['{a}']",
+                f"size(labels({x})) = 1 AND labels({x})[0] = '{a}'",
+                f"{word}({item} IN labels({x}) WHERE {item} IN {names})",
+                f"{word}({item} IN {names} WHERE {item} IN labels({x}))",
+            ]
+        return f"({draw.choice(forms)})"
 
     def _quantifier(self, env: Env, depth: int) -> str:
         draw = self.draw

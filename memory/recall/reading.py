@@ -40,7 +40,7 @@ def read_memories(view: GraphView, slots: IntArray, embedder: Embedder | None) -
         values, makers = (view.property(Element.NODE, slots, key).values() for key in VECTOR_KEYS)
         vectors = [_vector(value, maker, embedder) for value, maker in zip(values, makers, strict=True)]
     found: dict[str | None, list[Memory]] = {}
-    for place, (id, labels, *values) in enumerate(zip(ids, view.labels_of(slots), *columns, strict=True)):
+    for place, (id, labels, *values) in enumerate(zip(ids, view.labels_of(slots).rows(), *columns, strict=True)):
         name, text, space, speaker, role, at, status, importance, confidence = values
         if type(name) is not str or type(text) is not str:  # an unrelated node with the same label
             continue

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.storage.view import Direction, Element, EndsLabelled, Fact, Follows, LoopFree, NeverNull
+from memoradb.storage.view import Direction, Element, EndsLabelled, Fact, Follows, LoopFree, NeverNull, OnlyTypes
 
 from ..optimize.statistics_trace import Asked
 from ..rewrite.rule import Rule
@@ -144,6 +144,8 @@ def fact_in_words(fact: Fact) -> str:
             return f"Every (:{label}) has the property {key}."
         case EndsLabelled(type, outgoing, label):
             return f"Every [:{type}] {'leads to' if outgoing else 'comes from'} a (:{label})."
+        case OnlyTypes(types):
+            return f"Every relationship is a [:{'|'.join(types)}]."
         case LoopFree(type):
             return f"No [:{type}] leads from a node to itself."
 

@@ -66,8 +66,11 @@ _floor = _whole(math.floor, "floor")
 _floor.__doc__ = "The number rounded down to a whole number, as a float."
 function("floor", (_N,), _F)(_floor)
 
+_DECIMALS_MAX: Final = 324
+"""The most decimals in the shortest text of any float. Rounding to more changes nothing."""
+
 _ROUNDING: Final = Context(prec=700)
-"""Decimal context with enough digits for the largest float (309) plus the maximum precision of ``round``."""
+"""Decimal context with enough digits for the largest float (309) plus ``_DECIMALS_MAX``."""
 
 _MODES: Final = {
     "UP": ROUND_UP,
@@ -88,13 +91,13 @@ def _round(x: Value, precision: Value = None, mode: Value = None) -> Value:
         return n
     if precision is None:
         return float(math.floor(n + 0.5))
-    if type(precision) is not int or not 0 <= precision <= 300:
+    if type(precision) is not int or precision < 0:
         raise ArgumentError("round() takes a precision of 0 or more.")
     chosen = "HALF_UP" if mode is None else mode
     if type(chosen) is not str or chosen not in _MODES:
         raise ArgumentError(f"round() knows no mode {reprlib.repr(chosen)}; it knows {', '.join(_MODES)}.")
     exact = Decimal(repr(n))
-    return float(exact.quantize(Decimal(1).scaleb(-precision), _MODES[chosen], _ROUNDING))
+    return float(exact.quantize(Decimal(1).scaleb(-min(precision, _DECIMALS_MAX)), _MODES[chosen], _ROUNDING))
 
 
 @function("isNaN", (_N,), Type.BOOLEAN)

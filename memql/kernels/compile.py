@@ -8,8 +8,9 @@ for large batches of typed columns. AND, OR, CASE and coalesce evaluate later op
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from itertools import repeat
-from operator import itemgetter
+from operator import is_, itemgetter
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar, assert_never
 
 import numpy as np
@@ -27,6 +28,7 @@ from memoradb.core.columns import (
     take_or_null,
 )
 from memoradb.core.errors import MemQLError, TypeMismatch
+from memoradb.core.lazy_columns import CodedLists, ElementIds
 from memoradb.core.pieces import rows_per_check
 from memoradb.core.semantics import property_of, type_name
 from memoradb.core.spans import NOWHERE, Span
@@ -35,10 +37,10 @@ from memoradb.core.temporal_components import component_column
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.storage.view import Element
 
-from ..functions.graph import check_live
 from ..functions.registry import FunctionDefinition, lookup
 from ..plan import expr as e
-from . import boolean, compare, lists, paths, strings
+from ..plan.properties import is_volatile
+from . import boolean, compare, elements, lists, paths, strings
 from .arithmetic import ARITHMETIC, arithmetic_kernel
 from .membership import is_repeated
 from .repeated import REPEATED, SHARED, key_of, repeated
@@ -113,15 +115,15 @@ def _compiled(expr: e.Expr) -> Evaluator:
         case e.ListComprehension(variable, source, predicate, projection):
             test = None if predicate is None else compile_predicate(predicate)
             body = None if projection is None else compile_expression(projection)
-            return lists.comprehension(variable, compile_expression(source), test, body)
+            return _once_if_shared(expr, lists.comprehension(variable, compile_expression(source), test, body))
         case e.Quantifier(kind, variable, source, predicate):
             return lists.quantifier(kind, variable, compile_expression(source), compile_expression(predicate))
         case e.Reduce(accumulator, initial, variable, source, step):
             compiled_source = compile_expression(source)
             start, body = compile_expression(initial), compile_expression(step)
             return lists.reduction(accumulator, start, variable, compiled_source, body)
-        case e.PathOf(elements):
-            return paths.path_of(elements)
+        case e.PathOf(names):
+            return paths.path_of(names)
         case e.Subquery():
             from ..exec.subqueries.expressions import compile_subquery
 
@@ -142,6 +144,24 @@ def _remembered(evaluate: Evaluator) -> Evaluator:
         return found[1]
 
     return once
+
+
+def _once_if_shared(expr: e.Expr, evaluate: Evaluator) -> Evaluator:
+    """Wrap ``evaluate`` to run on one row if the columns that ``expr`` reads are the same in all rows of a batch."""
+    if e.subqueries_in(expr) or is_volatile(expr):
+        return evaluate
+    names = e.free_variables(expr)
+
+    def shared(batch: Batch, context: Context) -> Column:
+        if batch.length <= 1 or not all(isinstance(batch.columns[name], ConstantColumn) for name in names):
+            return evaluate(batch, context)
+        values = [batch.columns[name].item(0) for name in names]
+        last = context.memo.get(shared)
+        if last is None or context.view.is_writable or not all(map(is_, values, last[0])):
+            last = context.memo[shared] = (values, evaluate(batch.slice(0, 1), context).item(0))
+        return ConstantColumn(last[1], batch.length)
+
+    return shared
 
 
 def _operand(expr: e.Expr) -> boolean.Operand:
@@ -325,6 +345,10 @@ def _has_labels(operand: Evaluator, test: e.LabelTest) -> Evaluator:
             live = np.flatnonzero(~column.mask)
             inner = TypedColumn(Kind.BOOLEAN, label_mask(test, column.data.take(live), context))
             return _scatter(inner, live, len(column))
+        if len(column) >= context.kernel_rows_min and "type" not in context.kernels_off:
+            if isinstance(types := elements.KERNELS["type"](column, context), StringColumn):
+                verdicts = np.array([type_satisfies(test, name) for name in types.dictionary.strings()])
+                return TypedColumn(Kind.BOOLEAN, verdicts.take(types.codes), types.nulls())
         return ListColumn([_labels_hold(test, v, context) for v in column.values()])
 
     return evaluate
@@ -343,10 +367,8 @@ def label_mask(test: e.LabelTest, slots: IntArray, context: Context) -> Any:
         case e.LabelOperator.NOT:
             return ~label_mask(test.operands[0], slots, context)
         case e.LabelOperator.ANY:
-            labels = context.view.node_labels
-            for slot in slots.tolist():
-                check_live(context, Element.NODE, slot)
-            return np.fromiter((bool(labels(s)) for s in slots.tolist()), np.bool_, len(slots))
+            codes, sets = context.view.labels_of(slots)
+            return np.array(list(map(bool, sets)), np.bool_).take(codes)
 
 
 def _labels_hold(test: e.LabelTest, value: Value, context: Context) -> bool | None:
@@ -381,18 +403,19 @@ def _kernel(name: str) -> Callable[..., Column | None] | None:
     """Return the vectorised kernel for an operator or function, or None if it has none."""
     if name == "IN":
         return lists.in_list
-    for kernels in (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS):
+    for kernels in (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, elements.KERNELS):
         if name in kernels:
             return kernels[name]
     return arithmetic_kernel(name)
 
 
+_ENCODED: Final = frozenset((CodedLists, ElementIds))
 _REMEMBERING = compare.REMEMBERING | strings.KERNELS.keys() | {"size"}
 
 
 def kernel_names() -> tuple[str, ...]:
     """Return the names that ``Context.kernels_off`` accepts, so that tests can disable each kernel in turn."""
-    tables = (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, ARITHMETIC)
+    tables = (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, elements.KERNELS, ARITHMETIC)
     return (*dict.fromkeys(name for table in tables for name in table), REPEATED)
 
 
@@ -400,14 +423,24 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
     definition = lookup(name)
     kernel = _kernel(name) if definition is not None else None
     remembers, prepares = name in _REMEMBERING, name == "IN"
+    reads_graph = name in elements.KERNELS
 
     def evaluate(batch: Batch, context: Context) -> Column:
         columns = [a(batch, context) for a in arguments]
+        if batch.length >= context.kernel_rows_min and not _ENCODED.isdisjoint(map(type, columns)):
+            if definition is not None and not definition.volatile:
+                found = elements.per_list(columns, partial(apply_scalar, definition, context=context), context)
+                if found is not None:
+                    return found
+            columns = elements.as_integers(name, columns, context.memo)
         rows_min = context.grouping_rows_min if prepares else context.kernel_rows_min
         if prepares and batch.length < rows_min and context.kernels == "auto":
             rows_min = 1 if is_repeated(columns[1], arguments, context.memo) else rows_min
         if kernel is not None and batch.length >= rows_min and name not in context.kernels_off:
-            found = kernel(*columns, memo=context.memo) if remembers else kernel(*columns)
+            if reads_graph:
+                found = kernel(*columns, context)
+            else:
+                found = kernel(*columns, memo=context.memo) if remembers else kernel(*columns)
             if found is not None:
                 return found
         function = definition if definition is not None else context.functions.lookup(name)

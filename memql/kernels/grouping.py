@@ -13,12 +13,14 @@ from operator import ne
 from typing import Any, Final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from memoradb.core.arrays import true_positions
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, FloatArray, IntArray, Kind, StringColumn, TypedColumn
 from memoradb.core.footprint import step_size, weighed
 from memoradb.core.garbage import GradualList
+from memoradb.core.lazy_columns import CodedLists, ElementIds
 from memoradb.core.limits import GROUPING_ROWS_MIN
 from memoradb.core.pieces import CHECKED_ITEMS, ITEMS, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key, order_key
@@ -83,6 +85,10 @@ def column_codes(column: Column) -> IntArray:
         return np.zeros(len(column), np.int64)
     if isinstance(column, StringColumn):
         return column.codes.astype(np.int64)
+    if isinstance(column, CodedLists):
+        return column_codes(column.entries).take(column.codes)
+    if isinstance(column, ElementIds):
+        return column.ids
     found = order_codes(column, 0)
     if found is not None:
         return found[1]
@@ -171,6 +177,14 @@ def numbered(first: IntArray) -> tuple[IntArray, IntArray]:
     return number.take(first), chosen
 
 
+def rows_by_code(codes: NDArray[Any]) -> tuple[list[IntArray], IntArray]:
+    """Return the rows of each distinct code, and each row's position in the concatenation of those groups."""
+    order = np.argsort(codes, kind="stable")
+    places = np.empty(len(codes), np.int64)
+    places[order] = np.arange(len(codes))
+    return np.split(order, np.flatnonzero(np.diff(codes.take(order))) + 1), places
+
+
 def row_keys(columns: Sequence[Column], positions: IntArray, row: IntArray | None) -> list[tuple[Any, ...]]:
     """Return hashable keys for the rows at ``positions``. Equivalent rows have equal keys across batches."""
     lists: list[list[Any]] = [] if row is None else [row.take(positions).tolist()]
@@ -206,6 +220,8 @@ def ranks(column: Column) -> IntArray:
     """Map any column to order-preserving integers."""
     if isinstance(column, ConstantColumn):
         return np.zeros(len(column), np.int64)
+    if isinstance(column, CodedLists):
+        return ranks(column.entries).take(column.codes)
     found = order_codes(column, len(column))
     if found is not None:
         return found[1]

@@ -37,7 +37,7 @@ from ..syntax.ast_expr import QuantifierKind
 from . import boolean, strings
 from .boolean import Evaluator
 from .compare import equal
-from .membership import in_constant
+from .membership import in_constant, in_shared
 from .per_string import Memo
 
 if TYPE_CHECKING:
@@ -330,9 +330,11 @@ def in_ragged(a: Column, b: Column) -> Column | None:
 
 
 def in_list(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
-    """Compute ``a IN b`` for a constant list or a ragged column of lists."""
+    """Compute ``a IN b`` for shared lists or a ragged column of lists."""
     found = in_constant(a, b, memo)
-    return in_ragged(a, b) if found is None else found
+    if found is not None:
+        return found
+    return in_ragged(a, b) if isinstance(b, RaggedColumn) else in_shared(a, b, memo)
 
 
 def size(column: Column, memo: Memo | None = None) -> Column | None:

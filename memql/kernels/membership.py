@@ -1,29 +1,37 @@
-"""The kernel for ``IN`` against a list that is the same in every row: a set lookup, whatever the types."""
+"""The kernels for ``IN`` against lists that many rows share: a set lookup, whatever the types."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cached_property
 from itertools import repeat
-from operator import is_
+from operator import is_, length_hint
 from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.allocation import SHORT_LIST, counted
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn
-from memoradb.core.pieces import ITEMS, paced, slices
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import BoolArray, Column, ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn, concat
+from memoradb.core.pieces import ITEMS, checked, paced, slices
 from memoradb.core.semantics import Truth, equals, equivalence_key, in_list
 from memoradb.core.temporal_columns import TemporalColumn
-from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
+from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef, RelationshipRef, Value
 
 from . import temporal
-from .per_string import Identity, Memo, per_string, remembered
+from .grouping import rows_by_code
+from .per_string import ENTRIES_MAX, Identity, Memo, per_string, remembered
 from .strings import string_nulls
 
 TABLE_MIN, TABLE_SHARE = 1 << 16, 16
 """The size limit of a membership table, in bytes: the larger of a fixed and a per-member allowance."""
+
+_OWN_KEYS: Final = frozenset((int, str, NodeRef, RelationshipRef))
+"""The types whose values equal themselves and are their own set keys."""
+
+_COMPARISONS_MIN: Final = 128
+"""The mean number of comparisons per distinct list at which sets are faster than searching for each row."""
 
 _SET_MAX: Final = 300_000
 """Maximum keys per set. A set holds the interpreter lock while it grows."""
@@ -51,7 +59,7 @@ def in_constant(a: Column, b: Column, memo: Memo | None = None) -> Column | None
     """Compute ``a IN b`` if all rows of ``b`` share one list."""
     items = shared_list(b)
     if not items:
-        return None
+        return None if items is None else TypedColumn(Kind.BOOLEAN, np.zeros(len(a), np.bool_))
     if isinstance(a, TemporalColumn) and len(items) <= min(len(a), ITEMS):
         if (column := temporal.in_values(a, items)) is not None:
             return column
@@ -62,13 +70,39 @@ def in_constant(a: Column, b: Column, memo: Memo | None = None) -> Column | None
         found, nulls = per_string(a, members, members.contain_keys, False, memo), string_nulls(a)
     elif isinstance(a, TypedColumn) and a.kind in (Kind.INTEGER, Kind.FLOAT):
         found, nulls = (members.integers if a.kind == Kind.INTEGER else members.floats).contain(a.data), a.mask
-    elif set(map(type, values := a.values())) <= {int, float, str}:
-        found, nulls = members.contain_keys(values), None
+    elif isinstance(a, TypedColumn) and a.kind in (Kind.NODE, Kind.RELATIONSHIP):
+        found, nulls = (members.nodes if a.kind == Kind.NODE else members.relationships).contain(a.data), a.mask
+    elif (kinds := set(map(type, values := a.values()))) <= {*_OWN_KEYS, float, type(None)}:
+        found, nulls = members.contain_keys(values), a.nulls() if type(None) in kinds else None
     else:
         return ListColumn(list(map(members.contains, paced(values))))
     if type(None) in members.kinds:
         nulls = ~found if nulls is None else nulls | ~found
     return TypedColumn(Kind.BOOLEAN, found, nulls)
+
+
+def in_shared(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
+    """Compute ``a IN b`` for each distinct list object in ``b``, such as the lists collected per group."""
+    if not isinstance(b, ListColumn) or not b.items:
+        return None
+    identities = np.fromiter(map(id, b.items), np.int64, len(b))
+    count = len(distinct(identities))
+    sample = b.items[:: len(b) >> 6 | 1]
+    if sum(map(length_hint, sample)) * len(b) < _COMPARISONS_MIN * count * len(sample):
+        return None
+    groups, places = rows_by_code(identities)
+    if count > ENTRIES_MAX // 4:  # their sets would evict each other
+        memo = None
+    if isinstance(a, StringColumn) or len(a) < 256 * count:  # too few rows per list to prepare arrays
+        a = ListColumn(a.values())
+    parts: list[Column] = []
+    for rows in checked(groups):
+        items = b.items[rows[0]]
+        part = in_constant(a.take(rows), ConstantColumn(items, len(rows)), memo)
+        if part is None and items is not None:
+            return None
+        parts.append(ConstantColumn(None, len(rows)) if part is None else part)
+    return concat(parts).take(places)
 
 
 class ValueSet:
@@ -88,6 +122,20 @@ class ValueSet:
         """The elements that equal a float."""
         return self._numbers(float, np.float64)
 
+    @cached_property
+    def nodes(self) -> Members:
+        """The slots of the nodes in the list."""
+        return self._slots(NodeRef)
+
+    @cached_property
+    def relationships(self) -> Members:
+        """The slots of the relationships in the list."""
+        return self._slots(RelationshipRef)
+
+    def _slots(self, kind: type[NodeRef | RelationshipRef]) -> Members:
+        parts = [np.array([v.slot for v in some if type(v) is kind], np.int64) for some in slices(self._items)]
+        return Members(np.sort(np.concatenate(parts)))
+
     def _numbers(self, kind: type, dtype: type) -> Members:
         def converts(v: Value) -> bool:
             return type(v) in (int, float) and INTEGER_MIN <= v <= INTEGER_MAX and kind(v) == v
@@ -106,7 +154,7 @@ class ValueSet:
         for some in slices(self._items):
             if len(sets[-1]) > _SET_MAX:
                 sets.append(counted(set(), 64 * _SET_MAX))
-            if self.kinds <= {int, str}:
+            if self.kinds <= _OWN_KEYS:
                 sets[-1].update(some)
                 continue
             for item in some:
@@ -117,7 +165,7 @@ class ValueSet:
         return sets, others
 
     def contain_keys(self, keys: Sequence[Any]) -> BoolArray:
-        """Return a mask of the strings or numbers that are elements."""
+        """Return a mask of the strings, numbers, nodes or relationships that are in the list."""
         found = np.zeros(len(keys), np.bool_)
         for known in self._keyed[0]:
             found |= np.fromiter(map(known.__contains__, keys), np.bool_, len(keys))

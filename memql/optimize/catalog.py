@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from typing import Final
 
 from memoradb.core.values import Value
 from memoradb.storage.view import (
@@ -12,6 +13,7 @@ from memoradb.storage.view import (
     GraphView,
     IndexDefinition,
     LoopFree,
+    OnlyTypes,
     Statistics,
 )
 
@@ -22,6 +24,17 @@ from ..cost.selectivity import Selectivity
 from ..plan.pattern import PatternGraph
 from ..rewrite.switches import ALTERNATIVES
 
+PINNED_MAX: Final = 256
+"""The maximum length of a name, and of a list of names, for which a plan is specialised."""
+
+
+def names_in(value: Value) -> str | list[str] | None:
+    """Return a copy of ``value`` if it could be a label, type or key, or a list of them."""
+    if type(value) is list:
+        are_names = len(value) <= PINNED_MAX and all(type(v) is str and len(v) <= PINNED_MAX for v in value)
+        return value[:] if are_names else None
+    return value if type(value) is str and len(value) <= PINNED_MAX else None
+
 
 class PlanningCatalog:
     """Provides planning information about a view, and records the facts that the plan depends on.
@@ -30,7 +43,7 @@ class PlanningCatalog:
     need this because they can invalidate a fact while they run.
 
     ``disabled`` names the physical alternatives to skip (``rewrite.switches``). ``parameters`` (from the first
-    execution) and ``corrections`` (from earlier runs) affect only estimates.
+    execution) and ``corrections`` (from earlier runs) affect only estimates, unless a rule calls ``pin``.
     """
 
     def __init__(
@@ -54,6 +67,7 @@ class PlanningCatalog:
         self.used: set[str] = set()
         self._use_facts = use_facts
         self.facts: set[Fact] = set()
+        self.pinned: dict[str, Value] = {}
         self._online: Sequence[IndexDefinition] | None = None
 
     def indexes(self) -> Sequence[IndexDefinition]:
@@ -61,6 +75,11 @@ class PlanningCatalog:
         if self._online is None:
             self._online = [i for i in self.view.indexes() if self.view.index_state(i.name).is_online]
         return self._online
+
+    def pin(self, parameter: str) -> str | list[str] | None:
+        """Return the name or names that a parameter holds, and record that the plan depends on the result."""
+        names = self.pinned[parameter] = names_in(self.parameters.get(parameter))
+        return names
 
     def trial(self) -> PlanningCatalog:
         """Return a catalog for a candidate plan. It records facts and choices separately until ``adopt``."""
@@ -98,6 +117,11 @@ class PlanningCatalog:
             return False
         self.facts.add(fact)
         return True
+
+    def all_types(self) -> tuple[str, ...]:
+        """Return every relationship type, and make the plan depend on that fact; empty if facts are not used."""
+        types = tuple(self.view.relationship_types())
+        return types if self.fact(OnlyTypes(types)) else ()
 
     def selectivity(self, graph: PatternGraph) -> Selectivity:
         """Return an estimator for the variables of ``graph`` and its input columns."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from typing import Final
 
 from msgspec import Struct, field
 from msgspec.structs import replace
@@ -18,10 +19,13 @@ from ..plan.logical import LogicalPlan
 from ..plan.nodes import LogicalNode
 from ..plan.properties import as_writer
 from ..rewrite.driver import Firing, rewrite
-from .catalog import PlanningCatalog
+from .catalog import PlanningCatalog, names_in
 from .eager import place_barriers
 from .physical import plan_physical
 from .statistics_trace import Asked, AskedStatistics
+
+VARIANTS_MAX: Final = 32
+"""The number of variants of a plan at which further values of its pinned parameters share a general one."""
 
 
 class Reasons(Struct, frozen=True):
@@ -66,8 +70,22 @@ class PhysicalPlan(Struct, frozen=True):
     """The planning trace; recorded only for VERBOSE statements."""
     deep: bool = False
     """Running the plan needs ``depth.STACK_ROOM``."""
+    pinned: Mapping[str, Value] = field(default_factory=dict)
+    """The parameters that supply labels, types or keys, with the values built in (None: correct for any)."""
     _variants: dict[str, PhysicalPlan] = field(default_factory=dict)
-    """The cached results of ``for_view`` and ``for_writer``."""
+    """The cached results of ``for_parameters``, ``for_view`` and ``for_writer``."""
+
+    def for_parameters(self, parameters: Mapping[str, Value], view: GraphView) -> PhysicalPlan:
+        """Return this plan if ``parameters`` have its pinned values, or else a variant that is correct for them."""
+        wanted = {name: names_in(parameters.get(name)) for name in self.pinned}
+        if wanted == self.pinned:
+            return self
+        key = repr(wanted)
+        if key not in self._variants and len(self._variants) >= VARIANTS_MAX:
+            key, parameters = "general", {}
+        if key not in self._variants:
+            self._variants[key] = plan(self.logical, view, self.disabled_rules, parameters=parameters, costs=self.costs)
+        return self._variants[key].for_parameters(parameters, view)  # it may have pinned others
 
     def for_view(self, view: GraphView, planning: GraphView | None = None) -> PhysicalPlan:
         """Return this plan if its facts hold in ``view``, or else a variant that uses no facts.
@@ -78,7 +96,12 @@ class PhysicalPlan(Struct, frozen=True):
             return self
         if "without_facts" not in self._variants:
             self._variants["without_facts"] = plan(
-                self.logical, planning or view, self.disabled_rules, use_facts=False, costs=self.costs
+                self.logical,
+                planning or view,
+                self.disabled_rules,
+                use_facts=False,
+                parameters=self.pinned,
+                costs=self.costs,
             )
         return self._variants["without_facts"]
 
@@ -86,7 +109,9 @@ class PhysicalPlan(Struct, frozen=True):
         """Return a variant that treats procedures without a declared mode as writers."""
         if "as_writer" not in self._variants:
             logical = replace(self.logical, root=as_writer(self.logical.root), read_only=False, may_write=False)
-            self._variants["as_writer"] = plan(logical, view, self.disabled_rules, costs=self.costs)
+            self._variants["as_writer"] = plan(
+                logical, view, self.disabled_rules, parameters=self.pinned, costs=self.costs
+            )
         return self._variants["as_writer"]
 
 
@@ -106,7 +131,7 @@ def plan(
         view: any version of the graph. On other versions, ``for_view`` gives a correct but possibly slower plan.
         disabled_rules: the rewrite rules and physical alternatives to skip, for tests.
         use_facts: whether to omit checks that facts about the view make redundant.
-        parameters: values to use for estimates; the plan is correct for all values.
+        parameters: values to use for estimates; ``for_parameters`` gives a correct plan for other values.
         corrections: the factors learned from earlier runs.
         costs: the cost table of the database.
     """
@@ -135,6 +160,7 @@ def plan(
         line,
         corrections.used,
         costs,
+        pinned=catalog.pinned,
         runs=RunState(watched=logical.read_only),
         reasons=None if firings is None or asked is None else Reasons(tuple(firings), asked.answers()),
     )

@@ -4,13 +4,14 @@
 
 Holds when a Match binds the variable and the property is unique and never null for one of its labels. The plan then
 depends on these facts about the graph. Helps because nodes are counted in a bitmap without reading the property.
+``id`` and ``elementId`` are keys of any element.
 """
 
 from __future__ import annotations
 
 from msgspec.structs import replace
 
-from ..plan.expr import Property, Variable
+from ..plan.expr import Call, Property, Variable
 from ..plan.nodes import Aggregate, Aggregation, LogicalNode
 from ..plan.properties import bound_elements
 from .identity import identifies
@@ -26,8 +27,8 @@ def count_distinct_element(node: LogicalNode, catalog: RuleCatalog) -> LogicalNo
 
             def counted(item: Aggregate) -> Aggregate:
                 match item.arguments:
-                    case (Property(Variable(name)) as expr,) if item.function == "count" and item.distinct:
-                        if identifies(expr, bound.get(name, ()), catalog):
+                    case (Property(Variable(name)) | Call(_, (Variable(name),)) as expr,) if name in bound:
+                        if item.function == "count" and item.distinct and identifies(expr, bound[name], catalog):
                             return replace(item, arguments=(Variable(name),))
                 return item
 

@@ -24,6 +24,7 @@ from .count_never_null import count_never_null
 from .count_optional_hits import count_optional_hits
 from .count_to_exists import count_to_exists
 from .drop_existing_not_null import drop_existing_not_null
+from .endpoints_to_pattern import endpoints_to_pattern
 from .expressions import map_expressions
 from .fetch_after_top import fetch_after_top
 from .fold_constants import fold_constants
@@ -31,6 +32,7 @@ from .group_by_element import group_by_element
 from .label_tests_to_pattern import label_tests_to_pattern
 from .merge_matches import merge_matches
 from .merge_projections import merge_projections
+from .name_tests_to_pattern import name_tests_to_pattern
 from .optional_to_match import optional_to_match
 from .order_by_distance_to_knn import order_by_distance_to_knn
 from .order_by_limit_to_top import order_by_limit_to_top
@@ -42,6 +44,7 @@ from .push_filter_into_union import push_filter_into_union
 from .push_filter_past_apply import push_filter_past_apply
 from .push_limit_down import push_limit_down
 from .push_top_down import push_top_down
+from .quantifier_to_in import quantifier_to_in
 from .remove_redundant_distinct import remove_redundant_distinct
 from .rule import Rule, RuleCatalog
 from .simplify_exists import simplify_exists
@@ -53,6 +56,7 @@ from .unnest_apply import unnest_apply
 RULES: Final[tuple[Rule, ...]] = (
     fold_constants,
     simplify_predicates,
+    quantifier_to_in,
     size_to_count,
     call_to_count,
     count_to_exists,
@@ -64,6 +68,8 @@ RULES: Final[tuple[Rule, ...]] = (
     push_filter_past_apply,
     unnest_apply,
     push_filter_down,
+    endpoints_to_pattern,
+    name_tests_to_pattern,
     label_tests_to_pattern,
     merge_matches,
     transitive_equalities,

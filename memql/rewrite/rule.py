@@ -32,6 +32,14 @@ class RuleCatalog(Protocol):
         """Return whether ``fact`` holds; if so, the plan becomes dependent on it."""
         ...
 
+    def all_types(self) -> tuple[str, ...]:
+        """Return every relationship type, and make the plan depend on that fact; empty if facts are not used."""
+        ...
+
+    def pin(self, parameter: str) -> str | list[str] | None:
+        """Return the name or names that a parameter holds, if any; the plan becomes specific to the result."""
+        ...
+
 
 Rewrite: TypeAlias = Callable[[LogicalNode, RuleCatalog], LogicalNode]
 

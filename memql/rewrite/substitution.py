@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from memoradb.core.cancellation import check_cancelled
 
 from ..plan.expr import (
+    Call,
     Expr,
     Literal,
     Parameter,
@@ -44,6 +45,8 @@ def is_cheap(expr: Expr) -> bool:
     """Return whether ``expr`` is cheap enough to evaluate twice."""
     match expr:
         case Variable() | Literal() | Parameter() | Property(Variable()):
+            return True
+        case Call("id" | "elementid" | "type" | "labels", (Variable(),)):
             return True
         case _:
             return False

@@ -132,6 +132,11 @@ class ReadSet:
         """Record a read of all properties of an element."""
         self.elements[element].add(slot)
 
+    def all_properties(self, element: Element, slots: IntArray) -> None:
+        """Record a read of the existence and all properties of these elements."""
+        self.existence(element, slots)
+        self.elements[element] |= bitmap_of(slots)
+
     def existence(self, element: Element, slots: IntArray) -> None:
         """Record that the existence of these elements was checked."""
         self.seen[element] |= bitmap_of(slots)
@@ -147,6 +152,10 @@ class ReadSet:
     def labels_of(self, slot: int) -> None:
         """Record a read of all labels of a node."""
         self.all_labels.add(slot)
+
+    def label_sets(self, slots: IntArray) -> None:
+        """Record a read of all labels of these nodes."""
+        self.all_labels |= bitmap_of(slots)
 
     # --- scans and expansions
 

@@ -17,6 +17,7 @@ from pyroaring import BitMap
 
 from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.core.errors import ConstraintError
+from memoradb.core.name_sets import NameSets
 from memoradb.core.values import Value
 
 from ..index.condition import Condition, between
@@ -68,6 +69,7 @@ class Recorder:
         self.rollback_to = overlay.rollback_to
         self.nested = overlay.nested
         self.relationship_type = overlay.relationship_type
+        self.coded_types = overlay.coded_types
         self.endpoints = overlay.endpoints
         self.ids = overlay.ids
         self.element_id = overlay.element_id
@@ -229,13 +231,19 @@ class Recorder:
         return self._overlay.item(element, slot, key)
 
     def all_properties(self, element: Element, slots: IntArray) -> dict[str, Column]:
-        for slot in slots.tolist():
-            self._reads.whole(element, slot)
+        self._reads.all_properties(element, slots)
         return self._overlay.all_properties(element, slots)
 
-    def labels_of(self, slots: IntArray) -> list[tuple[str, ...]]:
-        for slot in slots.tolist():
-            self._reads.labels_of(slot)
+    def property_maps(self, element: Element, slots: IntArray) -> list[dict[str, Value]]:
+        self._reads.all_properties(element, slots)
+        return self._overlay.property_maps(element, slots)
+
+    def key_sets(self, element: Element, slots: IntArray) -> NameSets:
+        self._reads.all_properties(element, slots)
+        return self._overlay.key_sets(element, slots)
+
+    def labels_of(self, slots: IntArray) -> NameSets:
+        self._reads.label_sets(slots)
         return self._overlay.labels_of(slots)
 
     def properties(self, element: Element, slot: int) -> dict[str, Value]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import chain
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,6 +13,8 @@ from pyroaring import BitMap
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, lift
 from memoradb.core.errors import EntityNotFound
+from memoradb.core.name_sets import NameSets
+from memoradb.core.pieces import checked, paced
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of, contained
@@ -196,6 +199,20 @@ class OverlayView:
             for slot, is_old in zip(slots.tolist(), old.tolist(), strict=True)
         ]
 
+    def coded_types(self, slots: IntArray) -> tuple[NDArray[Any], Sequence[str]]:
+        chunks = self.changes.relationships
+        new = slots >= chunks.base
+        if not new.any():
+            return self.base.coded_types(slots)
+        codes = np.empty(len(slots), np.int64)
+        codes[~new], names = self.base.coded_types(slots.compress(~new))
+        own = slots.compress(new)
+        only = chunks.only(own)
+        types = self.relationship_type(own) if only is None else [only.type]
+        numbers = {name: code for code, name in enumerate(dict.fromkeys(types), len(names))}
+        codes[new] = list(map(numbers.__getitem__, types))
+        return codes, [*names, *numbers]
+
     def endpoints(self, slots: IntArray) -> tuple[IntArray, IntArray]:
         chunks = self.changes.relationships
         if not chunks:
@@ -331,8 +348,34 @@ class OverlayView:
         columns = stored | {key: self.property(element, slots, key) for key in dict.fromkeys(changed)}
         return {key: column for key, column in columns.items() if (nulls := column.nulls()) is None or not nulls.all()}
 
-    def labels_of(self, slots: IntArray) -> list[tuple[str, ...]]:
-        return [self.node_labels(slot) for slot in slots.tolist()]
+    def property_maps(self, element: Element, slots: IntArray) -> list[dict[str, Value]]:
+        written = self._with_own_properties(element, slots)
+        stored = iter(self.base.property_maps(element, slots.compress(~written)))
+        rows = zip(checked(slots.tolist()), written.tolist(), strict=True)
+        return [self.properties(element, slot) if is_written else next(stored) for slot, is_written in rows]
+
+    def key_sets(self, element: Element, slots: IntArray) -> NameSets:
+        written = self._with_own_properties(element, slots)
+        own = (tuple(self.properties(element, slot)) for slot in checked(slots.compress(written).tolist()))
+        return self.base.key_sets(element, slots.compress(~written)).interleaved(written, own)
+
+    def _with_own_properties(self, element: Element, slots: IntArray) -> BoolArray:
+        """Return a mask of the elements that this transaction created or updated. Raise if it deleted any."""
+        self._check_live(element, slots)
+        written = slots >= self.changes.chunks(element).base
+        for (kind, _), patches in self.changes.patches.items():
+            if kind is element:
+                written |= np.fromiter(map(patches.__contains__, paced(slots.tolist())), np.bool_, len(slots))
+        return written
+
+    def labels_of(self, slots: IntArray) -> NameSets:
+        self._check_live(Element.NODE, slots)
+        changes = self.changes
+        written = slots >= changes.nodes.base
+        for nodes in (*changes.labels_added.values(), *changes.labels_removed.values()):
+            written |= contained(slots, nodes)
+        own = map(self.node_labels, checked(slots.compress(written).tolist()))
+        return self.base.labels_of(slots.compress(~written)).interleaved(written, own)
 
     def properties(self, element: Element, slot: int) -> dict[str, Value]:
         chunks = self.changes.chunks(element)

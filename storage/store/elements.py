@@ -10,8 +10,10 @@ from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray
 from memoradb.core.errors import SnapshotTooOld
+from memoradb.core.name_sets import NameSets
 from memoradb.core.values import Value
 
 from ..graph.adjacency import AdjacencyState
@@ -36,8 +38,8 @@ _NONE = np.zeros(0, np.int64)
 LABELS_AT_ONCE_MIN: Final = 64
 """Minimum number of nodes for which labels are read per label instead of per node."""
 
-LABELS_AT_ONCE_MAX: Final = 60
-"""Maximum number of labels in the graph for that strategy, which uses one bit of an int64 per label."""
+LABEL_MASKS_MAX: Final = 60
+"""Maximum number of labels in the graph for which reading all labels caches a mask of each."""
 
 
 class Elements:
@@ -157,6 +159,9 @@ class Elements:
     def relationship_type(self, slots: IntArray) -> list[str]:
         types = self.store.types
         return [types[c] for c in self.store.relationships.type_code.take(slots).tolist()]
+
+    def coded_types(self, slots: IntArray) -> tuple[NDArray[Any], Sequence[str]]:
+        return self.type_codes(slots), self.store.types[:]
 
     def endpoints(self, slots: IntArray) -> tuple[IntArray, IntArray]:
         table = self.store.relationships
@@ -385,25 +390,44 @@ class Elements:
                 hint="Run it again; it will read the newest state.",
             )
 
-    def all_properties(self, element: Element, slots: IntArray) -> dict[str, Column]:
-        found: dict[str, Column] = {}
+    def _gathered(self, element: Element, slots: IntArray) -> Iterator[tuple[str, Column, BoolArray | None]]:
+        """Yield each key that any of the elements has, its values, and a mask of its owners (None for all)."""
         for key, column in self.store.columns[element].copy().items():
             values = column.gather(slots, self.position)
             nulls = values.nulls()
             if nulls is None or not nulls.all():
-                found[key] = values
+                yield key, values, None if nulls is None else ~nulls
         self.check_undo()
-        return found
 
-    def labels_of(self, slots: IntArray) -> list[tuple[str, ...]]:
-        if len(slots) < LABELS_AT_ONCE_MIN or len(self._labels) > LABELS_AT_ONCE_MAX:
-            return [self.node_labels(slot) for slot in slots.tolist()]
-        names = tuple(self._labels)
-        bits = np.zeros(len(slots), np.int64)
-        for place, name in enumerate(names):
-            bits |= self.has_label(slots, name).astype(np.int64) << place
-        known = {b: tuple(n for i, n in enumerate(names) if b >> i & 1) for b in distinct(bits).tolist()}
-        return [known[b] for b in bits.tolist()]
+    def all_properties(self, element: Element, slots: IntArray) -> dict[str, Column]:
+        return {key: values for key, values, _ in self._gathered(element, slots)}
+
+    def property_maps(self, element: Element, slots: IntArray) -> list[dict[str, Value]]:
+        maps: list[dict[str, Value]] = [{} for _ in range(len(slots))]
+        for key, values, mask in self._gathered(element, slots):
+            check_cancelled()
+            owners = maps
+            if mask is not None:
+                rows = np.flatnonzero(mask)
+                owners, values = [maps[row] for row in rows.tolist()], values.take(rows)
+            for owner, value in zip(owners, values.values(), strict=True):
+                owner[key] = value
+        return maps
+
+    def key_sets(self, element: Element, slots: IntArray) -> NameSets:
+        return NameSets.of_masks(((key, mask) for key, _, mask in self._gathered(element, slots)), len(slots))
+
+    def labels_of(self, slots: IntArray) -> NameSets:
+        if len(slots) < LABELS_AT_ONCE_MIN:
+            return NameSets.of_rows(map(self.node_labels, slots.tolist()))
+        if len(self._labels) <= LABEL_MASKS_MAX:
+            span = BitMap(range(int(slots.min()), int(slots.max()) + 1))
+            near = ((name, span.issubset(nodes)) for name, nodes in self._labels.items() if nodes.intersect(span))
+            masks = ((name, None if covers else self.has_label(slots, name)) for name, covers in near)
+        else:
+            wanted = bitmap_of(slots)
+            masks = ((name, contained(slots, nodes & wanted)) for name, nodes in self._labels.items())
+        return NameSets.of_masks(masks, len(slots))
 
     def properties(self, element: Element, slot: int) -> dict[str, Value]:
         found = {}

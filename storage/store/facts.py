@@ -15,7 +15,7 @@ from pyroaring import BitMap
 from memoradb.core.arrays import slots_of
 
 from ..graph.bitmaps import bitmap_of
-from ..view import Element, EndsLabelled, Fact, IndexDefinition, IndexKind, LoopFree, NeverNull
+from ..view import Element, EndsLabelled, Fact, IndexDefinition, IndexKind, LoopFree, NeverNull, OnlyTypes
 
 if TYPE_CHECKING:
     from ..graph.adjacency import AdjacencyState
@@ -37,6 +37,8 @@ def holds(fact: Fact, snapshot: Elements) -> bool:
             # Allow deleted nodes: only deleted relationships can have them as endpoints.
             allowed = snapshot.nodes_with_label(label) | snapshot.deleted_nodes
             return _ends_labelled(type, outgoing, allowed, snapshot)
+        case OnlyTypes(types):
+            return set(snapshot.relationship_types()) <= set(types)
         case LoopFree(type):
             return _loop_free(type, snapshot)
 

@@ -145,7 +145,7 @@ def materialise(column: Column, view: GraphView, meter: Meter | None = None) -> 
         from .path_values import path_values
 
         return path_values(column, view)
-    if isinstance(column, ConstantColumn):
+    if isinstance(column, ConstantColumn) and type(column.value) not in (list, dict):  # clients may modify those
         return [value_of(column.value, view, meter)] * column.length
     meter = meter or Meter()
     if isinstance(column, RaggedColumn):

@@ -100,7 +100,7 @@ def _properties_at(columns: dict[str, Column]) -> Callable[[int], dict[str, Valu
 
 def _node_maker(slots: IntArray, view: GraphView) -> Callable[[int], Node]:
     ids = view.ids(Element.NODE, slots)
-    labels = view.labels_of(slots)
+    labels = view.labels_of(slots).rows()
     prefix = _prefix(Element.NODE, slots, view)
     properties = _properties_at(view.all_properties(Element.NODE, slots))
 

@@ -290,6 +290,26 @@ def label_tests_to_pattern(p: Pieces) -> str:
     return f"MATCH {p.chain('n', 'm')} WHERE {test} AND {p.either('n')} RETURN n.id AS i, m.id AS j"
 
 
+def name_tests_to_pattern(p: Pieces) -> str:
+    a, b = (p.expressions.name_test({"n": "node", "m": "node", "r": "rel"}) for _ in range(2))
+    test = p.one((a, f"NOT {a}", f"{a} OR {b}", f"{a} AND {b}", f"{a} AND {p.simple('m')}"))
+    start = p.one(("MATCH", "MATCH (n) OPTIONAL MATCH", "MATCH ()-[r]->() WITH r SKIP 0 MATCH"))
+    return f"{start} {p.hop('n', 'm', 'r')} WHERE {test} RETURN n.id AS i, m.id AS j"
+
+
+def endpoints_to_pattern(p: Pieces) -> str:
+    a, b = (p.one(("startNode(r)", "endNode(r)")) for _ in range(2))
+    test = p.one((f"{a}.x > 0", f"{a} = n", f"'A' IN labels({a})", "true"))
+    start = p.one(("MATCH", "MATCH", "MATCH (n) OPTIONAL MATCH"))
+    return f"{start} {p.hop('n', 'm', 'r')} WHERE {test} RETURN {b}.id AS i, {p.one(('count(*)', 'm.id'))} AS j"
+
+
+def quantifier_to_in(p: Pieces) -> str:
+    word, operator = p.one((("any", "="), ("none", "="), ("all", "<>"), ("all", "="), ("single", "=")))
+    items, value = p.one(("n.l", "[n.x, null]", "[]", "$list", "n.m")), p.one(("m.x", "m.m", "1.0", "null", "u"))
+    return f"MATCH {p.chain('n', 'm')} RETURN n.id AS i, {word}(u IN {items} WHERE u {operator} {value}) AS v"
+
+
 def transitive_equalities(p: Pieces) -> str:
     key, other = p.one(("x", "y", "m", "s")), p.one(("x", "m", "f"))
     value = p.one(("1", "2", "1.0", "$p", "'a'", "[1]", "null"))
@@ -541,6 +561,14 @@ def _of_path(function: str) -> Biased:
     return query
 
 
+def _of_element(*forms: str) -> Biased:
+    def query(p: Pieces) -> str:
+        other = p.one(("n.id", "count(*)"))
+        return f"MATCH (n) OPTIONAL MATCH {p.hop('n', 'm', 'r')} RETURN {other} AS i, {p.one(forms)} AS v"
+
+    return query
+
+
 def _repeated(p: Pieces) -> str:
     part = p.one(
         ("n.x * 2", "toString(n.m)", "n.s", "COUNT { (n)-->() }", "size(n.l)", "[u IN n.l | u + 1]", "1 / n.x")
@@ -581,6 +609,9 @@ BIASED: Final[dict[str, Biased]] = {
         push_filter_past_apply,
         unnest_apply,
         label_tests_to_pattern,
+        name_tests_to_pattern,
+        endpoints_to_pattern,
+        quantifier_to_in,
         transitive_equalities,
         count_distinct_element,
         count_optional_hits,
@@ -609,6 +640,17 @@ BIASED: Final[dict[str, Biased]] = {
     **{f"kernel {o}": _text("{} " + o + " {}") for o in ("STARTS WITH", "ENDS WITH", "CONTAINS", "=~")},
     **{f"kernel {f}": _text(f + "({})") for f in ("tolower", "lower", "toupper", "upper")},
     **{f"kernel {f}": _of_path(f) for f in ("length", "nodes", "relationships", "rels")},
+    "kernel id": _of_element("id(n) = id(m)", "id(r) IS NULL"),
+    "kernel elementid": _of_element(
+        "elementId(n) = elementId(m)", "elementId(n) <> elementId(r)", "elementId(n) IN [1, null]"
+    ),
+    "kernel type": _of_element("type(r)", "type(r) < 'S'", "type(r) IN ['R', $q]"),
+    "kernel labels": _of_element("size(labels(m))", "'A' IN labels(m)", "[u IN labels(m) WHERE u = 'B']"),
+    "kernel keys": _of_element("size(keys(r))", "'x' IN keys(m)", "n.s IN keys(m)"),
+    "kernel properties": _of_element("properties(m)", "properties(r)", "n {.*}"),
+    "kernel startnode": _of_element("startNode(r)", "startNode(r).x"),
+    "kernel endnode": _of_element("endNode(r)", "endNode(r) = m"),
+    "kernel index": _of_element("m[$q]", "r['x' + '']", "size([u IN keys(n) WHERE m[u] = n[u]])"),
     "kernel NOT": _negation,
     "kernel IN": _membership,
     "kernel size": _size,

@@ -108,7 +108,8 @@ class Watched:
 
 def check_switch(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Check that results are unchanged when the switch is the only one disabled, or the only one enabled."""
-    monkeypatch.setattr(parser, "parse", lru_cache(4)(parser.parse))  # each text is compiled several times
+    parse, cached = parser.parse, lru_cache(4)(parser.parse)  # each text is compiled several times
+    monkeypatch.setattr(parser, "parse", lambda text, labels=None: parse(text, labels) if "$" in text else cached(text))
     of_kernels = name.startswith(KERNEL)
     if name == "outer_join":  # these graphs are too small for it to win on cost
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)

@@ -26,8 +26,8 @@ def agrees(view):
             assert not len(view.far_ends(one[:0], types, direction))
     slots = np.asarray(view.nodes().to_array(), np.int64)
     assert not len(slots) or slots.max() < view.nodes_top
-    assert view.labels_of(slots) == [view.node_labels(s) for s in slots.tolist()]
-    assert view.labels_of(slots[:3]) == [view.node_labels(s) for s in slots[:3].tolist()]
+    assert view.labels_of(slots).rows() == [view.node_labels(s) for s in slots.tolist()]
+    assert view.labels_of(slots[:3]).rows() == [view.node_labels(s) for s in slots[:3].tolist()]
     for element, some in ((Element.NODE, slots), (Element.RELATIONSHIP, view.relationships())):
         columns = view.all_properties(element, some)
         rows = [{k: v for k, c in columns.items() if (v := c.item(i)) is not None} for i in range(len(some))]

@@ -1,0 +1,70 @@
+"""Columns that keep a compact encoding, and build the fields of their base class only if a reader uses them."""
+
+# pyright: reportIncompatibleVariableOverride=false, reportMissingSuperCall=false
+
+from __future__ import annotations
+
+from functools import cached_property
+
+import numpy as np
+
+from .columns import Column, IntArray, ListColumn, RaggedColumn, ragged_positions
+from .values import Value
+
+
+class CodedLists(RaggedColumn):
+    """Lists with few distinct values, such as label sets. Row i is ``entries[codes[i]]``."""
+
+    def __init__(self, codes: IntArray, entries: RaggedColumn) -> None:
+        self.codes = codes
+        self.entries = entries
+        self.mask = None if entries.mask is None else entries.mask.take(codes)
+
+    @cached_property
+    def _expanded(self) -> tuple[IntArray, Column]:
+        if len(self.entries.child) == len(self.entries) and np.diff(self.entries.offsets).all():
+            return np.arange(len(self) + 1), self.entries.child.take(self.codes)  # one item per list
+        offsets, inner = ragged_positions(self.entries.offsets, self.codes)
+        return offsets, self.entries.child.take(inner)
+
+    @property
+    def offsets(self) -> IntArray:
+        return self._expanded[0]
+
+    @property
+    def child(self) -> Column:
+        return self._expanded[1]
+
+    def __len__(self) -> int:
+        return len(self.codes)
+
+    def values(self) -> list[Value]:
+        return list(map(self.entries.values().__getitem__, self.codes.tolist()))
+
+    def take(self, positions: IntArray) -> Column:
+        return CodedLists(self.codes.take(positions), self.entries)
+
+    def slice(self, start: int, stop: int) -> Column:
+        return CodedLists(self.codes[start:stop], self.entries)
+
+
+class ElementIds(ListColumn):
+    """Element ids without nulls. Row i is ``prefix`` followed by the digits of ``ids[i]``."""
+
+    def __init__(self, prefix: str, ids: IntArray) -> None:
+        self.prefix = prefix
+        self.ids = ids
+
+    @cached_property
+    def items(self) -> list[Value]:
+        prefix = self.prefix
+        return [f"{prefix}{number}" for number in self.ids.tolist()]
+
+    def __len__(self) -> int:
+        return len(self.ids)
+
+    def take(self, positions: IntArray) -> Column:
+        return ElementIds(self.prefix, self.ids.take(positions))
+
+    def slice(self, start: int, stop: int) -> Column:
+        return ElementIds(self.prefix, self.ids[start:stop])

@@ -1,0 +1,180 @@
+"""Kernels for the functions of nodes and relationships, and for calls on their encoded results."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from itertools import chain
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+
+from memoradb.core.columns import (
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    ListColumn,
+    RaggedColumn,
+    StringColumn,
+    TypedColumn,
+    concat,
+    lift,
+    node_column,
+    take_or_null,
+)
+from memoradb.core.errors import MemQLError
+from memoradb.core.lazy_columns import CodedLists, ElementIds
+from memoradb.core.name_sets import NameSets
+from memoradb.core.pieces import ITEMS, checked, paced
+from memoradb.core.values import Value
+from memoradb.storage.view import Element
+
+from .grouping import rows_by_code
+from .membership import shared_list
+from .per_string import DerivedDictionary, Identity, Memo, remembered
+
+if TYPE_CHECKING:
+    from ..exec.runtime.context import Context
+
+_ELEMENTS: Final = {Kind.NODE: Element.NODE, Kind.RELATIONSHIP: Element.RELATIONSHIP}
+_ID: Final = re.compile(r"0|[1-9][0-9]{0,17}")
+_POWERS: Final = 10 ** np.arange(18)
+
+
+def _kernel(
+    read: Callable[[Element, IntArray, Context], Column], only: Kind | None = None
+) -> Callable[..., Column | None]:
+    """Build a kernel that applies ``read`` to the non-null elements of a column."""
+
+    def kernel(column: Column, context: Context) -> Column | None:
+        if isinstance(column, ListColumn):
+            column = lift(column.items)
+        if not isinstance(column, TypedColumn) or column.kind not in _ELEMENTS or only not in (None, column.kind):
+            return None
+        mask = column.mask
+        slots = column.data if mask is None else column.data.compress(~mask)
+        if not len(slots):
+            return ConstantColumn(None, len(column))
+        found = read(_ELEMENTS[column.kind], slots, context)
+        if mask is None:
+            return found
+        places = np.where(mask, -1, np.cumsum(~mask) - 1)
+        if not isinstance(found, CodedLists):
+            return take_or_null(found, places)
+        entries = take_or_null(found.entries, np.arange(-1, len(found.entries)))
+        assert isinstance(entries, RaggedColumn)
+        return CodedLists(np.where(mask, 0, found.codes.take(places) + 1), entries)
+
+    return kernel
+
+
+def _names(names: Sequence[str], context: Context) -> StringColumn:
+    """Encode names with one dictionary per statement, so that codes are comparable across batches."""
+    dictionary: DerivedDictionary = remembered(context.memo, _names, DerivedDictionary)
+    return StringColumn(dictionary.intern_all(names).astype(np.int32), dictionary)
+
+
+def _lists(found: NameSets, context: Context) -> Column:
+    offsets = np.cumsum([0, *map(len, found.sets)])
+    return CodedLists(found.codes, RaggedColumn(offsets, _names(list(chain.from_iterable(found.sets)), context)))
+
+
+def _labels(element: Element, slots: IntArray, context: Context) -> Column:
+    if len(slots) >= ITEMS:  # grouping is fastest if the dictionary does not grow in later batches
+        remembered(context.memo, _labels, lambda: _names(["", *context.view.statistics.labels()], context))
+    return _lists(context.view.labels_of(slots), context)
+
+
+def _element_ids(element: Element, slots: IntArray, context: Context) -> Column:
+    prefix = context.view.element_id(element, int(slots[0])).rstrip("0123456789")
+    return ElementIds(prefix, context.view.ids(element, slots))
+
+
+def _types(element: Element, slots: IntArray, context: Context) -> Column:
+    codes, names = context.view.coded_types(slots)
+    return _names(names, context).take(codes)
+
+
+def _subscript(subject: Column, key: Column, context: Context) -> Column | None:
+    """Compute ``element[key]`` with one gather per distinct key."""
+    if not isinstance(subject, TypedColumn) or subject.kind not in _ELEMENTS or not len(subject):
+        return None
+
+    def read(elements: Column, name: Value) -> Any:
+        return _kernel(lambda element, slots, _: context.view.property(element, slots, name))(elements, context)
+
+    if isinstance(key, ConstantColumn) and type(key.value) is str:
+        return read(subject, key.value)
+    if not isinstance(key, StringColumn) or key.nulls() is not None:
+        return None
+    groups, places = rows_by_code(key.codes)
+    return concat([read(subject.take(rows), key.item(int(rows[0]))) for rows in checked(groups)]).take(places)
+
+
+KERNELS: dict[str, Callable[..., Column | None]] = {
+    "id": _kernel(lambda element, slots, context: TypedColumn(Kind.INTEGER, context.view.ids(element, slots))),
+    "elementid": _kernel(_element_ids),
+    "type": _kernel(_types, Kind.RELATIONSHIP),
+    "labels": _kernel(_labels, Kind.NODE),
+    "keys": _kernel(lambda element, slots, context: _lists(context.view.key_sets(element, slots), context)),
+    "properties": _kernel(lambda element, slots, context: ListColumn(context.view.property_maps(element, slots))),
+    "startnode": _kernel(lambda _, slots, context: node_column(context.view.endpoints(slots)[0]), Kind.RELATIONSHIP),
+    "endnode": _kernel(lambda _, slots, context: node_column(context.view.endpoints(slots)[1]), Kind.RELATIONSHIP),
+    "index": _subscript,
+}
+"""The kernels by name. Each takes the statement's ``context`` after its column arguments."""
+
+
+def per_list(columns: list[Column], evaluate: Callable[[list[Column], int], Column], context: Context) -> Column | None:
+    """Evaluate a pure function once per distinct list, if its only varying argument is a ``CodedLists``."""
+    varying = [column for column in columns if not isinstance(column, ConstantColumn)]
+    if len(varying) != 1 or not isinstance(lists := varying[0], CodedLists) or len(lists.entries) > len(lists):
+        return None
+    count = len(lists.entries)
+    try:
+        values = evaluate(
+            [lists.entries if c is lists else ConstantColumn(c.item(0), count) for c in columns], count
+        ).values()
+    except MemQLError:  # perhaps for an entry that no row uses
+        return None
+    if set(map(type, values)) <= {str, type(None)}:
+        found = _names([value or "" for value in values], context)
+        found.codes[[value is None for value in values]] = -1
+    else:
+        found = lift(values)
+    return found.take(lists.codes)
+
+
+def as_integers(operator: str, columns: list[Column], memo: Memo) -> list[Column]:
+    """Replace the operands of a comparison of element ids by integers that compare alike, if possible."""
+    match operator, *columns:
+        case "=" | "<>", ElementIds() as a, ElementIds() as b if a.prefix == b.prefix:
+            return [TypedColumn(Kind.INTEGER, a.ids), TypedColumn(Kind.INTEGER, b.ids)]
+        case "<" | "<=" | ">" | ">=", ElementIds() as a, ElementIds() as b if a.prefix == b.prefix:
+            return [_in_text_order(a.ids), _in_text_order(b.ids)]
+        case ("=" | "<>", ElementIds() as a, ConstantColumn() as b) | (
+            "=" | "<>",
+            ConstantColumn() as b,
+            ElementIds() as a,
+        ):
+            other = _id_in(b.value, a.prefix)
+        case "IN", ElementIds() as a, b if (items := shared_list(b)) and len(items) <= len(a):
+            prefix = a.prefix
+            other = remembered(memo, (prefix, Identity(items)), lambda: [_id_in(v, prefix) for v in paced(items)])
+        case _:
+            return columns
+    return [TypedColumn(Kind.INTEGER, a.ids), ConstantColumn(other, len(a))]
+
+
+def _id_in(value: Value, prefix: str) -> int | None:
+    """Return the id in an element id with ``prefix``, None for null, and -1 for any other value."""
+    if type(value) is str and value.startswith(prefix) and _ID.fullmatch(value, len(prefix)):
+        return int(value[len(prefix) :])
+    return None if value is None else -1
+
+
+def _in_text_order(ids: IntArray) -> Column:
+    """Map ids below 10^17 to integers that sort like their digits: padded with zeros, then by length."""
+    digits = np.searchsorted(_POWERS, ids, "right")
+    return TypedColumn(Kind.INTEGER, ids * _POWERS.take(17 - digits) * 18 + digits)
