@@ -8,6 +8,7 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``outer_join`` plans OPTIONAL MATCH as a hash join; ``distinct_rows`` finds where duplicates do not matter.
 - ``eager`` places barriers between conflicting reads and writes; ``merging`` and ``update_bodies`` batch MERGE,
   FOREACH and updating CALL.
+- ``value_joins`` joins UNWIND and CALL by value, and finds the hash tables that survive a statement's writes.
 - ``catalog`` provides statistics, indexes, facts and costs; ``statistics_trace`` records lookups for EXPLAIN.
 - ``plan_cache`` stores plans, ``feedback`` triggers replanning, and ``calibration`` measures costs.
 """

@@ -10,7 +10,7 @@
 equalities. Other predicates over both sides filter the join's output before a row counts as a miss.
 
 No predicate may be able to fail, since it is also evaluated on matches that join no outer row. The join pays off for
-many outer rows and few matches, or if each row would otherwise search for an unindexed value.
+many outer rows and few matches. A pattern that shares no node with the outer row is left to ``exec.rows.value_join``.
 """
 
 from __future__ import annotations
@@ -25,13 +25,14 @@ from ..exec.rows.filter import Filter
 from ..exec.rows.hash_join import HashJoin
 from ..exec.runtime.operator import Alternative, Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
-from ..plan.expr import Call, Expr, conjunction, free_variables, subqueries_in
+from ..plan.expr import Expr, conjunction, free_variables, subqueries_in
 from ..plan.failure import cannot_fail
 from ..plan.nodes import LogicalNode, Projection, Selection
 from ..plan.pattern import PatternGraph
 from .catalog import PlanningCatalog
 from .patterns.joins import BUILD_ROWS_MAX
 from .physical_match import plan_match
+from .value_joins import join_sides
 
 SAVED_NS_MIN: Final = 1e5
 """The minimum estimated saving, in nanoseconds, that justifies planning the pattern a second time."""
@@ -57,6 +58,8 @@ def outer_join(
 
     The outer rows have the columns ``available``. The result has at least the columns ``required``.
     """
+    if not graph.arguments:
+        return search
     assert search.estimate is not None
     operators = sum(not isinstance(operator, ArgumentScan) for operator in _all(search))
     # Exclude operator start-up, which is paid per batch and not per outer row.
@@ -65,10 +68,8 @@ def outer_join(
         return search
     own = frozenset(n.variable for n in graph.nodes) | frozenset(r.variable for r in graph.relationships)
     across = tuple(p for p in graph.predicates if not free_variables(p) <= own)
-    values = tuple(pair for p in across if (pair := _equality(p, own, available)) is not None)
+    values = tuple(pair for p in across if (pair := join_sides(p, own - available)) is not None)
     keys = tuple(sorted(graph.arguments))
-    if not keys and not values:
-        return search
     inside = tuple(p for p in graph.predicates if free_variables(p) <= own)
     shown = (required | frozenset().union(*map(free_variables, across), frozenset())) & own - graph.arguments
     wanted = shown | graph.arguments | frozenset().union(*(free_variables(its) for _, its in values), frozenset())
@@ -107,16 +108,3 @@ def _may_be_found_apart(graph: PatternGraph) -> bool:
         if relationship.variable in graph.arguments or relationship.shortest or relationship.hop_predicate is not None:
             return False
     return all(cannot_fail(p) and not subqueries_in(p) for p in graph.predicates)
-
-
-def _equality(predicate: Expr, own: frozenset[str], available: frozenset[str]) -> tuple[Expr, Expr] | None:
-    """Return (outer expression, inner expression) if ``predicate`` is an equi-join condition."""
-    match predicate:
-        case Call("=", (one, other)):
-            for mine, its in ((one, other), (other, one)):
-                reads, found = free_variables(mine), free_variables(its)
-                if reads and found and reads <= available and found <= own and not found & available:
-                    return mine, its
-        case _:
-            pass
-    return None

@@ -44,6 +44,7 @@ from .outer_join import match_of, outer_join
 from .physical_match import plan_match
 from .physical_subquery import once, semijoin
 from .update_bodies import batched_body, keeps_order
+from .value_joins import joined_by_value, stable_matches
 
 GROUPS_GUESS = 0.1
 """The assumed fraction of distinct rows if a grouping key has no statistics."""
@@ -86,6 +87,8 @@ class PhysicalPlanner:
         self._read_only = not writes(root)
         self._sets = matches_as_sets(root)
         """The ``id`` of each Match whose duplicate rows cannot affect the result."""
+        self._root = root
+        self._stable: frozenset[int] | None = None
         self._subqueries: dict[str, Subquery] = {}
 
     def plan(self, node: LogicalNode, required: frozenset[str], context: PlanContext) -> Operator:
@@ -111,10 +114,18 @@ class PhysicalPlanner:
         catalog = self._catalog.scoped(scope_of(node.input, context.outer))
         expression = partial(self._expression, context=PlanContext(scope_of(node, context.outer)))
         fold, as_set, joins = not context.existential, id(node) in self._sets, not context.limited
-        matched = plan_match(graph, source, catalog, required, available, expression, fold, as_set, joins)
+        is_stable = partial(self._is_stable, node)
+        matched = plan_match(graph, source, catalog, required, available, expression, fold, as_set, joins, is_stable)
         if context.optional is None or context.optional[0] is not node:
             return matched
         return outer_join(graph, matched, context.optional[1], catalog, required, available, expression)
+
+    def _is_stable(self, node: nodes.Match) -> bool:
+        if self._read_only:
+            return True
+        if self._stable is None:
+            self._stable = stable_matches(self._root)
+        return id(node) in self._stable
 
     def _vector_search(self, node: nodes.VectorSearch, required: frozenset[str], context: PlanContext) -> Operator:
         below = (required - {node.variable, node.score}) | _read((node.query, node.limit))
@@ -142,7 +153,12 @@ class PhysicalPlanner:
         selectivity, resolved = self._catalog.selectivity_of(scope), scope.resolved(predicate)
         cost = _cost(source) + _rows(source) * self._costs.filter_row_ns
         estimate = Estimate(_rows(source) * selectivity.of(resolved), cost, parts=(selectivity.part(resolved),))
-        return Filter(source, self._expression(predicate, context), live=required, estimate=estimate)
+        expression = partial(self._expression, context=context)
+        joined = joined_by_value(source, predicate, self._catalog, self._read_only, expression)
+        if joined is not source:
+            estimate = Estimate(estimate.rows, _cost(source))
+            source = joined.with_fields(estimate=estimate)
+        return Filter(source, expression(predicate), live=required, estimate=estimate)
 
     def _projection(self, node: nodes.Projection, required: frozenset[str], context: PlanContext) -> Operator:
         # Unused items are never evaluated, even if they would fail: `WITH 1 / 0 AS x RETURN 1` succeeds.

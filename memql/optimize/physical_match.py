@@ -17,6 +17,7 @@ from ..exec.paths.shortest_path import ShortestPath
 from ..exec.paths.var_expand import VarLengthExpand
 from ..exec.rows.filter import Attempt, BoundNodes, Filter, Untried
 from ..exec.rows.hash_join import HashJoin
+from ..exec.rows.value_join import ValueJoin
 from ..exec.rows.weights import ExpandWeights
 from ..exec.runtime.operator import Estimate, Operator
 from ..exec.scans.index_search import RelationshipIndexSearch
@@ -41,6 +42,7 @@ from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..plan.properties import is_volatile
 from .catalog import PlanningCatalog
 from .match_order import ordered
+from .patterns.bitsets import FEW
 from .patterns.parts import name_of, parts_of
 from .patterns.steps import (
     BindNode,
@@ -85,18 +87,22 @@ def plan_match(
     fold: bool = True,
     as_set: bool = False,
     joins: bool = True,
+    is_stable: Callable[[], bool] = lambda: False,
 ) -> Operator:
     """Plan ``graph`` over ``input``, which has the columns ``available``, producing at least ``required``.
 
     Pass ``fold=False`` if the consumer stops at the first match, and ``joins=False`` if it stops after a few: counting
     all matches or building a hash table would be wasted. ``as_set`` allows dropping duplicates (``distinct_rows``).
+    ``is_stable`` tells whether a value join may keep its table for the whole statement.
     """
     # Volatile predicates must be evaluated exactly once per complete match.
     volatile = tuple(p for p in graph.predicates if is_volatile(p))
     if volatile:
         required |= frozenset().union(*map(free_variables, volatile))
         graph = replace(graph, predicates=tuple(p for p in graph.predicates if p not in volatile))
-        matched = plan_match(graph, input, catalog, required, available, physical_expression, fold, False, joins)
+        matched = plan_match(
+            graph, input, catalog, required, available, physical_expression, fold, False, joins, is_stable
+        )
         rows = ExpandWeights(matched, estimate=matched.estimate)
         return Filter(rows, physical_expression(conjunction(volatile)), estimate=matched.estimate)
     rows = 1.0 if input.estimate is None else input.estimate.rows
@@ -104,7 +110,7 @@ def plan_match(
     # A build side is evaluated eagerly: wasteful if the consumer stops early, and wrong if the input writes.
     joins = joins and fold and not _writes(input)
     graph, costed = ordered(graph, catalog, rows, available, required, fold, joins)
-    match = _Match(graph, catalog, available, physical_expression, as_set)
+    match = _Match(graph, catalog, available, physical_expression, as_set, is_stable)
     if not isinstance(input, ArgumentScan) and _is_correlated(costed):
         # Both join sides start from the input rows, so an Apply passes them in as the argument.
         outer = _tested_arguments(graph, input, Estimate(rows, base))
@@ -128,6 +134,14 @@ def _writes(operator: Operator) -> bool:
     return False
 
 
+def _rechecks(step: Step, join: Join) -> bool:
+    match step:
+        case Test(Call("=", (one, other))):
+            return any({id(one), id(other)} == set(map(id, sides)) for sides in join.values)
+        case _:
+            return False
+
+
 def _is_correlated(costed: Sequence[Costed]) -> bool:
     return any(isinstance(item.step, Join) and item.step.correlated for item in costed)
 
@@ -142,7 +156,9 @@ class _Match:
         available: frozenset[str],
         physical_expression: Callable[[Expr], Expr],
         as_set: bool,
+        is_stable: Callable[[], bool],
     ) -> None:
+        self._is_stable = is_stable
         self._as_set = as_set
         self._graph = graph
         self._catalog = catalog
@@ -213,6 +229,15 @@ class _Match:
                     self._catalog.use("hash_join")
                     operator = self._join(step, operator, solved, live)
                     solved |= step.relationships
+                    if (
+                        isinstance(operator, ValueJoin)
+                        and not operator.apart
+                        and step.listed is None
+                        and len(costed) <= FEW
+                    ):
+                        rest = [x for x in costed[position + 1 :] if not _rechecks(x.step, step)]
+                        read = required.union(*(self._step_reads(x.step, self.variables) for x in rest))
+                        operator = operator.with_fields(keys_only=read.isdisjoint(operator.shown))
             others = tuple(replace(o, cost=base + o.cost) for o in item.alternatives) if base else item.alternatives
             operator = operator.with_fields(estimate=Estimate(item.rows, base + item.cost, others, parts))
             position += 1
@@ -364,7 +389,21 @@ class _Match:
         argument = ArgumentScan(arguments, estimate=Estimate(1.0))
         right = self._operator(step.right, argument, wanted, 0.0, set())
         values = tuple((self._expression(mine), self._expression(its)) for mine, its in step.values)
-        return HashJoin(input, right, step.keys, tuple(sorted(shown)), apart, step.correlated, values)
+        if values:
+            kept = self._is_stable()
+            return ValueJoin(
+                input,
+                right,
+                (),
+                tuple(sorted(shown)),
+                apart,
+                False,
+                values,
+                kept,
+                scans_max=step.scans_max,
+                listed=step.listed,
+            )
+        return HashJoin(input, right, step.keys, tuple(sorted(shown)), apart, step.correlated)
 
     def _follow(self, step: Follow, input: Operator, solved: set[str], live: frozenset[str]) -> Operator:
         relationship = step.relationship

@@ -52,7 +52,7 @@ def is_cheap(expr: Expr) -> bool:
             return False
 
 
-def below(expr: Expr, made: Mapping[str, Expr]) -> Expr | None:
+def below(expr: Expr, made: Mapping[str, Expr], may_repeat: Callable[[Expr], bool] = is_cheap) -> Expr | None:
     """Replace the columns in ``made`` by their definitions; return None if that would repeat expensive work.
 
     Subqueries and paths refer to columns by name, so the result is also None if they use a replaced column.
@@ -61,7 +61,7 @@ def below(expr: Expr, made: Mapping[str, Expr]) -> Expr | None:
     changed = {name: x for name in free_variables(expr) if (x := made.get(name, Variable(name))) != Variable(name)}
     if not changed:
         return expr
-    if not all(map(is_cheap, changed.values())) or _names_any(expr, changed):
+    if not all(map(may_repeat, changed.values())) or _names_any(expr, changed):
         return None
     return rewrite_up(expr, lambda x: changed.get(x.name, x) if isinstance(x, Variable) else x)
 

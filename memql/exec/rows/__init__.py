@@ -3,7 +3,7 @@
 - ``filter``, ``project``, ``unwind``, ``limit``, ``union``, ``procedure``, ``results``: streaming operators.
 - ``aggregate``, ``distinct``: hash grouping; ``coded_groups`` is a fast path for one string key.
 - ``sort``: ORDER BY and top-k; ``sorted_runs`` is the external merge sort.
-- ``hash_join``, ``hash_table``: the grace hash join.
+- ``hash_join``, ``hash_table``: the grace hash join; ``value_join`` is its adaptive form for equal values.
 - ``eager``: a barrier between reads and writes.
 - ``weights``: expansion of weighted rows into duplicates.
 """

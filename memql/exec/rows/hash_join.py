@@ -24,7 +24,7 @@ from memoradb.core.values import RelationshipRef
 from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr
 from ...plan.printer import show, show_variable
-from ..runtime.context import Context
+from ..runtime.context import Context, Held
 from ..runtime.operator import Frame, Operator
 from ..runtime.partitions import LEVELS_MAX, PARTITIONS, Partitions, key_hashes
 from ..runtime.spill import Spill
@@ -105,11 +105,10 @@ class HashJoin(Operator):
             if len(live) != batch.length:
                 batch = batch.take(live)
             for number, evaluate in enumerate(evaluators):
-                column = evaluate(batch, context)
-                hashes = (key_hashes([column], None, batch.length) >> np.uint64(1)).astype(np.int64)
-                batch = batch.with_columns({f"{_HASH}{number}": TypedColumn(Kind.INTEGER, hashes, column.nulls())})
-            if evaluators:
-                batch = batch.take(_live(batch, self._hash_names))
+                column = context.typed(evaluate(batch, context))
+                batch = batch.with_columns({f"{_HASH}{number}": hash_column(column)})
+            if evaluators and len(live := _live(batch, self._hash_names)) != batch.length:
+                batch = batch.take(live)
             if batch.length:
                 yield batch
 
@@ -146,17 +145,20 @@ class HashJoin(Operator):
                         mine, its = parts[1].of(number), parts[0].of(number)
                         yield from self._matched(mine, its, by_row, context, spill, level + 1)
                     return
-            half = Half(Batch({}, 0))
-            if held:
-                rows = concat_batches(held, context.check)
-                table = Table(self._parts(rows, by_row), context)
-                half = Half(rows, table, self._ways(rows, table))
-                memory.add(table.bytes)
+            half = self._half(held, by_row, memory, context)
             del held
             if kept is not None:
                 kept.half = half
                 context.hold(memory.passed_on())  # until the statement ends
             yield from self._met(left, half, by_row, context)
+
+    def _half(self, held: list[Batch], by_row: bool, memory: Held, context: Context) -> Half:
+        if not held:
+            return Half(Batch({}, 0))
+        rows = concat_batches(held, context.check)
+        table = Table(self._parts(rows, by_row), context)
+        memory.add(table.bytes)
+        return Half(rows, table, self._ways(rows, table))
 
     def _met(self, left: Iterator[Batch], half: Half, by_row: bool, context: Context) -> Iterator[Batch]:
         """Probe the build side with each left batch and yield the matches."""
@@ -166,7 +168,8 @@ class HashJoin(Operator):
             if half.ways is not None:
                 yield from self._counted(batch, by_row, half.table, half.ways)
             else:
-                yield from self._joined(batch, by_row, half.rows, half.table, context)
+                parts = self._parts(batch, by_row)
+                yield from self._listed(batch, parts, *half.table.find(parts), half.rows, half.table, context)
 
     def _deal(self, parts: Partitions, batch: Batch, by_row: bool) -> None:
         names = (*self.keys, *self._hash_names)
@@ -195,9 +198,17 @@ class HashJoin(Operator):
             out = batch if len(kept) == batch.length else batch.take(kept)
             yield Batch(out.columns, out.length, out.row, multiplied(out.weight, factor.take(kept)))
 
-    def _joined(self, batch: Batch, by_row: bool, built: Batch, table: Table, context: Context) -> Iterator[Batch]:
-        parts = self._parts(batch, by_row)
-        starts, counts = table.find(parts)
+    def _listed(
+        self,
+        batch: Batch,
+        parts: list[IntArray],
+        starts: IntArray,
+        counts: IntArray,
+        built: Batch,
+        table: Table,
+        context: Context,
+    ) -> Iterator[Batch]:
+        """Yield each probe row's matches among the ``counts`` table entries from ``starts`` on."""
         live = np.flatnonzero(counts)
         size = context.expand_rows_max
         for start, stop in degree_slices(counts.take(live), size):
@@ -214,15 +225,20 @@ class HashJoin(Operator):
                     inner = begins[0] + np.arange(low, min(low + size, total))
                     positions = np.full(len(inner), some[0], np.int64)
                 rows = table.order.take(inner)
-                keep = table.equal(parts, positions, rows)
-                for name, other in self.apart:
-                    differ = relationships_apart(batch.columns[name], built.columns[other], positions, rows)
-                    keep = differ if keep is None else keep & differ
-                if keep is not None and not keep.all():
-                    kept = np.flatnonzero(keep)
-                    positions, rows = positions.take(kept), rows.take(kept)
-                if len(positions):
-                    yield self._pairs(batch, built, positions, rows)
+                yield from self._kept_pairs(batch, built, positions, rows, table.equal(parts, positions, rows))
+
+    def _kept_pairs(
+        self, batch: Batch, built: Batch, positions: IntArray, rows: IntArray, keep: BoolArray | None
+    ) -> Iterator[Batch]:
+        """Yield the pairs in the mask ``keep`` that share no relationship."""
+        for name, other in self.apart:
+            differ = relationships_apart(batch.columns[name], built.columns[other], positions, rows)
+            keep = differ if keep is None else keep & differ
+        if keep is not None and not keep.all():
+            kept = np.flatnonzero(keep)
+            positions, rows = positions.take(kept), rows.take(kept)
+        if len(positions):
+            yield self._pairs(batch, built, positions, rows)
 
     def _pairs(self, batch: Batch, built: Batch, positions: IntArray, rows: IntArray) -> Batch:
         if self.values:
@@ -245,12 +261,21 @@ class HashJoin(Operator):
     def switches(self) -> tuple[str, ...]:
         return ("hash_join",)
 
+    def _condition(self, sides: tuple[Expr, Expr]) -> str:
+        return " = ".join(map(show, sides))
+
     def describe(self) -> str:
-        on = [*map(show_variable, self.keys), *(f"{show(mine)} = {show(its)}" for mine, its in self.values)]
+        on = [*map(show_variable, self.keys), *map(self._condition, self.values)]
         text = f"on {', '.join(on)}" if on else "each with each"
         if self.shown:
             text += f" with {', '.join(map(show_variable, self.shown))}"
         return text + ("; kept" if self.kept else "")
+
+
+def hash_column(column: Column) -> TypedColumn:
+    """Return a non-negative hash of each value, or null for null."""
+    hashes = (key_hashes([column], None, len(column)) >> np.uint64(1)).astype(np.int64)
+    return TypedColumn(Kind.INTEGER, hashes, column.nulls())
 
 
 def _integers(column: Column) -> IntArray:

@@ -33,6 +33,7 @@ _BITS: Final = 4
 _MASK: Final = (1 << 64) - 1
 _MIX: Final = 0x9E3779B97F4A7C15
 _NULL, _NAN, _NODE, _RELATIONSHIP, _OTHER = (_MIX * n & _MASK for n in (3, 5, 7, 11, 13))
+_TEXT_OR_NULL: Final = frozenset((str, type(None)))
 _DOUBLE: Final = struct.Struct("<d")
 
 Hashes = NDArray[np.uint64]
@@ -70,9 +71,20 @@ def _column_hash(column: Column) -> Hashes:
         if column.kind != Kind.INTEGER:
             found = found ^ np.uint64(_NODE if column.kind == Kind.NODE else _RELATIONSHIP)
         return found if column.mask is None else np.where(column.mask, np.uint64(_NULL), found)
+    if isinstance(column, TypedColumn) and column.kind == Kind.FLOAT:
+        data = column.data
+        whole = (data == np.floor(data)) & (data >= -(2.0**63)) & (data < 2.0**63)
+        found = np.where(whole, np.where(whole, data, 0).astype(np.int64), data.view(np.int64)).view(np.uint64)
+        found[np.isnan(data)] = _NAN
+        return found if column.mask is None else np.where(column.mask, np.uint64(_NULL), found)
+    values: list[Any] = column.values()
+    if _TEXT_OR_NULL.issuperset(map(type, values)):
+        sums = [-1 if text is None else crc32(text.encode("utf-8", "surrogatepass")) for text in weighed(values)]
+        found = np.array(sums, np.int64)
+        return np.where(found < 0, np.uint64(_NULL), found.view(np.uint64) * np.uint64(_MIX))
     known: dict[Any, int] = {}
     out = np.empty(len(column), np.uint64)
-    for i, value in enumerate(weighed(column.values())):
+    for i, value in enumerate(weighed(values)):
         key = equivalence_key(value)
         found = known.get(key)
         if found is None:

@@ -47,7 +47,8 @@ def compile_subquery(expr: Subquery) -> Callable[[Batch, Context], Column]:
         if batch.length == 1:
             return run(plan, expr, batch, context)[0]
         columns: list[Column] = []
-        slices = OutputSlices(plan, context)
+        # Only COLLECT buffers its inner rows.
+        slices = OutputSlices(plan, context, None if run is _collect else context.rows_max)
         for piece in slices.of(batch):
             try:
                 found, rows = run(plan, expr, piece, context)

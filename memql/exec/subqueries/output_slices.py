@@ -19,9 +19,9 @@ class OutputSlices:
     The bound is approximate. A slice has at least one row and is not split if its fan-out is unexpectedly large.
     """
 
-    def __init__(self, inner: Operator, context: Context) -> None:
+    def __init__(self, inner: Operator, context: Context, rows_max: int | None = None) -> None:
         self._rows_wanted = context.expand_rows_max
-        self._rows_max = min(SLICE_ROWS, context.rows_max)
+        self._rows_max = min(rows_max or SLICE_ROWS, context.rows_max)
         self._grows = inner.grows
         if not self._grows:
             self._size = context.rows_max

@@ -14,6 +14,7 @@ from .access_path import AccessPath
 from .bitsets import PatternIndex
 from .estimates import Estimates
 from .extensions import Extensions
+from .joins import Joins
 from .partial_plan import State
 from .subgraphs import bits
 
@@ -24,7 +25,8 @@ SEEK_ROWS_MAX: Final = 1_000.0
 class GreedySearch:
     """One greedy search over a pattern graph."""
 
-    def __init__(self, pattern: PatternIndex, estimates: Estimates, extensions: Extensions) -> None:
+    def __init__(self, pattern: PatternIndex, estimates: Estimates, extensions: Extensions, joins: Joins) -> None:
+        self._joins = joins
         self._pattern = pattern
         self._estimates = estimates
         self._extensions = extensions
@@ -50,6 +52,9 @@ class GreedySearch:
             else:
                 paths = pattern.paths[pattern.vertices[vertices.bit_length() - 1]]
                 choices = [self._extensions.bind(state, p)[0] for p in paths if self._is_usable(p, state)]
+                if self._joins.compares(vertices):
+                    alone = [self._extensions.bind(State(0, 0, 0, 0, 1.0, 0.0), p)[0] for p in paths if not p.needs]
+                    choices = [found[0] for found in self._joins.by_value(state, alone)] or choices
             if choices:
                 state = min(choices, key=lambda s: s.cost + s.rows)
                 for vertex in bits(vertices):

@@ -8,8 +8,10 @@ from typing import Final
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.pieces import checked
 
-from ...plan.expr import Call, Expr, free_variables
+from ...exec.rows.value_join import START_ROWS
+from ...plan.expr import Call, Expr, Variable, free_variables
 from ...plan.failure import cannot_fail, is_safe
 from ...plan.pattern import PatternRelationship
 from .bitsets import PatternIndex
@@ -22,6 +24,7 @@ from .steps import (
     Follow,
     Join,
 )
+from .subgraphs import bits, components
 
 BUILD_ROWS_MAX: Final = 2e7
 """The maximum estimated rows on the build side of a hash join."""
@@ -42,6 +45,48 @@ class Joins:
         """The cached results of ``_may_run_early``, keyed by the ``id`` of the state."""
         self.halves: dict[int, tuple[Join, State]] = {}
         """Maps the ``id`` of each Join step to the step and the plan of its build side."""
+        self._sides: list[tuple[int, int, int, tuple[Expr, Expr]]] = []
+        """Each equality or IN in both directions: its number, the bitset that each side reads, and the sides."""
+        for number, predicate in enumerate(pattern.graph.predicates):
+            match predicate:
+                case Call("IN", (_, Variable())):
+                    pass  # usually one long list for all rows, which the IN kernel hashes
+                case Call("=" | "IN", (one, other)) if pattern.reads[number].bit_count() > 1:
+                    mine, its = (pattern.mask_of(free_variables(side)) for side in (one, other))
+                    if mine and its and not mine & its and pattern.catalog.enabled("hash_join"):
+                        self._sides += [(number, mine, its, (one, other)), (number, its, mine, (other, one))]
+                case _:
+                    pass
+        self._compared = {its for _, _, its, _ in self._sides}
+        self._indexed = 0
+        """The bitset of the predicates that an index can answer."""
+        for answers in pattern.path_answers.values() if self._sides else ():
+            self._indexed |= answers
+
+    def compares(self, vertex: int) -> bool:
+        """Return whether one side of a join condition reads only the node with this bit."""
+        return vertex in self._compared
+
+    def linked(self, neighbours: list[int], bound: int) -> list[int]:
+        """Return ``neighbours`` with an edge for each equality between two components; the input binds ``bound``."""
+        if not self._sides:
+            return neighbours
+        found, parts = list(neighbours), list(components(neighbours))
+        for number, *masks, _ in checked(self._sides):
+            mine, its = (self._vertices(mask, bound) for mask in masks)
+            around = [[part for part in parts if part & side] for side in (mine, its)]
+            if len(around[0]) == len(around[1]) == 1 and around[0] != around[1] and not self._indexed >> number & 1:
+                for vertex in bits(mine):
+                    found[vertex] |= its
+        return found
+
+    def _vertices(self, variables: int, bound: int) -> int:
+        """Return the vertices that bind ``variables``: for a relationship, its endpoints."""
+        pattern = self._pattern
+        for name, ends in pattern.ends.items():
+            if pattern.bit[name] & variables & ~pattern.all_nodes:
+                variables |= ends
+        return variables & pattern.all_nodes & ~bound | (pattern.input if variables & bound else 0)
 
     def _may_run_early(self, right: State) -> bool:
         """Return whether a build side cannot fail, so that it may compute rows that are never needed."""
@@ -59,6 +104,8 @@ class Joins:
             case Follow(relationship) if relationship.hop_predicate is not None:
                 if not cannot_fail(relationship.hop_predicate):
                     return False
+            case Join() as join:
+                return self._may_run_early(self.halves[id(join)][1])
             case _:
                 pass
         return True
@@ -86,11 +133,7 @@ class Joins:
             if build.rows > BUILD_ROWS_MAX:
                 continue
             work = build.cost + self._join_cost(probe.rows, build.rows, rows, len(keys))
-            joined = probe.after(self._half(build, keys, correlated), rows, work)
-            joined.bound |= build.bound
-            joined.solved |= build.solved
-            joined.done |= build.done
-            joined.tested |= build.tested
+            joined = self._after(probe, Join((), keys, correlated), build, rows, work)
             yield self._extensions.closed(joined, None)
 
     def _least(self, reaching: State, other: State, edges: Sequence[PatternRelationship], builds: bool) -> float:
@@ -154,6 +197,8 @@ class Joins:
 
     def crossed(self, left: State, part: State, may_join: bool) -> list[State]:
         """Return the nested-loop and hash plans that combine ``left`` with an independent ``part``, unfiltered."""
+        if equal := self._equalities(left, part):
+            return [self._by_value(left, part, equal)]
         again = left
         for item in part.chain():
             assert item.last is not None
@@ -170,55 +215,66 @@ class Joins:
                 before=again,
             )
         reached = [again]
-        equal = self._equalities(left, part)
         # Repeating a bare scan for each row is as fast as a join and needs no memory.
-        worth_it = equal or (left.rows > 1.0 and len(part.chain()) > 1)
+        worth_it = left.rows > 1.0 and len(part.chain()) > 1
         if may_join and worth_it and part.rows <= BUILD_ROWS_MAX and self._may_run_early(part):
             rows = left.rows * part.rows
-            for number in equal:
-                rows *= self._estimates.share_kept(number, left)
-            work = self._join_cost(left.rows, part.rows, rows, len(equal))
-            work += (left.rows + part.rows) * len(equal) * self._costs.value_hash_ns
-            joined = left.after(self._half(part, (), False, tuple(equal.values())), rows, part.cost + work)
-            joined.bound |= part.bound
-            joined.solved |= part.solved
-            joined.done |= part.done
-            joined.tested |= part.tested
-            for number in equal:
-                joined.tested |= 1 << number  # rechecked later, because hashes can collide
-            reached.append(joined)
+            work = part.cost + self._join_cost(left.rows, part.rows, rows, 0)
+            reached.append(self._after(left, Join((), ()), part, rows, work))
         if len(reached) > 1 and not self._pattern.catalog.enabled("expand_halves"):
             del reached[0]
         return reached
 
+    def by_value(self, left: State, rights: Sequence[State]) -> Iterator[Sequence[State]]:
+        """Yield the joins of ``left`` with those ``rights`` that no relationship or index lookup connects to it."""
+        for right in rights if self._sides else ():
+            equal = self._equalities(left, right)
+            own = right.bound & ~self._pattern.input
+            if not equal or own & left.bound or all(self._indexed >> number & 1 for number in equal):
+                continue
+            if not any(ends & own and ends & left.bound for ends in self._pattern.ends.values()):
+                yield self._extensions.closed(self._by_value(left, right, equal), None)
+
+    def _by_value(self, left: State, part: State, equal: dict[int, tuple[Expr, Expr]]) -> State:
+        """Append a value join, which chooses between scanning and hashing ``part`` at run time."""
+        costs, rows = self._costs, left.rows * part.rows
+        lists = {
+            n: p.arguments[1]
+            for n in equal
+            if isinstance(p := self._pattern.graph.predicates[n], Call) and p.function == "IN"
+        }
+        listed = None
+        if len(lists) == len(equal):
+            number = min(lists)
+            equal, listed = {number: equal[number]}, int(equal[number][1] is lists[number])
+        else:
+            equal = {number: sides for number, sides in equal.items() if number not in lists}
+        for number in equal:
+            rows *= self._estimates.share_kept(number, left)
+        read = part.cost + part.rows * costs.call_ns * sum(not is_safe(its) for _, its in equal.values())
+        scan = read + (START_ROWS + part.rows) * costs.filter_row_ns
+        build = read + part.rows * len(equal) * costs.value_hash_ns
+        hashed = build + self._join_cost(left.rows, part.rows, rows, len(equal))
+        hashed += left.rows * len(equal) * costs.value_hash_ns
+        hashed += left.rows * costs.call_ns * sum(not is_safe(mine) for mine, _ in equal.values())
+        step = Join((), (), False, tuple(equal.values()), max(1.0, build / scan), listed)
+        joined = self._after(left, step, part, rows, min(hashed, max(1.0, left.rows) * scan))
+        for number in equal:
+            joined.tested |= 1 << number  # rechecked later, because hashes can collide and keys can fail
+        return joined
+
     def _equalities(self, left: State, part: State) -> dict[int, tuple[Expr, Expr]]:
         """Return the equi-join conditions between both plans, as (left, right) values by predicate number."""
-        found: dict[int, tuple[Expr, Expr]] = {}
-        for number, predicate in enumerate(self._pattern.graph.predicates):
-            if (left.done | part.done | left.tested | part.tested) >> number & 1:
-                continue
-            match predicate:
-                case Call("=", (one, other)) if is_safe(one) and is_safe(other):
-                    for mine, its in ((one, other), (other, one)):
-                        reads, others = (
-                            self._pattern.mask_of(free_variables(mine)),
-                            self._pattern.mask_of(free_variables(its)),
-                        )
-                        inside = not reads & ~left.bound and not others & ~(part.bound & ~self._pattern.input)
-                        if reads and others and inside and not reads & part.bound & ~self._pattern.input:
-                            found[number] = (mine, its)
-                            break
-                case _:
-                    pass
-        return found
+        applied, own = left.done | part.done | left.tested | part.tested, part.bound & ~self._pattern.input
+        return {
+            number: sides
+            for number, mine, its, sides in checked(self._sides)
+            if not mine & (own | ~left.bound) and not its & ~own and not applied >> number & 1
+        }
 
-    def _half(
-        self,
-        right: State,
-        keys: tuple[str, ...],
-        correlated: bool = False,
-        values: tuple[tuple[Expr, Expr], ...] = (),
-    ) -> Join:
-        step = Join((), keys, correlated, values)
-        self.halves[id(step)] = (step, right)
-        return step
+    def _after(self, probe: State, step: Join, build: State, rows: float, work: float) -> State:
+        """Append the join ``step`` to ``probe``, and record its build side."""
+        self.halves[id(step)] = (step, build)
+        joined = probe.after(step, rows, work, build.bound, build.solved, build.done)
+        joined.tested |= build.tested
+        return joined

@@ -1,9 +1,11 @@
 """Order the joins of a pattern by dynamic programming over connected subgraphs (DPccp, Moerkotte and Neumann 2006).
 
-The vertices are the unbound pattern nodes, plus one for the input rows. The edges are relationships, and index lookups
-whose value depends on another node. Two vertex sets are combined by an access path, an Expand, a multiway intersection
-or a hash join. A plan for a set includes every single hop within it, so cycles are closed as early as possible.
-Predicates are applied as soon as their variables are bound.
+The vertices are the unbound pattern nodes, plus one for the input rows. The edges are relationships, index lookups
+whose value depends on another node, and equalities between parts that are otherwise unconnected.
+
+Two vertex sets are combined by an access path, an Expand, a multiway intersection or a hash join. A plan for a set
+includes every single hop within it, so cycles are closed as early as possible. Predicates are applied as soon as
+their variables are bound.
 
 Patterns beyond ``VERTICES_MAX`` or ``PAIRS_MAX`` are planned by ``greedy``.
 """
@@ -48,7 +50,7 @@ ALTERNATIVES_KEPT: Final = 4
 class PatternPlanner:
     """Chooses the join order of one pattern graph.
 
-    ``available`` names the columns of the input rows, and ``joins`` allows hash joins.
+    ``available`` names the columns of the input rows, and ``joins`` allows hash joins that always build a table.
     """
 
     def __init__(
@@ -73,13 +75,23 @@ class PatternPlanner:
             if relationship.variable in self._pattern.graph.arguments:
                 root = self._extensions.project(root, relationship)
         root = self._extensions.closed(root)[0]
-        pairs = self._pairs(root)
-        final = self._greedy(root) if pairs is None else self._searched(root, pairs)
+        final = self._best(root)
         assert self._pattern.is_whole(final), "a pattern graph has an order"
         assert final.done == (1 << len(self._pattern.reads)) - 1, (
             "every predicate reads what the pattern or its input binds"
         )
         return self._recorded(final)
+
+    def _best(self, root: State) -> State:
+        if len(self._pattern.vertices) < VERTICES_MAX:
+            plain = self._neighbours(root)
+            linked = self._joining.linked(plain, root.bound)
+            for neighbours in (plain,) if linked == plain else (linked, plain):
+                if (pairs := self._pairs(neighbours)) is not None:
+                    best = self._searched(root, pairs)
+                    complete = neighbours is plain or all(members in best for members in components(neighbours))
+                    return self._together(best, root, neighbours if complete else plain)
+        return self._greedy(root)
 
     def _neighbours(self, root: State) -> list[int]:
         """Return the bitset of adjacent vertices for each vertex."""
@@ -122,18 +134,17 @@ class PatternPlanner:
             needs |= self._pattern.ends.get(name, 0)
         return needs & self._pattern.all_nodes
 
-    def _pairs(self, root: State) -> list[tuple[int, int]] | None:
+    def _pairs(self, neighbours: list[int]) -> list[tuple[int, int]] | None:
         """Return the pairs of connected subgraphs, or None if there are too many."""
-        if len(self._pattern.vertices) >= VERTICES_MAX:
-            return None
         pairs: list[tuple[int, int]] = []
-        for pair in connected_pairs(self._neighbours(root)):
+        for pair in connected_pairs(neighbours):
             pairs.append(pair)
             if len(pairs) > PAIRS_MAX:
                 return None
         return pairs
 
-    def _searched(self, root: State, pairs: list[tuple[int, int]]) -> State:
+    def _searched(self, root: State, pairs: list[tuple[int, int]]) -> dict[int, list[State]]:
+        """Return the cheapest plans for each connected set of vertices."""
         best: dict[int, list[State]] = {}
         bound_by_input = root.bound & self._pattern.all_nodes
         best[self._pattern.input] = [root]
@@ -163,7 +174,7 @@ class PatternPlanner:
             else:
                 self._unite(best, key, first, second)
                 self._unite(best, key, second, first)
-        return self._together(best, root)
+        return best
 
     def _is_free(self, root: State) -> bool:
         """Return whether the pattern is independent of the input columns."""
@@ -184,6 +195,8 @@ class PatternPlanner:
                 for right in best.get(second, ()):
                     for crossed in self._joining.crossed(left, right, False):
                         self._offer(best, key, self._extensions.closed(crossed, None))
+            for states in self._joining.by_value(left, best.get(second, ())):
+                self._offer(best, key, states)
             if not self._may_join:
                 continue
             rights = [(right, False) for right in best.get(second, ())]
@@ -219,11 +232,11 @@ class PatternPlanner:
             found.sort(key=lambda s: s.cost)
             del found[2 * ALTERNATIVES_KEPT :]
 
-    def _together(self, best: dict[int, list[State]], root: State) -> State:
+    def _together(self, best: dict[int, list[State]], root: State, neighbours: list[int]) -> State:
         """Combine the connected components by cross products or value joins, smallest first."""
         parts: list[State] = []
         state = root
-        for members in components(self._neighbours(root)):
+        for members in components(neighbours):
             found = best.get(members)
             if found is None:
                 continue
@@ -284,7 +297,7 @@ class PatternPlanner:
         return all(state.solved == 0 for state in best[self._pattern.input])
 
     def _greedy(self, state: State) -> State:
-        return GreedySearch(self._pattern, self._estimates, self._extensions).complete(state)
+        return GreedySearch(self._pattern, self._estimates, self._extensions, self._joining).complete(state)
 
 
 def _shown_chain(chain: Sequence[State]) -> str:

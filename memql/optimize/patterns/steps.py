@@ -126,13 +126,16 @@ class Join(Struct, frozen=True):
     """Hash join with the build side ``right`` on the nodes ``keys``.
 
     If ``correlated``, the build side starts from the same input rows; otherwise it does not read them. ``values`` holds
-    further (probe, build) expressions that must be equal; a later filter rechecks them.
+    further (probe, build) expressions that must be equal; a later filter rechecks them. ``ValueJoin`` explains
+    ``scans_max`` and ``listed``.
     """
 
     right: tuple[Costed, ...]
     keys: tuple[str, ...]
     correlated: bool = False
     values: tuple[tuple[Expr, Expr], ...] = ()
+    scans_max: float = 1.0
+    listed: int | None = None
 
     @property
     def binds(self) -> frozenset[str]:

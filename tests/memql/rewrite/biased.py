@@ -403,7 +403,31 @@ def run_once(p: Pieces) -> str:
     return f"MATCH (n{p.label()}) WHERE {p.simple('n')}\n{clause}RETURN n.id AS i, {shown} AS v, {p.one(values)} AS w"
 
 
+def _value_join(p: Pieces) -> str:
+    """Generate a join by expressions, some of which can fail, in each clause that can hold one."""
+    keys = ("{}.x", "{}.x + 1", "{}.f", "{}.m", "toLower({}.s)", "6 / {}.y", "[{}.x]", "{}.id % 2", "{}.d")
+    key = p.one(keys)
+    mine, its = key.format("n"), (key if p.chance(60) else p.one(keys)).format("m")
+    test = p.one((*[f"{mine} = {its}"] * 3, f"{mine} IN [m.x, m.y, m.f]", f"{its} IN [n.x, n.m]"))
+    test += p.one(("", "", " AND n.y = m.y", " AND n.id < m.id", f" AND {p.simple('m')}"))
+    part = p.one((f"(m{p.label()})", p.chain("m", "o")))
+    inner = f"MATCH {part} WHERE {test}"
+    tails = (
+        f", {part} WHERE {test} RETURN n.id AS i, count(*) AS c",
+        f", {part}, (z) WHERE {test} AND z.id = m.x RETURN n.id AS i, z.id AS j",
+        f", {part} WITH n, {mine} AS a, {its} AS b WHERE a = b RETURN n.id AS i",
+        f"OPTIONAL {inner} RETURN n.id AS i, m.id AS j",
+        f"WHERE {p.one(('', 'NOT '))}EXISTS {{ {inner} }} RETURN n.id AS i",
+        f"RETURN n.id AS i, COUNT {{ {inner} }} AS c",
+        f"CALL (n) {{ {inner} RETURN m.id AS j ORDER BY j LIMIT 2 }} RETURN n.id AS i, j",
+        f"UNWIND [1, 2.0, null, 'a', 1] AS u WITH n, u WHERE u = {mine} RETURN n.id AS i, u",
+    )
+    return f"MATCH {p.one((f'(n{p.label()})', p.chain('n', 'k')))} {p.one(tails)}"
+
+
 def hash_join(p: Pieces) -> str:
+    if p.chance(70):
+        return _value_join(p)
     a, b = p.one((("n.x", "m.x"), ("n.m", "m.x"), ("n.s", "m.s"), ("n.id", "m.x"), ("k.x", "o.y")))
     parts = f"{p.chain('n', 'k')}, {p.chain('m', 'o')}"
     return f"MATCH {parts} WHERE {a} = {b} AND {p.either('n')} RETURN n.id AS i, m.id AS j"
@@ -504,7 +528,7 @@ def semijoin_exists(p: Pieces) -> str:
 
 def outer_join(p: Pieces) -> str:
     """Generate an OPTIONAL MATCH correlated with the outer row by a node, a value or both."""
-    if p.chance(50):
+    if p.chance(80):
         found, where = f"(n){p.arrow('r')}(a{p.label()})", p.simple("a")
         if p.chance(40):
             found += f"{p.arrow()}(b{p.label()})"

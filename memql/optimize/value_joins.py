@@ -1,0 +1,89 @@
+"""Plan value joins outside patterns, and decide when a statement that writes may keep a join's table."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from memoradb.core.cancellation import check_cancelled
+
+from ..exec.rows.unwind import Unwind
+from ..exec.rows.value_join import ValueJoin
+from ..exec.runtime.operator import Estimate, Operator
+from ..exec.scans.node_scan import ArgumentScan
+from ..exec.subqueries.apply import Apply
+from ..exec.subqueries.uncorrelated import Once
+from ..plan import nodes
+from ..plan.expr import Call, Expr, conjuncts, free_variables, subqueries_in
+from ..plan.failure import cannot_fail
+from ..plan.nodes import ApplyKind, LogicalNode
+from ..plan.properties import Effects, expressions_of, is_volatile, own_effects
+from ..plan.transform import children
+from .catalog import PlanningCatalog
+
+
+def join_sides(predicate: Expr, right: frozenset[str]) -> tuple[Expr, Expr] | None:
+    """Return the sides of an equality if the first reads only variables outside ``right`` and the second only those."""
+    match predicate:
+        case Call("=", (one, other)):
+            for mine, its in ((one, other), (other, one)):
+                reads, found = free_variables(mine), free_variables(its)
+                if reads and found and found <= right and not reads & right:
+                    return mine, its
+        case _:
+            pass
+    return None
+
+
+def joined_by_value(
+    source: Operator, predicate: Expr, catalog: PlanningCatalog, kept: bool, physical_expression: Callable[[Expr], Expr]
+) -> Operator:
+    """Turn an uncorrelated UNWIND or CALL into a join on the equalities of the filter ``predicate`` above it."""
+    match source:
+        case Unwind(left, items, variable) if not (free_variables(items) or subqueries_in(items) or is_volatile(items)):
+            right, made = source.with_fields(input=ArgumentScan(estimate=Estimate(1.0))), (variable,)
+            assert source.estimate is not None and left.estimate is not None
+            right = right.with_fields(estimate=Estimate(source.estimate.rows / max(left.estimate.rows, 1e-9)))
+        case Apply(left, Once(right), ApplyKind.CROSS, made):
+            pass
+        case _:
+            return source
+    values: list[tuple[Expr, Expr]] = []
+    for term in conjuncts(predicate):
+        if (sides := join_sides(term, frozenset(made))) is not None:
+            values.append((physical_expression(sides[0]), physical_expression(sides[1])))
+        elif not cannot_fail(term):
+            break  # later equalities would hide its errors
+    if not values or not catalog.enabled("hash_join"):
+        return source
+    catalog.use("hash_join")
+    return ValueJoin(left, right, (), made, values=tuple(values), kept=kept, ordered=True)
+
+
+def stable_matches(root: LogicalNode) -> frozenset[int]:
+    """Return the ``id`` of each Match whose reads the statement cannot change between its first and last use.
+
+    Barriers (``eager``) separate a Match from conflicting writes of other clauses, which leaves the clauses that
+    contain it. Equal subqueries share a plan, so those must not conflict with any write.
+    """
+    found: dict[str, dict[int, tuple[Effects, frozenset[str]]]] = {}
+    written: set[str] = set()
+    waiting: list[tuple[Any, frozenset[str]]] = [(root, frozenset())]
+    while waiting:
+        check_cancelled()
+        node, around = waiting.pop()
+        own = own_effects(node)
+        written |= own.writes
+        if isinstance(node, nodes.Match):
+            uses = found.setdefault(repr(node.graph), {})
+            uses[id(node)] = own, around | uses.get(id(node), (own, around))[1]
+        below = children(node)
+        inside = [*below[1:], *(subquery.plan for subquery in subqueries_in(tuple(expressions_of(node))))]
+        waiting += [(child, around) for child in below[:1]] + [(child, around | own.writes) for child in inside]
+    anywhere = frozenset(written)
+    return frozenset(
+        identity
+        for uses in found.values()
+        for identity, (own, around) in uses.items()
+        if not own.conflicts_with(Effects(writes=around if len(uses) == 1 else anywhere))
+    )
