@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import chain
 from typing import Final
 
 from msgspec.structs import replace
@@ -28,6 +29,9 @@ from .subgraphs import bits, components
 
 BUILD_ROWS_MAX: Final = 2e7
 """The maximum estimated rows on the build side of a hash join."""
+
+SOUGHT_ROWS_MAX: Final = 32
+"""A value join does not compete with an index lookup that returns at most this many rows."""
 
 HASH_CACHED_ROWS: Final = 65_536
 """The number of hash table rows that fit into the processor cache."""
@@ -60,8 +64,12 @@ class Joins:
         self._compared = {its for _, _, its, _ in self._sides}
         self._indexed = 0
         """The bitset of the predicates that an index can answer."""
-        for answers in pattern.path_answers.values() if self._sides else ():
-            self._indexed |= answers
+        self._sought = 0
+        """Those of them for which it returns few rows. A scan would only enlarge the transaction's read set."""
+        for path in chain(*pattern.paths.values(), (p for _, p in pattern.relationship_paths)) if self._sides else ():
+            self._indexed |= pattern.path_answers[id(path)]
+            if path.rows <= SOUGHT_ROWS_MAX:
+                self._sought |= pattern.path_answers[id(path)]
 
     def compares(self, vertex: int) -> bool:
         """Return whether one side of a join condition reads only the node with this bit."""
@@ -230,7 +238,8 @@ class Joins:
         for right in rights if self._sides else ():
             equal = self._equalities(left, right)
             own = right.bound & ~self._pattern.input
-            if not equal or own & left.bound or all(self._indexed >> number & 1 for number in equal):
+            numbers = sum(1 << number for number in equal)
+            if own & left.bound or not numbers & ~self._indexed or numbers & self._sought:
                 continue
             if not any(ends & own and ends & left.bound for ends in self._pattern.ends.values()):
                 yield self._extensions.closed(self._by_value(left, right, equal), None)

@@ -3,7 +3,9 @@
 import pytest
 
 import memoradb
+from memoradb.core.columns import ListColumn, lift
 from memoradb.core.errors import MemQLError
+from memoradb.memql.exec.rows.hash_join import hash_column
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.optimize.catalog import PlanningCatalog
 
@@ -108,3 +110,9 @@ def test_errors_and_own_writes_are_those_of_nested_loops(query, fails):
 def test_a_right_side_that_does_not_fit_is_partitioned(test):
     query = f"UNWIND range(0, 199) AS x MATCH (q:Q) WHERE {test} RETURN sum(q.i * x)"
     assert outcome(query, memory=5_000)[0] == outcome(query, hashed=False)[0]
+
+
+@pytest.mark.parametrize("values", [[1.0, -0.0, 1.5, 2.0**63, -(2.0**63), float("inf"), float("nan")], ["", "é\ud800"]])
+def test_uniform_columns_hash_like_mixed_ones(values):
+    mixed = hash_column(ListColumn([*values, None, True]))
+    assert hash_column(lift([*values, None])).data.tolist() == mixed.data[:-1].tolist()
