@@ -86,6 +86,21 @@ class Patterns:
             forms += [f"elementId({name}) = elementId({other})", f"id({name}) IN [id({other}), -1]"]
         return draw.choice(forms)
 
+    def joined(self, env: Env) -> Matched:
+        """Generate a new node and a WHERE that joins it by value with the variables in ``env``."""
+        draw, name = self.draw, self.expressions.name("n")
+        keys = (("{}.x", "int"), ("{}.y + 1", "int"), ("6 / {}.x", "int"), ("toLower({}.s)", "str"))
+        outer = [other for other, kind in env.items() if kind in ("node", "rel")]
+        terms = []
+        for _ in range(1 if draw.chance(75) else 2):
+            key, kind = draw.choice(keys)
+            value = self.expressions.expression(kind, env, 0)
+            mine, its = key.format(draw.choice(outer)) if outer else value, key.format(name)
+            terms.append(draw.choice((f"{its} = {mine}", f"({value}) = {its}", f"{its} IN [{mine}, {value}]")))
+        found = Matched(f"({name}{self._label_test(14)}) WHERE {' AND '.join(terms)}")
+        found.new[name] = "node"
+        return found
+
     # --- paths
 
     def path(self, env: Env, hops: int, naming: bool, plain: bool = False) -> Matched:
@@ -198,9 +213,10 @@ class Patterns:
     def subquery(self, word: str, env: Env, kind: Kind = "int") -> str:
         """Generate a subquery expression. ``word`` is EXISTS, COUNT or COLLECT."""
         draw = self.draw
-        path = self._anchored(env, True)
+        by_value = draw.chance(15)
+        path = self.joined(env) if by_value else self._anchored(env, True)
         scope = {**env, **path.new}
-        where = f" WHERE {self.expressions.where(scope, 0)}" if draw.chance(35) else ""
+        where = f" WHERE {self.expressions.where(scope, 0)}" if not by_value and draw.chance(35) else ""
         if word != "COLLECT" and draw.chance(50):
             return f"{word} {{ {path.text}{where} }}"
         item = self.expressions.expression(kind, scope, 1)

@@ -168,6 +168,11 @@ class _Queries:
         return found.text
 
     def _match(self, state: State) -> str:
+        if state.env and self.draw.chance(8):
+            joined = self.patterns.joined(state.env)
+            state.env.update(joined.new)
+            state.rows *= 2
+            return f"MATCH {joined.text}"
         text = f"MATCH {self._matched(state)}"
         if self.draw.chance(22):
             text += f" WHERE {self.expressions.where(state.env)}"

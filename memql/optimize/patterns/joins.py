@@ -205,7 +205,8 @@ class Joins:
 
     def crossed(self, left: State, part: State, may_join: bool) -> list[State]:
         """Return the nested-loop and hash plans that combine ``left`` with an independent ``part``, unfiltered."""
-        if equal := self._equalities(left, part):
+        equal = self._equalities(left, part)
+        if equal and not any(self._sought >> number & 1 for number in equal):
             return [self._by_value(left, part, equal)]
         again = left
         for item in part.chain():
