@@ -87,6 +87,9 @@ class ValueJoin(HashJoin):
         left = context.batches(self.left, frame)
         with context.held() as memory:
             for batch in left:
+                if not progress.scans and (few := self._few(batch, progress, context)) is not None:
+                    yield from few
+                    continue
                 while batch.length and self._scans_next(batch.length, frame, progress, memory, context):
                     yield from self._scanned(batch.slice(0, 1), frame.demand, progress, context)
                     batch = batch.slice(1, batch.length)
@@ -100,6 +103,28 @@ class ValueJoin(HashJoin):
                         yield from self._probed(piece, progress.half, frame.demand, context)
                     else:
                         yield from self._scanned(piece, frame.demand, progress, context)
+
+    def _few(self, batch: Batch, progress: _Progress, context: Context) -> Iterator[Batch] | None:
+        """Join several probe rows in one scan; return None if there are too many pairs or anything fails."""
+        assert self._equal is not None
+        rows_max = min(START_ROWS // FEW_ROWS, context.rows_max) // batch.length
+        if batch.length == 1 or progress.half is not None or self.right.estimate is None:
+            return None
+        if self.right.estimate.rows > rows_max or not rows_max:
+            return None
+        progress.scans += 1.0
+        try:
+            found = list(islice(context.batches(self.right, Frame.top()), 2))
+            if len(found) != 1 or found[0].length > rows_max:
+                return None
+            positions, rows = np.divmod(np.arange(batch.length * found[0].length), found[0].length)
+            keys = [context.lifted(evaluate(batch, context).values()).take(positions) for evaluate in self._values[0]]
+            equal = self._equal(
+                found[0].take(rows).with_columns(dict(zip(self._hash_names, keys, strict=True))), context
+            )
+        except _FAILURES:
+            return None
+        return self._kept_pairs(batch, found[0], positions.take(equal), rows.take(equal), None)
 
     def _scans_next(self, rows: int, frame: Frame, progress: _Progress, memory: Held, context: Context) -> bool:
         """Return whether the first of ``rows`` probe rows should scan; build the table when that stops paying off."""
