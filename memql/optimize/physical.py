@@ -125,7 +125,7 @@ class PhysicalPlanner:
             return True
         if self._stable is None:
             self._stable = stable_matches(self._root)
-        return id(node) in self._stable
+        return id(node.graph) in self._stable
 
     def _vector_search(self, node: nodes.VectorSearch, required: frozenset[str], context: PlanContext) -> Operator:
         below = (required - {node.variable, node.score}) | _read((node.query, node.limit))

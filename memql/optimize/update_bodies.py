@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from ..exec.rows.filter import Filter
 from ..exec.rows.project import Project
 from ..exec.rows.unwind import Unwind
+from ..exec.rows.value_join import ValueJoin
 from ..exec.runtime.operator import Operator
 from ..exec.scans.index_scan import NodeIndexSeek
 from ..exec.scans.node_scan import ArgumentScan
@@ -60,6 +61,6 @@ def _fused(clauses: list[LogicalNode]) -> list[LogicalNode]:
 
 def keeps_order(plan: Operator) -> bool:
     """Return whether ``plan`` processes its argument rows in order."""
-    while isinstance(plan, (Create, Merge, Update, Foreach, Project, Filter, Unwind, NodeIndexSeek)):
-        plan = plan.input
+    while isinstance(plan, (Create, Merge, Update, Foreach, Project, Filter, Unwind, NodeIndexSeek, ValueJoin)):
+        plan = plan.left if isinstance(plan, ValueJoin) else plan.input
     return isinstance(plan, ArgumentScan)

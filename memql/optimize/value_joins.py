@@ -61,7 +61,7 @@ def joined_by_value(
 
 
 def stable_matches(root: LogicalNode) -> frozenset[int]:
-    """Return the ``id`` of each Match whose reads the statement cannot change between its first and last use.
+    """Return the ``id`` of each pattern whose reads the statement cannot change between its first and last use.
 
     Barriers (``eager``) separate a Match from conflicting writes of other clauses, which leaves the clauses that
     contain it. Equal subqueries share a plan, so those must not conflict with any write.
@@ -76,7 +76,7 @@ def stable_matches(root: LogicalNode) -> frozenset[int]:
         written |= own.writes
         if isinstance(node, nodes.Match):
             uses = found.setdefault(repr(node.graph), {})
-            uses[id(node)] = own, around | uses.get(id(node), (own, around))[1]
+            uses[id(node.graph)] = own, around | uses.get(id(node.graph), (own, around))[1]
         below = children(node)
         inside = [*below[1:], *(subquery.plan for subquery in subqueries_in(tuple(expressions_of(node))))]
         waiting += [(child, around) for child in below[:1]] + [(child, around | own.writes) for child in inside]

@@ -133,7 +133,9 @@ class ValueJoin(HashJoin):
             if progress.scans + least <= self.scans_max:
                 return True
             self._build(progress, memory, context)
-        return progress.failed or (progress.too_large and self.ordered)
+        # The body of an updating CALL relies on the order of its argument rows.
+        ordered = self.ordered or (frame.n > 1 and not context.unchanging)
+        return progress.failed or (progress.too_large and ordered)
 
     def _share(self, rows: int) -> float:
         """Estimate the fraction of a whole scan that reading ``rows`` rows amounts to."""

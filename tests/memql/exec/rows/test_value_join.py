@@ -66,6 +66,7 @@ def outcome(query, hashed=True, memory=None):
         P + f"RETURN p.i, COLLECT {{ MATCH {SAME} RETURN q.i }}, [{SAME}-->(z) | z.i]",
         P + f"CALL (p) {{ MATCH {SAME} RETURN q.i AS i LIMIT 1 }} RETURN p.i, i",
         P + f"WHERE NOT EXISTS {{ {SAME} }} CREATE (:Q {{i: p.i + 1}})",
+        P + "CALL (p) { MATCH (q:Q {i: p.i % 7}) SET q.c = p.i }",
         P + f"SET p.c = COUNT {{ {SAME} }}",
         P + f"CALL (p) {{ MATCH {SAME} SET q.c = p.i }}",
         P + f"CREATE (:Q {{i: p.i}}) WITH p MATCH {SAME} RETURN count(*)",
