@@ -465,6 +465,10 @@ class GraphView(Protocol):
         """Map slots to ids."""
         ...
 
+    def slot_of_id(self, element: Element, identity: int) -> int:
+        """Return ``slots_of_ids`` for a single id, without arrays where possible."""
+        ...
+
     def slots_of_ids(self, element: Element, ids: IntArray) -> IntArray:
         """Map ids to slots, with -1 for ids that are unknown or deleted in this view."""
         ...

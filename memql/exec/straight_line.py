@@ -134,7 +134,7 @@ def _by_search(search: Search, values: Sequence[Expr]) -> _Find | None:
         case Lookup(index, (_,), (False,)):
             return _by_index(index, value)
         case ById(many=False):
-            return lambda view, parameters: search.slots((value(parameters),), view).tolist()
+            return lambda view, parameters: search.one(value(parameters), view)
         case AnyOf(arms) if len(arms) <= ROWS_MAX:
             finds = [find for arm, start, stop in arms if (find := _by_search(arm, values[start:stop])) is not None]
             return _by_any(finds) if len(finds) == len(arms) else None

@@ -104,15 +104,24 @@ class Run:
             wanted = np.array(values, self.keys.dtype)
             rows = np.flatnonzero((wanted >= self._low) & (wanted <= self._high))
             return self._find_sorted(wanted.take(rows), rows)
+        low, high, key_type = self._low, self._high, type(self._low)
+        plain = key_type if type(self) is Run else None
+        others: list[int] = []  # numbers of the other type, which an array would round
         for place, value in enumerate(values):
-            key = self.number(value) if type(value) in self.types else None
-            if key is not None and self._low <= key <= self._high:
-                keys.append(key)
-                places.append(place)
-        if len(keys) < TOGETHER_MIN or len(set(map(type, keys))) > 1 or type(keys[0]) is not type(self._low):
-            found = [(place, slot) for place in places for slot in self.find(values[place])]
-            return np.array([place for place, _ in found], np.int64), np.array([slot for _, slot in found], np.int64)
-        return self._find_sorted(np.array(keys, self.keys.dtype), np.array(places, np.int64))
+            key = value if type(value) is plain else self.number(value) if type(value) in self.types else None
+            if key is not None and low <= key <= high:
+                if type(key) is key_type:
+                    keys.append(key)
+                    places.append(place)
+                else:
+                    others.append(place)
+        owners, slots = self._find_sorted(np.array(keys, self.keys.dtype), np.array(places, np.int64))
+        if found := [(place, slot) for place in others for slot in self.find(values[place])]:
+            more = np.array(found, np.int64)
+            owners, slots = np.concatenate([owners, more[:, 0]]), np.concatenate([slots, more[:, 1]])
+            order = owners.argsort(kind="stable")
+            return owners.take(order), slots.take(order)
+        return owners, slots
 
     def _find_sorted(self, wanted: NDArray[Any], places: IntArray) -> tuple[IntArray, IntArray]:
         """Return the (place, slot) matches of the ``wanted`` keys, which must be within the run's key range."""

@@ -252,6 +252,9 @@ class Recorder:
 
     # --- identity
 
+    def slot_of_id(self, element: Element, identity: int) -> int:
+        return self.slots_of_ids(element, np.array([identity], np.int64)).item(0)
+
     def slots_of_ids(self, element: Element, ids: IntArray) -> IntArray:
         slots = self._overlay.slots_of_ids(element, ids)
         absent = slots < 0

@@ -408,6 +408,9 @@ class OverlayView:
         ids[new] = chunks.ids(slots.compress(new))
         return ids
 
+    def slot_of_id(self, element: Element, identity: int) -> int:
+        return self.slots_of_ids(element, np.array([identity], np.int64)).item(0)
+
     def slots_of_ids(self, element: Element, ids: IntArray) -> IntArray:
         slots = self.changes.chunks(element).slots_of(ids, self.base.slots_of_ids(element, ids))
         dead = self.changes.dead[element]

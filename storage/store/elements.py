@@ -443,6 +443,13 @@ class Elements:
     def ids(self, element: Element, slots: IntArray) -> IntArray:
         return self.store.table(element).ids_of(slots)
 
+    def slot_of_id(self, element: Element, identity: int) -> int:
+        node = element is Element.NODE
+        slot = self.store.table(element).slot_of(identity)
+        top = self.nodes_top if node else self.relationships_top
+        dead = self._dead_nodes if node else self._dead_relationships
+        return slot if 0 <= slot < top and slot not in dead else -1
+
     def slots_of_ids(self, element: Element, ids: IntArray) -> IntArray:
         node = element is Element.NODE
         slots = self.store.table(element).slots_of(ids)

@@ -213,7 +213,15 @@ class ById(Search, frozen=True):
     def slots(self, values: Sequence[Value], view: GraphView) -> IntArray:
         if self.many:
             return distinct(self._found(list_items(values[0]), view)[1])
-        return self._found(values, view)[1]
+        return np.array(self.one(values[0], view), np.int64)
+
+    def one(self, value: Value, view: GraphView) -> list[int]:
+        """Return the slot of the element with this id, if there is one."""
+        (number,) = _last_numbers((value,)) if self.text else _whole_numbers((value,))
+        slot = -1 if number < 0 else view.slot_of_id(self.element, number)
+        if slot < 0 or (self.text and view.element_id(self.element, slot) != value):
+            return []
+        return [slot] if not self.types or view.relationship_type(np.array([slot]))[0] in self.types else []
 
     def pairs(self, columns: Sequence[Sequence[Value]], rows: int, view: GraphView) -> Pairs:
         if not self.many:
@@ -253,8 +261,12 @@ def _whole_numbers(values: Sequence[Value]) -> list[int]:
 
 def _last_numbers(values: Sequence[Value]) -> list[int]:
     """Return the id that each element id ends in, or -1."""
-    tails = [v.rpartition(":")[2] if type(v) is str else "" for v in paced(values)]
-    return [int(tail) if len(tail) <= ID_DIGITS_MAX and tail.isdecimal() else -1 for tail in paced(tails)]
+    return [
+        int(tail)
+        if type(v) is str and (tail := v.rpartition(":")[2]).isdecimal() and len(tail) <= ID_DIGITS_MAX
+        else -1
+        for v in paced(values)
+    ]
 
 
 class Scan(Search, frozen=True):

@@ -17,7 +17,7 @@ from ...plan.expr import Expr
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import arrow
-from .index_lookup import AnyOf, Search
+from .index_lookup import AnyOf, ById, Lookup, Search
 from .index_scan import keep_labelled
 from .node_scan import cross
 
@@ -25,6 +25,9 @@ _SLOTS = " slots"
 
 FIRST_ROWS: Final = 8
 """The number of input rows that are looked up together before their fan-out is known."""
+
+FIRST_KEYS: Final = 256
+"""The same number for lookups by a single key or id, which usually find few elements."""
 
 GROWTH_MAX: Final = 128
 """The largest factor by which that number grows from one lookup to the next."""
@@ -34,7 +37,8 @@ def found(
     batch: Batch, lookup: Search, evaluators: tuple[Evaluator, ...], kind: Kind, context: Context
 ) -> Iterator[tuple[Batch, IntArray]]:
     """Run the lookup for each row and yield bounded chunks of (repeated input rows, matching slots)."""
-    start, size, rows_max = 0, FIRST_ROWS, context.rows_max
+    is_keyed = isinstance(lookup, ById) or (isinstance(lookup, Lookup) and lookup.is_seek)
+    start, size, rows_max = 0, FIRST_KEYS if is_keyed else FIRST_ROWS, context.rows_max
     while start < batch.length:
         context.check()
         rows = batch if not start and batch.length <= size else batch.slice(start, start + size)

@@ -132,6 +132,9 @@ class SimpleGraph:
     def ids(self, element: Element, slots: Any) -> Any:
         return slots + 100
 
+    def slot_of_id(self, element: Element, identity: int) -> int:
+        return self.slots_of_ids(element, np.array([identity], np.int64)).item(0)
+
     def slots_of_ids(self, element: Element, ids: Any) -> Any:
         count = len(self.node_list) if element is Element.NODE else len(self.edges)
         return np.array([i - 100 if 100 <= i < 100 + count else -1 for i in ids.tolist()], np.int64)

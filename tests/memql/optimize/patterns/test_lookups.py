@@ -123,3 +123,13 @@ def test_too_many_combinations_of_lists_are_filtered_instead(database, monkeypat
 def test_a_wide_lookup_per_row_does_not_displace_a_narrow_start(database):
     query = "EXPLAIN UNWIND [1, 2] AS x MATCH (:B {k: 7})-[:S]->()-[r:R]->() WHERE r.k > x RETURN r"
     assert "RelationshipIndexSearch" not in database.execute(query).summary.plan
+
+
+def test_a_single_id_is_read_like_a_list_of_one(database, parameters):
+    for value in parameters["ids"] + parameters["mixed"]:
+        for pattern in ("(n)", "()-[n:R]->()"):
+            for function in ("id", "elementId"):
+                one, listed = (
+                    f"MATCH {pattern} WHERE {function}(n) {test} RETURN id(n)" for test in ("= $x", "IN [$x]")
+                )
+                assert database.execute(one, {"x": value}).rows == database.execute(listed, {"x": value}).rows
