@@ -70,6 +70,7 @@ def pairs(people: int) -> list[Pair]:
         "{0}MATCH (n:Person {{id: {1}}}) RETURN n.name UNION ALL {0}MATCH (n:Company {{id: {1}}}) RETURN n.name"
     )
     unwind, listed = "UNWIND $ids AS x ", where("n.id IN $ids")
+    hop = "(n:Person)-[:KNOWS]->(m:Person)"
     shared = {
         "(n:A|B {key})": ("MATCH (n:Person|Company {id: 7}) RETURN n.name", each_label.format("", 7)),
         "n:A OR n:B": (where("(n:Person OR n:Company) AND n.id = 7", pattern="(n)"), each_label.format("", 7)),
@@ -84,6 +85,10 @@ def pairs(people: int) -> list[Pair]:
         "OR of range and prefix": (
             where("n.id < 9 OR n.key STARTS WITH 'p777'"),
             where("n.id < 9", "n.key STARTS WITH 'p777'"),
+        ),
+        "OR of both endpoints": (
+            where("n.id = 1 OR m.id = 2", pattern=hop),
+            where("n.id = 1", "m.id = 2", pattern=hop),
         ),
         "IN a mixed list": (where("n.id IN $mixed"), listed),
         "IN a computed list": (where("n.id IN range(0, 199)"), listed),

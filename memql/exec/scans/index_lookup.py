@@ -14,12 +14,12 @@ from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import TypeMismatch
-from memoradb.core.pieces import checked, paced
+from memoradb.core.pieces import checked, paced, slices
 from memoradb.core.semantics import type_name
 from memoradb.core.spatial import Point
 from memoradb.core.values import Value
 from memoradb.storage.index.condition import Condition, InBox, Keys, Near, TextMatch, tightest
-from memoradb.storage.view import Element, GraphView, RangeBound
+from memoradb.storage.view import Direction, Element, GraphView, RangeBound
 
 from ...plan.expr import Expr
 from ...plan.printer import show
@@ -85,7 +85,7 @@ class Search(Struct, frozen=True):
 
     def describe(self, values: Sequence[Expr]) -> str:
         """Format the search for EXPLAIN."""
-        return self.name
+        raise NotImplementedError
 
 
 class Lookup(Search, frozen=True):
@@ -270,7 +270,10 @@ def _last_numbers(values: Sequence[Value]) -> list[int]:
 
 
 class Scan(Search, frozen=True):
-    """The nodes with all of ``labels``, or the relationships with any of them as their type."""
+    """The nodes with all of ``labels``, or the relationships with any of them as their type.
+
+    With an operand, it finds nothing unless that is true.
+    """
 
     element: Element
     labels: tuple[str, ...]
@@ -280,9 +283,39 @@ class Scan(Search, frozen=True):
         return f"scan :{':'.join(self.labels)}"
 
     def slots(self, values: Sequence[Value], view: GraphView) -> IntArray:
+        if values and values[0] is not True:
+            return np.zeros(0, np.int64)
         if self.element is Element.NODE:
             return np.asarray(labelled(self.labels, view).to_array(), np.int64)
         return view.relationships(self.labels or None)
+
+    def describe(self, values: Sequence[Expr]) -> str:
+        return f"{self.name} if {show(values[0])}" if values else self.name
+
+
+class Incident(Search, frozen=True):
+    """The relationships of the nodes that another search finds."""
+
+    nodes: Search
+    types: tuple[str, ...]
+    direction: Direction
+
+    @property
+    def name(self) -> str:
+        return self.nodes.name
+
+    def slots(self, values: Sequence[Value], view: GraphView) -> IntArray:
+        nodes = self.nodes.slots(values, view)
+        parts = (nodes[part.start : part.stop] for part in slices(range(len(nodes))))
+        return _united([distinct(view.expand(part, self.types or None, self.direction).relationship) for part in parts])
+
+    def pairs(self, columns: Sequence[Sequence[Value]], rows: int, view: GraphView) -> Pairs:
+        positions, nodes = self.nodes.pairs(columns, rows, view)
+        found = view.expand(nodes, self.types or None, self.direction)
+        return distinct_pairs(positions.take(found.source_position), found.relationship)
+
+    def describe(self, values: Sequence[Expr]) -> str:
+        return f"endpoint ({self.nodes.describe(values)})"
 
 
 class AnyOf(Search, frozen=True):

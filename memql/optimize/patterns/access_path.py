@@ -12,7 +12,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from ...exec.runtime.operator import Operator
-from ...exec.scans.index_lookup import AnyOf, ById, Lookup, Search
+from ...exec.scans.index_lookup import AnyOf, ById, Incident, Lookup, Search
 from ...exec.scans.index_scan import NodeById, NodeIndexPrefix, NodeIndexRange, NodeIndexSeek
 from ...exec.scans.index_search import NodeIndexSearch
 from ...exec.scans.node_scan import NodeScan
@@ -77,6 +77,8 @@ def list_operands(search: Search | None, values: tuple[Expr, ...]) -> list[Expr]
             return [value for many, value in zip(search.equal, values, strict=False) if many]
         case ById(many=True):
             return list(values)
+        case Incident(nodes):
+            return list_operands(nodes, values)
         case AnyOf(arms):
             return [items for arm, start, stop in arms for items in list_operands(arm, values[start:stop])]
         case _:

@@ -8,10 +8,10 @@ from typing import Final
 from memoradb.storage.view import Follows
 
 from ...cost.evaluation import cheap_first
-from ...plan.expr import Expr, Subquery, children, free_variables
+from ...plan.expr import Expr, Or, Subquery, children, free_variables
 from ...plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..catalog import PlanningCatalog
-from .lookups import access_paths, relationship_paths
+from .lookups import access_paths, hop_paths, relationship_paths
 from .partial_plan import State
 from .steps import Follow
 from .subgraphs import bits
@@ -107,6 +107,15 @@ class PatternIndex:
         self.relationship_paths = [
             (r, path) for r in fresh for path in relationship_paths(r, about.get(r.variable, ()), catalog)
         ]
+        choices: dict[int, list[Expr]] = {}
+        for predicate, mask in zip(graph.predicates, self.reads, strict=True):
+            if isinstance(predicate, Or):
+                choices.setdefault(mask & ~self.input, []).append(predicate)
+        for r in fresh if choices else ():
+            source, own, target = self.bit[r.source], self.bit[r.variable], self.bit[r.target]
+            masks = (source | target, source | own, own | target, source | own | target) if source != target else ()
+            spanning = [choice for mask in masks for choice in choices.get(mask, ())]
+            self.relationship_paths += [(r, path) for path in hop_paths(r, spanning, self.labels, catalog)]
         for _, path in self.relationship_paths:
             self.path_answers[id(path)] = self._numbers_of(path.answers)
 

@@ -6,7 +6,7 @@ use the predicates beside the disjunction, so ``(n:A|B {key: 1})`` looks the key
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import accumulate
 from math import prod
 from typing import Final
@@ -17,12 +17,13 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 from memoradb.storage.view import Element, IndexDefinition
 
-from ...cost.cardinality import label_rows
+from ...cost.cardinality import degree, label_rows
 from ...cost.selectivity import Selectivity
-from ...exec.scans.index_lookup import AnyOf, Lookup, Scan
-from ...plan.expr import And, Expr, HasLabels, LabelOperator, LabelTest, Or, Variable, free_variables
-from ...plan.failure import is_safe
+from ...exec.scans.index_lookup import AnyOf, Incident, Lookup, Scan
+from ...plan.expr import And, Expr, HasLabels, LabelOperator, LabelTest, Or, Quantifier, Variable, free_variables
+from ...plan.failure import cannot_fail, is_safe
 from ...plan.pattern import PatternNode, PatternRelationship
+from ...syntax.ast_expr import QuantifierKind
 from ..catalog import PlanningCatalog
 from .access_path import AccessPath, list_operands
 from .index_conditions import Conditions, Question
@@ -54,14 +55,35 @@ def relationship_paths(
     """Return the lookups for a single-hop relationship."""
     if not predicates or relationship.length is not None or relationship.shortest is not None:
         return []
-    variable, types = relationship.variable, tuple(dict.fromkeys(relationship.types))
-    finder = _Finder(variable, Element.RELATIONSHIP, types, catalog)
-    if len(types) < 2:
-        return finder.paths(predicates)
-    names = tuple(LabelTest(LabelOperator.NAME, name) for name in types)
-    choice = HasLabels(Variable(variable), LabelTest(LabelOperator.OR, operands=names))
-    paths = finder.paths([choice, *predicates])
-    return [replace(path, answers=tuple(p for p in path.answers if p is not choice)) for path in paths]
+    return _Finder(relationship.variable, Element.RELATIONSHIP, relationship.types, catalog).paths(predicates)
+
+
+def hop_paths(
+    hop: PatternRelationship, choices: Sequence[Expr], labels: Mapping[str, tuple[str, ...]], catalog: PlanningCatalog
+) -> list[AccessPath]:
+    """Return unions for ORs whose arms test different elements of one hop, like ``a.key = 1 OR b.key = 2``."""
+    if not choices or hop.length is not None or hop.shortest is not None or not catalog.enabled("index_union"):
+        return []
+    finder = _Finder(hop.variable, Element.RELATIONSHIP, hop.types, catalog)
+    elements = {hop.variable, hop.source, hop.target}
+
+    def cheapest(arm: Expr) -> AccessPath | None:
+        terms = _split(arm, And)
+        paths = finder.paths(terms)
+        for end in (hop.source, hop.target):
+            direction, known = hop.direction_from(end), labels.get(end, ())
+            for path in _Finder(end, Element.NODE, known, catalog).paths(terms):
+                assert path.search is not None
+                rows = path.rows * degree(catalog.statistics, known, hop.types, (), direction)
+                cost = path.cost + catalog.costs.operator_ns + rows * catalog.costs.range_row_ns
+                paths.append(replace(path, rows=rows, cost=cost, search=Incident(path.search, hop.types, direction)))
+        return min((path for path in paths if elements.isdisjoint(path.needs)), key=lambda p: p.cost, default=None)
+
+    found: list[AccessPath] = []
+    for choice in choices[:UNIONS_MAX]:
+        if paths := _all_or_none(map(cheapest, checked(_split(choice, Or)))):
+            found.append(finder.guarded(replace(finder.united(paths, ()), narrows=(choice,))))
+    return found
 
 
 class _Finder:
@@ -75,6 +97,7 @@ class _Finder:
         catalog: PlanningCatalog,
         selectivity: Selectivity | None = None,
     ) -> None:
+        labels = tuple(dict.fromkeys(labels))
         self._variable, self._element, self._labels, self._catalog = variable, element, labels, catalog
         statistics, scope = catalog.statistics, {variable: labels}
         if element is Element.NODE:
@@ -93,12 +116,19 @@ class _Finder:
 
     def paths(self, predicates: Sequence[Expr]) -> list[AccessPath]:
         """Return the cheapest lookups and unions."""
+        implied = [term for predicate in checked(predicates) for term in _implied(predicate)]
+        if len(self._types) > 1:
+            names = tuple(LabelTest(LabelOperator.NAME, name) for name in self._types)
+            implied.insert(0, HasLabels(Variable(self._variable), LabelTest(LabelOperator.OR, operands=names)))
+        predicates = [*implied, *predicates]
         paths = [self._costed(*found) for found in checked(self._questions(predicates))]
         if self._catalog.enabled("index_union"):
             unions = self._unions(predicates, paths, DEPTH_MAX)
             if any(path.needs for path in unions):
                 unions += self._unions([p for p in predicates if len(free_variables(p)) == 1], paths, DEPTH_MAX)
-            paths += map(self._guarded, unions)
+            paths += map(self.guarded, unions)
+        if added := set(map(id, implied)):
+            paths = [replace(path, answers=tuple(p for p in path.answers if id(p) not in added)) for path in paths]
         return _cheapest(paths)
 
     def _questions(self, predicates: Sequence[Expr]) -> list[tuple[Question, IndexDefinition | None]]:
@@ -141,18 +171,18 @@ class _Finder:
             beside = [p for p in predicates if p is not choice][:BESIDE_MAX]
             if len(arms) > BESIDE_MAX:
                 beside = [p for p in beside if len(_split(p, Or)) <= BESIDE_MAX]  # or planning would be quadratic
-            paths: list[AccessPath] = []
-            for arm in arms:
-                if (path := self._arm(choice, arm, beside, depth)) is None:
-                    break
-                paths.append(path)
-            if len(paths) == len(arms) and any(path.values for path in paths):
-                found.append(self._united(paths, [choice, *beside]))
+            paths = _all_or_none(self._arm(choice, arm, beside, depth) for arm in arms)
+            if not all(isinstance(path.search, Scan) for path in paths):
+                found.append(self.united(paths, [choice, *beside]))
         return found
 
     def _arm(self, choice: Expr, arm: Expr, beside: Sequence[Expr], depth: int) -> AccessPath | None:
         """Return the cheapest path that finds all matches of ``arm``. It answers ``choice`` if it finds no others."""
         check_cancelled()
+        if not free_variables(arm) and cannot_fail(arm):  # as in ``$x IS NULL OR n.key = $x``
+            rows = self._total * self._selectivity.of(arm)
+            cost, search = rows * self._catalog.costs.range_row_ns, Scan(self._element, self._labels)
+            return AccessPath(self._variable, (), rows, cost, frozenset(), (choice,), search, (arm,))
         terms: list[Expr] = []
         added: dict[str, None] = {}
         for term in _split(arm, And):
@@ -183,7 +213,8 @@ class _Finder:
             return replace(best, answers=(choice, *best.answers))
         return replace(best, narrows=(choice, *best.narrows))
 
-    def _united(self, paths: Sequence[AccessPath], predicates: Sequence[Expr]) -> AccessPath:
+    def united(self, paths: Sequence[AccessPath], predicates: Sequence[Expr]) -> AccessPath:
+        """Return the union of ``paths``, which answers those of ``predicates`` that they all answer."""
         exact = set(map(id, predicates)).intersection(*(map(id, path.answers) for path in paths))
         used = set(map(id, predicates)).intersection(*(map(id, path.answers + path.narrows) for path in paths))
         stops = accumulate(len(path.values) for path in paths)
@@ -200,13 +231,35 @@ class _Finder:
             tuple(p for p in predicates if id(p) in used - exact),
         )
 
-    def _guarded(self, union: AccessPath) -> AccessPath:
+    def guarded(self, union: AccessPath) -> AccessPath:
         """Leave errors to a filter, because OR and AND may never reach the operand that fails."""
         if not union.may_fail or (not union.narrows and all(map(is_safe, union.values))):
             return union
         assert isinstance(union.search, AnyOf)
         search = replace(union.search, fallback=Scan(self._element, self._labels))
         return replace(union, search=search, answers=(), narrows=union.answers + union.narrows)
+
+
+def _all_or_none(paths: Iterable[AccessPath | None]) -> list[AccessPath]:
+    """Collect the paths of all arms, or return an empty list at the first arm that has none."""
+    found: list[AccessPath] = []
+    for path in paths:
+        if path is None:
+            return []
+        found.append(path)
+    return found
+
+
+def _implied(predicate: Expr) -> list[Expr]:
+    """Return consequences of ``predicate`` that an index may answer although it cannot answer the whole."""
+    match predicate:
+        case HasLabels(_, LabelTest(LabelOperator.AND)):
+            return _split(predicate, And)
+        case Quantifier(QuantifierKind.ANY, _, _, And() | Or() as test) if cannot_fail(test):
+            parts: list[Expr] = [replace(predicate, predicate=operand) for operand in test.operands]
+            return parts if isinstance(test, And) else [Or(tuple(parts))]
+        case _:
+            return []
 
 
 def _split(predicate: Expr, kind: type[And | Or]) -> list[Expr]:

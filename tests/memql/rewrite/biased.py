@@ -447,6 +447,8 @@ def expand_into(p: Pieces) -> str:
 
 
 def index_union(p: Pieces) -> str:
+    if p.chance(25):
+        return f"MATCH (m) MATCH {p.hop('a', 'b', 'r')} WHERE id(a) = id(m) OR id(b) = id(m) RETURN m, a, r"
     kind, pattern = p.one(
         (
             ("node", "(n:A)"),

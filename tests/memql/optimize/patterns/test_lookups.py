@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import memoradb
-from memoradb.core.errors import ArithmeticFault, TypeMismatch
+from memoradb.core.errors import ArithmeticFault, TransactionError, TypeMismatch
 from memoradb.memql.exec.scans import index_lookup
 
 GRAPH = (
@@ -61,6 +61,14 @@ CASES = [
     ),
     ("(n)", "(n:A OR n:B) AND n.k = x"),
     ("(n)", "(n:A:B AND n.k = 1) OR (n:B AND n.j = 5)"),
+    ("(n:(A|B)&!C)", "n.k = 1"),
+    ("(n:A)", "$ids IS NULL OR n.k = 1"),
+    ("(n:A)", "$nothing IS NULL OR n.k = $nothing"),
+    ("(n:A)", "any(v IN [1, x] WHERE n.k = v OR n.j = v)"),
+    ("(n:A)", "any(v IN [{k: 1, u: 1}, {k: 3, u: 0}] WHERE n.k = v.k AND n.u = v.u)"),
+    ("(a:A)-[n:R]->(b:B)", "a.k = 1 OR b.j = 5 OR n.k = 7"),
+    ("(a:A)<-[n]-(b:B)", "a.k = x + 1 OR b.k IN [5, 6]"),
+    ("(a)-[n]-(b:B)", "id(a) = x OR (b.k = 1 AND a.k = b.k)"),
     ("(n:A|C|Missing)", "n.k = 1"),
     ("()-[n]->()", "(n:R AND n.k = 1) OR (n:S AND n.k = 5)"),
     ("(n:A)", "n.s CONTAINS '123' OR point.distance(n.p, point({x: 9, y: 0})) < 2 OR (n.c = 1 AND n.d = 4)"),
@@ -84,7 +92,11 @@ def parameters(database):
     ids = [one for row in rows for one in row]
     prefix = ids[0].rpartition(":")[0]
     wrong = [f"{prefix}:{tail}" for tail in ("07", "-1", "", "\u0667", "9" * 30)] + ["n:other:8", "8", 8, None]
-    return {"ids": ids + ids + wrong, "mixed": [1, 1.0, 2, 2.5, -1, 1e30, None, float("nan"), "x", True, [1, 2], {}]}
+    return {
+        "nothing": None,
+        "ids": ids + ids + wrong,
+        "mixed": [1, 1.0, 2, 2.5, -1, 1e30, None, float("nan"), "x", True, [1, 2], {}],
+    }
 
 
 @pytest.mark.parametrize(("pattern", "where"), CASES)
@@ -133,3 +145,22 @@ def test_a_single_id_is_read_like_a_list_of_one(database, parameters):
                     f"MATCH {pattern} WHERE {function}(n) {test} RETURN id(n)" for test in ("= $x", "IN [$x]")
                 )
                 assert database.execute(one, {"x": value}).rows == database.execute(listed, {"x": value}).rows
+
+
+@pytest.mark.parametrize(
+    "match",
+    ["(n:A|B {k: -5})", "()-[:R|S {k: -5}]->()", "(a:A)-[:R]->(b:B) WHERE a.k = -9 OR b.k = -5"],
+)
+def test_a_union_reads_the_past_and_conflicts_with_a_new_match(match):
+    query = f"MATCH {match} RETURN count(*)"
+    with memoradb.open() as database:
+        for statement in GRAPH:
+            database.execute(statement)
+        transaction = database.transaction()
+        assert transaction.execute(query).rows == [(0,)]
+        transaction.execute("CREATE (:Other)")
+        database.execute("MATCH ()-[r:R {k: 9}]->(b) SET r.k = -5, b.k = -5")
+        with pytest.raises(TransactionError):
+            transaction.commit()
+        assert database.execute(query).rows == [(1,)]
+        assert database.execute(f"AS OF TRANSACTION {len(GRAPH)} {query}").rows == [(0,)]
