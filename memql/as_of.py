@@ -84,7 +84,7 @@ def take_apart(text: str, catalog: Catalog) -> Timed:
     except MemQLError as error:
         raise error.located(text) from None
     row = Retagger(tokenize(text))
-    row.run()
+    row.run(keyword_variables=False)
     start, end = as_of.span.start, row.tokens[row.start()].start_pos
     blank = "".join(c if c == "\n" else " " for c in checked(text[start:end]))
     return Timed(text[:start] + blank + text[end:], evaluate, parameters, as_of.transaction, as_of.span)
