@@ -5,7 +5,8 @@
 The figures are medians over two built-in statements and the queries of the openCypher kit, if present (see
 ``tests/external.py``). The reference is a fixed Python loop. The budgets are 1 us for a repeated text, 50 us for a
 changed literal in 120 characters, 1 ms to parse and 5 ms to plan a new nine-line statement, and 0.1 s to load the
-parser's tables.
+parser's tables. Planning and running the nine lines on a small stored graph may take 40 ms of processor time as the
+first statement of a process, and 8 ms later.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import itertools
 import statistics
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterable
 from pathlib import Path
@@ -57,6 +59,32 @@ loaded = time.perf_counter()
 parse("RETURN 1")
 print(imported - started, time.perf_counter() - loaded)
 """
+
+SMALL_GRAPH = (
+    "UNWIND range(0, 199) AS i "
+    "CREATE (:Person {id: i, name: 'n' + i, age: 20 + i % 60})-[:WORKS_AT]->(:Company {name: 'c' + i % 9})",
+    "MATCH (a:Person), (b:Person) WHERE (a.id + b.id) % 20 = 0 CREATE (a)-[:KNOWS]->(b)",
+)
+
+NEW_TEXTS = """
+import sys, time, memoradb
+with memoradb.open(sys.argv[1]) as database:
+    for number in range(12):
+        started = time.thread_time()
+        assert database.execute(sys.argv[2].replace("band", f"band{number}"), {"id": 1}).rows
+        print(time.thread_time() - started)
+"""
+
+
+def new_texts() -> tuple[float, float]:
+    """Return the processor microseconds to run the nine lines first in a process, and later with a new text."""
+    with tempfile.TemporaryDirectory() as folder:
+        with memoradb.open(folder) as database:
+            for statement in SMALL_GRAPH:
+                database.execute(statement)
+        out = subprocess.check_output([sys.executable, "-c", NEW_TEXTS, folder, NINE_LINES], text=True)
+    first, *later = map(float, out.split())
+    return first * 1e6, statistics.median(later) * 1e6
 
 
 def each(work: Callable[[str], object], texts: Iterable[str]) -> float:
@@ -131,6 +159,8 @@ def main() -> None:
         "literal": lambda: median_us(another_literal, 1_000),
         "parse nine": lambda: median_us(lambda: parse(NINE_LINES), 200),
         "plan nine": lambda: median_us(lambda: new(NINE_LINES), 50),
+        "run first": lambda: new_texts()[0],
+        "run later": lambda: new_texts()[1],
         "kit same": warmed(lambda text: engine.prepare(text, view)),
         "kit other": warmed(other_text),
         "kit fingerprint": lambda: each(fingerprint, texts),
@@ -144,11 +174,14 @@ def main() -> None:
     found = alternate(works)
     reference = found["calibration"]
     budgets = {"same": 1.0, "literal": 50.0, "parse nine": 1_000.0, "plan nine": 5_000.0, "tables": 100_000.0}
+    budgets |= {"run first": 40_000.0, "run later": 8_000.0}
     titles = {
         "same": "the same text to its plan",
         "literal": f"another literal, {len(SHORT)} characters",
         "parse nine": f"a new statement of nine lines, {len(NINE_LINES)} characters, parsed",
         "plan nine": "the same to its plan",
+        "run first": "the same run on a small graph, processor time: first of a process",
+        "run later": "the same run on a small graph, processor time: a later new text",
         "kit same": f"kit, every third of {len(texts):,} queries: seen before",
         "kit other": "kit, the same: another text of the same fingerprint",
         "kit fingerprint": "kit: fingerprint alone",

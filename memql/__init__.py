@@ -4,7 +4,7 @@ The stages are ``syntax`` (parse), ``bind`` (build the logical ``plan``), ``rewr
 (choose a physical plan by ``cost``) and ``exec`` (run it, using ``kernels`` and ``aggregates``). ``explain`` renders
 plans. ``functions`` and ``procedures`` declare what queries can call, in terms of the static ``types``.
 
-- ``preparation`` compiles statements and caches their plans.
+- ``preparation`` compiles statements and caches their plans; ``depth`` makes room for very long ones.
 - ``options`` and ``parameters`` are a statement's inputs; ``result`` and ``notifications`` are its outputs.
 - ``activity`` registers the running statements, so that they can be listed and terminated.
 - ``nested`` runs the statements that procedures issue.

@@ -61,7 +61,8 @@ def require(kind: Type, allowed: Type, what: str, span: Span, error: str = "Synt
         span: the location of the expression.
         error: the openCypher error kind.
     """
-    if not kind & (allowed & ~Type.NULL) and kind & ~Type.NULL:
+    possible = kind._value_ & ~Type.NULL._value_  # operators on flags are slow
+    if possible and not possible & allowed._value_:
         wanted = type_text(allowed)
         raise SemanticError(
             f"{type_text(kind).capitalize()} cannot {what}.",

@@ -37,6 +37,9 @@ ORDERED: Final = (
 )
 ANY: Final = (*SCALARS, *LISTS, *TEMPORALS, "duration", "point", "map", "list of bool")
 
+_KEYWORD_NAMES = {4: "end", 6: "order", 8: "limit", 9: "set", 11: "contains"}
+"""The reserved words that name the variables with these numbers."""
+
 
 class Expressions:
     """Generates expressions. ``patterns``, needed for subqueries and pattern expressions, is set by ``Patterns``."""
@@ -66,7 +69,7 @@ class Expressions:
     def name(self, stem: str) -> str:
         """Return a variable name that is unique within the query."""
         self._fresh += 1
-        return f"{stem}{self._fresh}"
+        return _KEYWORD_NAMES.get(self._fresh) or f"{stem}{self._fresh}"
 
     # --- entry points
 
@@ -186,6 +189,7 @@ class Expressions:
                 forms += [(f"size(keys({name}))", "int"), (f"properties({name})", "map")]
             elif kind == "node":
                 forms += [(f"size(labels({name}))", "int"), (f"'x' IN keys({name})", "bool")]
+                forms += [(f"size(({name})-->())", "int")]
         return draw.choice(forms) if forms else None
 
     def volatile(self) -> tuple[str, Kind]:

@@ -141,7 +141,15 @@ class Patterns:
         if not draw.chance(percent):
             return ""
         one, other = draw.choice(LABELS), draw.choice(LABELS)
-        forms = (f":{one}", ":%", f":{one}|{other}", f":!{one}", f":{one}:{other}", f":{one}&{other}", ":%")
+        forms = (
+            f":{one}",
+            ":%",
+            f":{one}|{other}",
+            f":!{one}",
+            f":{one}:{other}",
+            f":{one}&{other}",
+            f":$any(['{one}', '{other}'])",
+        )
         return draw.choice(forms)
 
     def _relationship(self, scope: dict[str, Kind], found: Matched, naming: bool, plain: bool) -> str:
@@ -173,7 +181,9 @@ class Patterns:
         if draw.chance(75):
             return ""
         one, other = draw.choice(TYPES), draw.choice(TYPES)
-        return draw.weighted(((6, f":{one}"), (2, f":{one}|{other}"), (1, f":{one}|:{other}"), (1, f":!{one}")))
+        return draw.weighted(
+            ((5, f":{one}"), (1, f":$('{one}')"), (2, f":{one}|{other}"), (1, f":{one}|:{other}"), (1, f":!{one}"))
+        )
 
     def _map(self, scope: Env) -> str:
         key, kind = self.draw.choice((("x", "int"), ("y", "int"), ("s", "str"), ("b", "bool")))

@@ -63,7 +63,7 @@ class Updates:
         if held and nodes and draw.chance(60):
             return f"({draw.choice(nodes)})"
         detail = self._map(env) if draw.chance(60) else ""
-        labels = "".join(f":{x}" for x in draw.some((*LABELS, "New"), 2))
+        labels = "".join(f":{x}" for x in draw.some((*LABELS, "New", "$(['A', 'New'])"), 2))
         name = ""
         if draw.chance(60):
             name = self.expressions.name("n")
@@ -135,7 +135,7 @@ class Updates:
             case _:
                 if kind != "node":
                     return f"{name}.x = {draw.integer(0, 3)}"
-                return f"{name}:{draw.choice(('A', 'B', 'A:C', 'New'))}"
+                return f"{name}:" + draw.choice(("A", "B", "A:C", "New", "$('B')"))
 
     def _remove(self, env: dict[str, Kind]) -> str:
         draw = self.draw
@@ -162,6 +162,7 @@ class Updates:
         nodes = [n for n, k in env.items() if k == "node"]
         inner = [
             f"CREATE (:{draw.choice(LABELS)} {{x: {item}}})",
+            f"MERGE (:$(CASE {item} WHEN 1 THEN 'A' ELSE 'New' END) {{x: 1}})",
             f"MERGE (:{draw.choice(LABELS)} {{y: coalesce({item}, 0)}})",
         ]
         if nodes:

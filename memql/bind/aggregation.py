@@ -26,7 +26,7 @@ class Aggregation(Struct):
 
 def contains_aggregate(expr: e.Expression) -> bool:
     """Return whether ``expr`` calls an aggregate function outside of subqueries."""
-    return any(isinstance(x, e.FunctionCall) and x.name.lower() in AGGREGATES for x in walk(expr, _OF_THEIR_OWN))
+    return any(type(x) is e.FunctionCall and x.name.lower() in AGGREGATES for x in walk(expr, _OF_THEIR_OWN))
 
 
 _OF_THEIR_OWN = (e.SubqueryExpression, e.PatternComprehension, e.PatternExpression)

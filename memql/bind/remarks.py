@@ -29,6 +29,9 @@ _OLD_PROCEDURES: Final = {
     "db.index.vector.querynodes": "MATCH (n) SEARCH n IN (VECTOR INDEX name FOR vector LIMIT k) SCORE AS score",
     "db.index.fulltext.querynodes": "MATCH (n) SEARCH n IN (FULLTEXT INDEX name FOR text) SCORE AS score",
 }
+_NAMING: Final = frozenset(
+    (e.SubqueryExpression, p.NodePattern, p.RelationshipPattern, e.HasLabels, e.Property, e.FunctionCall)
+)
 
 
 def remarks(statement: a.Statement, catalog: Catalog) -> tuple[Remark, ...]:
@@ -56,11 +59,11 @@ class _Reader:
         self._made: set[str] = set()
         """Labels, types and keys that the statement itself writes."""
         for node in walk(query):
-            if isinstance(node, p.NodePattern) and node.variable is not None:
+            if type(node) is p.NodePattern and node.variable is not None:
                 self._nodes.add(node.variable.name)
-            elif isinstance(node, p.RelationshipPattern) and node.variable is not None and node.length is None:
+            elif type(node) is p.RelationshipPattern and node.variable is not None and node.length is None:
                 self._relationships.add(node.variable.name)
-            elif isinstance(node, _WRITES):
+            elif type(node) in _WRITES:
                 self._made |= _written(node)
 
     # --- queries
@@ -128,6 +131,8 @@ class _Reader:
 
     def _names(self, clause: a.Clause, bound: set[str]) -> None:
         for node in walk(clause, (e.SubqueryExpression,)):
+            if type(node) not in _NAMING:
+                continue
             match node:
                 case e.SubqueryExpression(_, query, patterns, where):
                     if query is not None:

@@ -19,7 +19,8 @@ from ..plan import expr as b
 from ..plan import nodes
 from ..plan.logical import LogicalPlan
 from ..plan.nodes import ApplyKind, LogicalNode
-from ..plan.properties import as_writer, effects, output_columns
+from ..plan.properties import as_writer, output_columns
+from ..plan.properties import writes as plan_writes
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..syntax.ast_pattern import NodePattern
@@ -29,12 +30,10 @@ from .call import CallBuilder
 from .catalog import Catalog
 from .expressions import ExpressionBinder
 from .functions import counted_pattern
-from .index_options import remarks_on_options
 from .loading import load_csv
 from .patterns import GraphBuilder, PatternBinder, with_arguments
 from .projection import ProjectionBuilder
 from .remarks import remarks
-from .schema import build_schema
 from .scope import BoundVariable, Names, Scope
 from .subquery import SubqueryBuilder
 from .updates import UPDATES, WriteBuilder
@@ -345,6 +344,9 @@ def plan_statement(
     builder = StatementBuilder(text, catalog, parameter_types or {})
     body = statement.body
     if not isinstance(body, (a.SingleQuery, a.Union)):
+        from .index_options import remarks_on_options  # on first use: most processes run only queries
+        from .schema import build_schema
+
         root, columns, read_only = build_schema(body, builder)
         kind = "r" if read_only else "s"
         parameters = frozenset(builder.expressions.parameters)
@@ -355,7 +357,7 @@ def plan_statement(
     plan, shown, _ = builder.query(body, Scope(), nodes.Argument())
     columns = shown or ()
     root = nodes.ProduceResults(plan, columns)
-    writes = bool(effects(root).writes)
+    writes = plan_writes(root)
     may_write = builder.calls.calls_undeclared
     if writes and may_write:
         root, may_write = as_writer(root), False

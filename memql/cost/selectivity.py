@@ -16,6 +16,7 @@ from typing import Any, Final
 from memoradb.core import semantics
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError
+from memoradb.core.pieces import checked
 from memoradb.core.values import Value
 from memoradb.storage.index.condition import tightest
 from memoradb.storage.view import Element, Follows, RangeBound, Statistics, ValueSummary
@@ -418,19 +419,15 @@ class Selectivity:
 
     def _value(self, expr: Expr, subject: Property | None = None, value: Value = None) -> Value:
         """Evaluate ``expr`` with ``subject`` set to ``value``; raise _Unknown if it is not supported."""
+        if type(expr) is Literal:  # this runs for each sampled value, and type tests are faster than patterns
+            return expr.value
+        if expr is subject:
+            return value
         check_cancelled()
         match expr:
-            case Literal(literal):
-                return literal
-            case Parameter(name) if name in self._parameters:
-                return self._parameters[name]
-            case Property() if expr == subject:
-                return value
-            case ListOf(items):
-                return [self._value(item, subject, value) for item in items]
             case Call(name, arguments) if name in _TESTS:
                 given = [self._value(argument, subject, value) for argument in arguments]
-                if any(item is None for item in given):
+                if None in given:
                     return None
                 try:
                     return _TESTS[name](*given)
@@ -438,6 +435,12 @@ class Selectivity:
                     raise
                 except (MemoraDBError, ArithmeticError, TypeError, ValueError, IndexError):
                     return None
+            case Parameter(name) if name in self._parameters:
+                return self._parameters[name]
+            case Property() if expr == subject:
+                return value
+            case ListOf(items):
+                return [self._value(item, subject, value) for item in checked(items)]
             case _:
                 raise _Unknown
 

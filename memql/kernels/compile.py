@@ -39,6 +39,7 @@ from memoradb.storage.view import Element
 
 from ..functions.registry import FunctionDefinition, lookup
 from ..plan import expr as e
+from ..plan.memo import remembered
 from ..plan.properties import is_volatile
 from . import boolean, compare, elements, lists, paths, strings
 from .arithmetic import ARITHMETIC, arithmetic_kernel
@@ -168,6 +169,7 @@ def _operand(expr: e.Expr) -> boolean.Operand:
     return boolean.Operand(compile_expression(expr), tuple(e.free_variables(expr)))
 
 
+@remembered
 def _is_constant(expr: e.Expr, bound: tuple[str, ...] = ()) -> bool:
     """Return whether ``expr`` consists only of literals, parameters, ``bound`` variables and pure functions of them."""
     match expr:

@@ -44,13 +44,11 @@ class Feedback:
         plan.runs.watched = False
         if not plan.logical.read_only or plan.revision >= REPLANS_MAX:
             return
-        operators = list(_operators(plan.root))
-        measured = [m for operator in operators if (m := profile.measured(operator)) is not None]
-        plan.runs.usual_ns = sum(m.time_ns for m in measured)
-        if sum(m.rows for m in measured) < ROWS_MIN:
+        rows, plan.runs.usual_ns = profile.totals()
+        if rows < ROWS_MIN:
             return
         wrong = False
-        for operator in operators:
+        for operator in _operators(plan.root):
             factor = _wrong_by(operator, profile)
             if 1 / FACTOR <= factor <= FACTOR or operator.estimate is None:
                 continue

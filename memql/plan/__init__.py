@@ -4,6 +4,6 @@ Start with ``nodes`` (logical operators) and ``expr`` (bound expressions); ``log
 
 - ``pattern`` represents a MATCH as a graph, and ``tree`` an acyclic part of it as a rooted tree.
 - ``properties`` derives columns and effects; ``failure`` decides which expressions cannot raise errors.
-- ``transform`` traverses plans, and ``printer`` formats them.
+- ``transform`` traverses plans, ``memo`` caches what is derived from them, and ``printer`` formats them.
 - ``schema_rows`` defines the output of SHOW INDEXES and SHOW CONSTRAINTS.
 """

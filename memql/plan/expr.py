@@ -284,6 +284,9 @@ def map_children(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:
         subject = rule(expr.subject)
         return expr if subject is expr.subject else replace(expr, subject=subject)
     check_cancelled()
+    if type(expr) is Call:
+        arguments = [rule(argument) for argument in expr.arguments]
+        return expr if all(map(is_, arguments, expr.arguments)) else replace(expr, arguments=tuple(arguments))
     changes = {}
     for name in field_names(type(expr)):
         value = getattr(expr, name)
@@ -341,6 +344,8 @@ def free_variables(expr: Expr) -> frozenset[str]:
         return frozenset((expr.name,))
     if type(expr) is Literal or type(expr) is Parameter:
         return frozenset()
+    if type(expr) is Call:
+        return frozenset().union(*map(free_variables, children(expr)))
     match expr:
         case PathOf(elements):
             return frozenset(elements)

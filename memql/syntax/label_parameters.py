@@ -21,7 +21,7 @@ _NAMES_MAX: Final = 64
 def label_parameters(text: str, given: Mapping[str, Value]) -> LabelParameters:
     """Return the names in each parameter of ``given`` that is a whole dynamic label of ``text``."""
     found: dict[str, tuple[str, ...]] = {}
-    if "$" in text:
+    if text.count("$") > 1:
         for parameter in dict.fromkeys(re.findall(r"\$(?i:any|all)?\(\s*+\$(\w++)\s*+\)", text)):
             value = given.get(parameter)
             names: list[Value] = value if type(value) is list else [value]

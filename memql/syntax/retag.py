@@ -94,7 +94,7 @@ class Retagger:
 
     # --- passes
 
-    def run(self, keyword_variables: bool) -> list[Token]:
+    def run(self, keyword_variables: bool = False) -> list[Token]:
         """Run all passes and return the tokens, omitting the merged ones, whose type is None."""
         tag_prefix(self)
         if keyword_variables:

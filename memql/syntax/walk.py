@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import cache
-from itertools import pairwise
 from typing import Any, Final
+
+from msgspec.structs import astuple
 
 from memoradb.core.cancellation import check_cancelled
 
@@ -13,25 +13,20 @@ from . import ast as a
 from . import ast_expr as e
 from . import ast_pattern as p
 
+_NODES: Final = frozenset(e.Syntax.__subclasses__())
 _LEAVES: Final = frozenset((e.Variable, e.Literal, e.Parameter, p.LabelName, p.LabelWildcard, p.Range))
 
 
-@cache
-def _fields(kind: type[e.Syntax]) -> tuple[str, ...]:
-    return tuple(name for name in kind.__struct_fields__ if name != "span")
-
-
-def parts(node: e.Syntax) -> Iterator[Any]:
-    """Yield the direct children of a node, including those inside tuples."""
-    waiting = [getattr(node, name) for name in _fields(type(node))]
+def parts(node: e.Syntax) -> list[Any]:
+    """Return the direct children of a node, including those inside tuples, last first."""
+    found, waiting = [], [*astuple(node)]
     while waiting:
         part = waiting.pop()
-        if part is None or type(part) is str:
-            continue
         if type(part) is tuple:
-            waiting.extend(part)
-        elif isinstance(part, e.Syntax):
-            yield part
+            waiting += part
+        elif type(part) in _NODES:
+            found.append(part)
+    return found
 
 
 def walk(node: e.Syntax, stop: tuple[type, ...] = ()) -> Iterator[Any]:
@@ -57,7 +52,7 @@ def deepest(node: e.Syntax) -> tuple[e.Syntax, int]:
             found, most = at, depth
         if isinstance(at, (a.SingleQuery, a.Foreach)):
             clauses = at.clauses if isinstance(at, a.SingleQuery) else at.updates
-            depth += sum(_levels(before, clause) for before, clause in pairwise((None, *clauses)))
+            depth += sum(map(_levels, (None, *clauses), clauses))
         if type(at) not in _LEAVES:
             waiting.extend((part, depth + (not _is_flattened(at, part))) for part in parts(at))
     return found, most

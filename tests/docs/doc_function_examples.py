@@ -113,7 +113,7 @@ EXAMPLES: dict[str, str] = {
     "point.withinBBox": (
         "RETURN point.withinBBox(point({x: 1, y: 1}), point({x: 0, y: 0}), point({x: 2, y: 2})) AS inside"
     ),
-    "vector": "RETURN vector([1, 2, 3], 3, 'FLOAT32') AS x",
+    "vector": "RETURN vector([1, 2, 3], 3, FLOAT32) AS x",
     "vector.similarity.cosine": "RETURN vector.similarity.cosine([1, 0], [0, 1]) AS x",
     "vector.similarity.euclidean": "RETURN vector.similarity.euclidean([0, 0], [3, 4]) AS x",
     "vector_dimension_count": "RETURN vector_dimension_count(vector([1, 2, 3])) AS x",

@@ -56,6 +56,11 @@ def test_a_deep_statement_does_not_take_exponential_work(db, shape):
     assert work(db, DEEP[shape](16))[0] < 8 * work(db, DEEP[shape](8))[0]
 
 
+@pytest.mark.parametrize("shape", ["matches", "optionals", "merges"])
+def test_a_chain_of_clauses_takes_linear_work(db, shape):
+    assert work(db, DEEP[shape](192))[0] < 3.6 * work(db, DEEP[shape](64))[0]
+
+
 def test_a_large_operand_that_is_used_twice_keeps_its_value(db):
     assert [row[0] for row in db.execute(DEEP["cases"](21) + " ORDER BY x.i").rows] == [2, 1, None]
     assert [row[0] for row in db.execute(DEEP["chains"](21)).rows] == [True] * 3

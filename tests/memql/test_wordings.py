@@ -35,6 +35,7 @@ def column(db: Database, text: str, **given: object) -> list[object]:
         ("MATCH (a:A) USING INDEX a:A(k) WHERE a.k = 1 RETURN a.k", [1]),
         ("MATCH (order:Order) USING INDEX order:Order(k) RETURN order", []),
         ("MATCH (a:B)-[r]->(b) USING SCAN a:B USING TEXT INDEX SEEK r:U(x, y) USING JOIN ON a, b RETURN b.k", [3]),
+        ("AS OF TRANSACTION 1 MATCH (end:A) RETURN end.k", [1, 3]),
         ("CYPHER 5 runtime=slotted planner=cost RETURN 1", [1]),
         ("RETURN vector([1, 2, 3], 3, FLOAT32) = vector([1, 2, 3])", [True]),
         ("RETURN vector_distance([0, 0], [3, 4], MANHATTAN) + vector_norm([3, 4], euclidean)", [12.0]),

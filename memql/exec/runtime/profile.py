@@ -106,6 +106,11 @@ class Profile:
             counter.bytes_most,
         )
 
+    def totals(self) -> tuple[int, int]:
+        """Return the rows of all operators together, and the nanoseconds of the outermost one."""
+        counters = self._counters.values()
+        return sum(c.rows for c in counters), max((c.time_ns for c in counters), default=0)
+
     def was_drained(self, operator: Operator) -> bool:
         """Return whether ``operator`` ran and every activation was read to its end."""
         counter = self._counters.get(id(operator))
