@@ -1,4 +1,7 @@
-"""The internal functions that dynamic labels and types, ``$(expression)``, are bound to."""
+"""The internal functions that dynamic labels and types, ``$(expression)``, are bound to.
+
+Like operators they have no docstring, which keeps them out of SHOW FUNCTIONS.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ from .registry import function, lookup
 
 @function("label names", (Type.ANY,), Type.LIST, variadic=True, null_propagates=False)
 def _names(*values: Value) -> Value:
-    """The distinct names in some strings and lists of strings."""
+    # The distinct names in some strings and lists of strings.
     names: dict[str, None] = {}
     for value in values:
         for name in checked(value) if type(value) is list else (value,):
@@ -27,20 +30,25 @@ def _names(*values: Value) -> Value:
     return list(names)
 
 
-@function("single type", (Type.LIST,), Type.LIST)
-def _single(names: Value) -> Value:
-    """The given names, of which there must be exactly one."""
-    if len(names) != 1:
+@function("single type", (Type.ANY,), Type.LIST, null_propagates=False)
+def _single(value: Value) -> Value:
+    # The given names, of which there must be exactly one.
+    if len(names := _names(value)) != 1:
         raise ArgumentError(f"A relationship needs exactly one type, not {len(names)}.")
     return names
 
 
-@function("has labels", (Type.ELEMENT, Type.LIST, Type.BOOLEAN), Type.BOOLEAN, needs_context=True)
+@function(
+    "has labels", (Type.ELEMENT, Type.LIST, Type.BOOLEAN), Type.BOOLEAN, null_propagates=False, needs_context=True
+)
 def _has(context: Any, element: Value, names: Value, any_of: Value) -> Value:
-    """Whether an element has all, or any, of the given labels or types."""
+    # Whether an element has all, or any, of the given labels or types.
+    names = _names(names)
+    if element is None:
+        return None
     is_relationship = type(element) is RelationshipRef
     definition = lookup("type" if is_relationship else "labels")
     assert definition is not None
     found = definition.evaluate(context, element)
     own = {found} if is_relationship else set(found)
-    return not own.isdisjoint(names) if any_of else own.issuperset(names)
+    return not own.isdisjoint(names) if any_of is True else own.issuperset(names)

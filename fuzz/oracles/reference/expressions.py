@@ -208,7 +208,11 @@ class Expressions:
             return None
         if name == "size" and isinstance(only := expr.arguments[0], e.PatternExpression) and not only.pattern.selector:
             return sum(1 for _ in self._run.matcher.match((only.pattern,), row))
-        arguments = [self.evaluate(a, row, group) for a in expr.arguments]
+        given = list(expr.arguments)
+        if name in ("vector", "vector_norm", "vector_distance", "normalize"):
+            if isinstance(word := given[-1], e.Variable) and word.name not in row:
+                given[-1] = e.Literal(word.name.upper())
+        arguments = [self.evaluate(a, row, group) for a in given]
         if name == "exists":
             # exists() tests a pattern for a match, and any other argument for being non-null.
             pattern = isinstance(expr.arguments[0], e.PatternExpression)
