@@ -8,22 +8,25 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from ..exec.paths.expand import Expand, ExpandInto
 from ..exec.rows.filter import Filter
 from ..exec.rows.project import Project
 from ..exec.rows.unwind import Unwind
 from ..exec.rows.value_join import ValueJoin
 from ..exec.runtime.operator import Operator
-from ..exec.scans.index_scan import NodeIndexSeek
-from ..exec.scans.node_scan import ArgumentScan
+from ..exec.scans.index_scan import NodeById, NodeIndexSeek
+from ..exec.scans.index_search import NodeIndexSearch
+from ..exec.scans.node_scan import ArgumentScan, NodeScan
 from ..exec.subqueries.apply import Foreach
 from ..exec.writes.merge import Merge
-from ..exec.writes.update import Create, Update
+from ..exec.writes.update import Create, Delete, Update
 from ..plan import nodes
 from ..plan.nodes import LogicalNode
 from ..plan.properties import Effects, own_effects
 from .catalog import PlanningCatalog
 
-_UPDATES = (nodes.Create, nodes.Merge, nodes.Update, nodes.Foreach)
+_SEARCHES = (NodeIndexSeek, NodeIndexSearch, NodeById, NodeScan, Expand, ExpandInto)
+_UPDATES = (nodes.Create, nodes.Merge, nodes.Update, nodes.Delete, nodes.Foreach)
 _READS = (nodes.Match, nodes.Projection, nodes.Selection, nodes.Unwind)
 
 
@@ -41,6 +44,8 @@ def batched_body(body: LogicalNode, catalog: PlanningCatalog) -> LogicalNode | N
     seen = Effects()
     for clause in _fused(written[::-1]):
         own = own_effects(clause)
+        if isinstance(clause, nodes.Delete) and own.reads:
+            return None
         # Two clauses may both create nodes, as long as neither can see those of the other.
         if Effects(own.reads, own.writes - ({"node"} - seen.reads)).conflicts_with(seen):
             return None
@@ -61,6 +66,6 @@ def _fused(clauses: list[LogicalNode]) -> list[LogicalNode]:
 
 def keeps_order(plan: Operator) -> bool:
     """Return whether ``plan`` processes its argument rows in order."""
-    while isinstance(plan, (Create, Merge, Update, Foreach, Project, Filter, Unwind, NodeIndexSeek, ValueJoin)):
+    while isinstance(plan, (Create, Merge, Update, Delete, Foreach, Project, Filter, Unwind, ValueJoin, *_SEARCHES)):
         plan = plan.left if isinstance(plan, ValueJoin) else plan.input
     return isinstance(plan, ArgumentScan)

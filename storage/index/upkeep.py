@@ -141,6 +141,17 @@ def _coverage(store: GraphStore, definition: IndexDefinition, slots: IntArray) -
     return covered
 
 
+def changing(store: GraphStore, element: Element, key: str, slots: IntArray, values: Column) -> IntArray:
+    """Return the positions at which ``values`` may differ from the stored ones. Upserts often rewrite their key."""
+    column = store.columns[element].get(key)
+    differs = np.ones(len(slots), np.bool_)
+    if column is not None and len(known := np.flatnonzero(slots >= 0)):
+        old, new = column.gather(slots.take(known), _NEWEST).values(), values.take(known).values()
+        if {*map(type, old), *map(type, new)} <= {int, str, type(None)}:
+            differs[known] = list(map(operator.ne, old, new))
+    return np.flatnonzero(differs)
+
+
 def replaced(
     store: GraphStore, indexes: Sequence[Index], slots: IntArray, before: Sequence[Sequence[Row]], position: int
 ) -> None:

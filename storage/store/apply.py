@@ -139,9 +139,10 @@ def _set_properties(
         return
     slots = table.slots_of(ids)
     if len(slots) >= PUT_TOGETHER_MIN and len(distinct(slots)) == len(slots):
-        before = [upkeep.rows_of(store, i.definition, slots) for i in indexes]
+        moved = slots.take(upkeep.changing(store, element, key, slots, values)) if indexes else slots
+        before = [upkeep.rows_of(store, i.definition, moved) for i in indexes]
         column.put_all(slots, values, position)
-        upkeep.replaced(store, indexes, slots, before, position)
+        upkeep.replaced(store, indexes, moved, before, position)
         return
     for row, value in enumerate(values.values()):
         one = slots[row : row + 1]

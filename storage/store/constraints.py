@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 import numpy as np
 from msgspec import Struct, field
+from msgspec.structs import replace
 from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct, slots_of
@@ -28,6 +29,7 @@ from ..graph.bitmaps import bitmap_of, contained
 from ..index.composite_index import CompositeIndex, is_own_key, key_of
 from ..index.index import Index
 from ..index.range_index import RangeIndex
+from ..index.upkeep import TOGETHER_MIN, changing
 from ..view import Element, GraphView, IndexDefinition, IndexKind
 
 if TYPE_CHECKING:
@@ -81,7 +83,7 @@ def check(store: GraphStore, changeset: Changeset) -> None:
         if definition.kind.is_constraint and definition.name not in changeset.drop_indexes:
             if definition.kind.is_unique and _is_plainly_unique(definition, index, changeset):
                 continue
-            touched = _touched(store, changeset, definition)
+            touched = _touched(store, _without_rewrites(store, changeset, definition), definition)
             if touched.parts:
                 _check_parts(definition, touched.parts)
                 if definition.kind.is_unique:
@@ -90,6 +92,19 @@ def check(store: GraphStore, changeset: Changeset) -> None:
     for definition in changeset.create_indexes:
         if definition.kind.is_constraint:
             _check_new(definition, _all_rows(store, changeset, definition))
+
+
+def _without_rewrites(store: GraphStore, changeset: Changeset, definition: IndexDefinition) -> Changeset:
+    """Drop the bulk updates that give a constrained property the value it already has."""
+    element = definition.element
+    changes = [c for c in changeset.properties if c.element is element and c.key in definition.keys]
+    if not changes or len({c.key for c in changes}) < len(changes):
+        return changeset
+    for number, c in enumerate(changes):
+        if len(c.ids) >= TOGETHER_MIN and len(distinct(c.ids)) == len(c.ids):
+            rows = changing(store, element, c.key, store.table(element).slots_of(c.ids), c.values)
+            changes[number] = replace(c, ids=c.ids.take(rows), values=c.values.take(rows))
+    return replace(changeset, properties=tuple(c for c in changes if len(c.ids)))
 
 
 def claimed_values(store: GraphStore, changeset: Changeset, definition: IndexDefinition) -> Iterator[tuple[Value, ...]]:

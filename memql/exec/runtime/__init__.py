@@ -8,4 +8,5 @@
 - ``traversal``: helpers for operators that follow relationships.
 - ``materialise``, ``path_values``: conversion of slots into result values.
 - ``profile``: per-operator measurements.
+- ``turns``: which rows of a batch can be updated together.
 """

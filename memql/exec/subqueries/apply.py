@@ -25,7 +25,7 @@ from ..runtime.context import Context, batch_bytes
 from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import multiplied, unweighted
-from ..writes.turns import holds_elements, single_rows
+from ..runtime.turns import holds_elements, single_rows
 from .expressions import argument_frame
 from .output_slices import OutputSlices
 

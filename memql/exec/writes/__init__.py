@@ -2,7 +2,6 @@
 
 - ``update``: CREATE, SET, REMOVE and DELETE.
 - ``maps``: ``SET n = map`` and ``SET n += map``, a property at a time.
-- ``turns``: which rows of a batch can be updated together.
 - ``merge``: MERGE. ``merge_keys`` groups its rows and finds those that change a key.
 - ``schema``: commands that create, drop and list indexes and constraints.
 """

@@ -26,9 +26,9 @@ from ...plan.printer import show_variable
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots
+from ..runtime.turns import holds_elements, single_rows
 from ..subqueries.expressions import argument_frame
 from .merge_keys import KeyColumns, KeyWrites, Place, hashable, numbered, zipped
-from .turns import holds_elements, single_rows
 from .update import Creation, Effect, apply_items, compile_items, end_slots, in_pieces, row_by_row, update_turns
 
 SHARED_ROWS_MIN: Final = 8

@@ -36,9 +36,9 @@ from ...plan.printer import show, show_labels, show_variable
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots, unweighted
+from ..runtime.turns import holds_elements, single_rows, turns
 from .dynamic import by_names
 from .maps import add_properties, as_maps, replace_properties
-from .turns import holds_elements, single_rows, turns
 
 Effect: TypeAlias = Callable[[Batch, "Context"], None]
 """A compiled SET or REMOVE item, which updates every row of a batch."""

@@ -11,8 +11,8 @@ import memoradb
 from memoradb.core.columns import ListColumn
 from memoradb.core.semantics import equals
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef
+from memoradb.memql.exec.runtime.turns import holds_elements
 from memoradb.memql.exec.writes.merge_keys import numbered
-from memoradb.memql.exec.writes.turns import holds_elements
 from memoradb.memql.session import Options
 
 BOUNDS = (1, 2, 3, None)

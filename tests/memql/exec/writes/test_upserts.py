@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 import memoradb
-from memoradb.core.errors import TypeMismatch
+from memoradb.core.errors import TypeMismatch, UniqueViolation
 from memoradb.memql.exec.writes import merge
 from memoradb.memql.session import Options
 from memoradb.storage.overlay import Overlay
@@ -120,3 +120,15 @@ def test_the_number_of_writes_does_not_grow_with_the_batch(text, monkeypatch):
 def test_an_unstorable_value_is_reported_with_its_property(text, count):
     with memoradb.open(None) as database, pytest.raises(TypeMismatch, match="`address` cannot hold"):
         database.execute(text, {"rows": [{"k": i, "address": {"city": "B"}} for i in range(count)]})
+
+
+def test_a_key_that_is_rewritten_unchanged_still_blocks_a_duplicate():
+    text = "UNWIND range(0, 49) AS i MERGE (p:P {k: i}) SET p += {k: CASE i WHEN $row THEN $k ELSE i END}"
+    with memoradb.open(None) as database:
+        database.execute("CREATE CONSTRAINT FOR (p:P) REQUIRE p.k IS UNIQUE")
+        database.execute("UNWIND range(0, 39) AS i CREATE (:P {k: i})")
+        for row in (5, 45):
+            with pytest.raises(UniqueViolation):
+                database.execute(text, {"row": row, "k": 6})
+        database.execute(text, {"row": 5, "k": 99})
+        assert database.execute("UNWIND [5, 6, 45, 99] AS k MATCH (:P {k: k}) RETURN k").rows == [(6,), (45,), (99,)]
