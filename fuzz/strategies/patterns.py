@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 from .drawing import Draw
 from .expressions import Env, Expressions
+from .searched_paths import searched_match
 from .values import Kind
 from .vocabulary import LABELS, TYPES
 
@@ -223,6 +224,9 @@ class Patterns:
     def subquery(self, word: str, env: Env, kind: Kind = "int") -> str:
         """Generate a subquery expression. ``word`` is EXISTS, COUNT or COLLECT."""
         draw = self.draw
+        if word != "COLLECT" and draw.chance(8):
+            held = [name for name, its in env.items() if its == "node"]
+            return f"{word} {{ {searched_match(draw, self.expressions.name, held)[0]} }}"
         by_value = draw.chance(15)
         path = self.joined(env) if by_value else self._anchored(env, True)
         scope = {**env, **path.new}

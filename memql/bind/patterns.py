@@ -5,14 +5,15 @@ from __future__ import annotations
 from msgspec import Struct, field, structs
 from msgspec.structs import replace
 
-from memoradb.core.errors import QueryTooComplex, SemanticError, UnsupportedFeature, VariableAlreadyBound
+from memoradb.core.errors import QueryTooComplex, SemanticError, VariableAlreadyBound
 from memoradb.core.limits import MATCH_RELATIONSHIPS_MAX, STATEMENT_RELATIONSHIPS_MAX
 from memoradb.storage.view import Direction
 
 from ..plan import expr as b
 from ..plan import nodes
+from ..plan.nodes import LogicalNode, SearchedPath
 from ..plan.pattern import Length, PatternGraph, PatternNode, PatternRelationship
-from ..plan.properties import argument_variables, output_columns
+from ..plan.properties import argument_variables, expressions_of, graph_variables, output_columns
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
 from ..syntax.ast_expr import SubqueryKind
@@ -20,13 +21,15 @@ from ..types import Type
 from .expressions import Bound, ExpressionBinder
 from .labels import plain_labels, plain_types
 from .scope import BoundVariable, Names, Scope, type_conflict
+from .search_order import SearchOrder, disjoint
+from .searched_paths import SearchBinder, is_selective, leaves, length_of, needs_search, parameter_as_map
 
 
 def _check_size(patterns: tuple[p.PathPattern, ...], before: int) -> int:
     """Count relationships and lone nodes and enforce their limits; ``before`` is the statement's count so far."""
     count = 0
     for pattern in patterns:
-        for element in pattern.elements:
+        for element in leaves(pattern.elements):
             if isinstance(element, p.RelationshipPattern) or len(pattern.elements) == 1:
                 count += 1
                 if count > MATCH_RELATIONSHIPS_MAX:
@@ -62,6 +65,16 @@ class GraphBuilder(Struct):
     declared: dict[str, BoundVariable] = field(default_factory=dict)
     written: set[str] = field(default_factory=set)
     """Relationship variables used in this MATCH; each may appear only once."""
+    searches: list[SearchedPath] = field(default_factory=list)
+    """The patterns that are not part of the graph."""
+    repeatable: bool = False
+
+    def searched(self, plan: LogicalNode, where: b.Expr | None) -> LogicalNode:
+        """Extend ``plan`` by a MATCH that has ``searches``."""
+        graph = self.graph()
+        made = graph_variables(graph).union((name for name, _ in self.paths), *(s.variables for s in self.searches))
+        order = SearchOrder(plan, set(made - self.arguments), (*self.predicates, *b.conjuncts(where)))
+        return order.planned(graph, self.paths, self.searches)
 
     def graph(self) -> PatternGraph:
         """Build the graph. All relationships except those of shortest paths form one uniqueness group."""
@@ -71,7 +84,7 @@ class GraphBuilder(Struct):
             tuple(self.relationships),
             tuple(self.predicates),
             frozenset(self.arguments),
-            (group,) if len(group) > 1 else (),
+            (group,) if len(group) > 1 and not self.repeatable else (),
         )
 
 
@@ -83,13 +96,21 @@ class PatternBinder:
         self._names = names
         self._relationships = 0
 
-    def bind_all(self, patterns: tuple[p.PathPattern, ...], scope: Scope, fixed: bool = False) -> GraphBuilder:
+    def bind_all(
+        self, patterns: tuple[p.PathPattern, ...], scope: Scope, fixed: bool = False, mode: p.MatchMode | None = None
+    ) -> GraphBuilder:
         """Bind the patterns of one MATCH and add their variables to ``scope``; ``fixed`` forbids new variables."""
         self._relationships += _check_size(patterns, self._relationships)
-        builder = GraphBuilder()
+        builder = GraphBuilder(repeatable=mode is p.MatchMode.REPEATABLE_ELEMENTS)
+        searched: list[p.PathPattern] = []
         later: list[tuple[e.Expression | e.MapLiteral, str, bool]] = []
         for pattern in patterns:
-            self._path(pattern, scope, builder, later, fixed)
+            if needs_search(pattern, builder.repeatable, builder.written):
+                searched.append(pattern)
+            else:
+                self._path(pattern, scope, builder, later, fixed)
+        if searched:
+            self._searches(searched, scope, builder, fixed)
         # Bound last, because inline maps and WHERE may refer to any variable of the MATCH.
         for source, column, is_map in later:
             if is_map:
@@ -100,6 +121,20 @@ class PatternBinder:
             else:
                 builder.predicates.extend(b.conjuncts(self._expressions.predicate(source, scope)))
         return builder
+
+    def _searches(self, patterns: list[p.PathPattern], scope: Scope, builder: GraphBuilder, fixed: bool) -> None:
+        outer = set(scope.columns()) - {variable.column for variable in builder.declared.values()}
+        for pattern in sorted(patterns, key=is_selective):
+            for element in leaves(pattern.elements) if fixed else ():
+                if element.variable is not None:
+                    scope.need(element.variable.name, element.variable.span, _NO_NEW_NAMES)
+            path = SearchBinder(self._expressions, self._names, scope, builder.declared).bind(
+                pattern, builder.repeatable
+            )
+            builder.searches.append(path)
+            builder.arguments |= outer & set(path.ends).union(*map(b.free_variables, expressions_of(path)))
+        if not builder.repeatable:
+            builder.predicates += disjoint(builder.graph(), builder.searches, self._names.fresh("r"))
 
     # --- elements
 
@@ -115,18 +150,6 @@ class PatternBinder:
         if pattern.selector is not None:
             kinds = {p.SelectorKind.SHORTEST_PATH: "one", p.SelectorKind.ALL_SHORTEST_PATHS: "all"}
             shortest = kinds.get(pattern.selector.kind)
-            if shortest is None and pattern.selector.kind is not p.SelectorKind.ALL:
-                raise UnsupportedFeature(
-                    f"The path selector {pattern.selector.kind.value} is not supported yet.",
-                    span=pattern.selector.span,
-                    hint="shortestPath((a)-[*]->(b)) and allShortestPaths((a)-[*]->(b)) are.",
-                )
-        if pattern.mode not in (None, p.PathMode.TRAIL):
-            raise UnsupportedFeature(
-                f"The path mode {pattern.mode.value if pattern.mode else ''} is not supported yet.",
-                span=pattern.span,
-                hint="Without a mode, no relationship is walked twice in one MATCH: a TRAIL.",
-            )
         if pattern.variable is not None and scope.get(pattern.variable.name) is not None:
             raise VariableAlreadyBound(
                 f"`{pattern.variable.name}` is bound already: a path needs a name of its own.",
@@ -151,10 +174,10 @@ class PatternBinder:
                 case p.RelationshipPattern():
                     waiting = element
                 case p.QuantifiedPath():
-                    raise UnsupportedFeature(
-                        "Quantified path patterns are not supported yet.",
+                    raise SemanticError(
+                        "shortestPath() takes a pattern of one relationship.",
                         span=element.span,
-                        hint="Variable length is, for one relationship: (a)-[:T*1..3]->(b).",
+                        hint="ANY SHORTEST takes any pattern.",
                     )
         if shortest is not None and len(columns) != 3:
             raise SemanticError("shortestPath() takes a pattern of one relationship.", span=pattern.span)
@@ -216,12 +239,7 @@ class PatternBinder:
         if properties is None:
             return
         if isinstance(properties, e.Parameter):
-            raise SemanticError(
-                "A parameter cannot be the property map of a pattern in MATCH.",
-                span=properties.span,
-                hint=f"Name its keys: {{key: ${properties.name}.key}}.",
-                detail="InvalidParameterUse",
-            )
+            raise parameter_as_map(properties)
         later.append((properties, column, True))
 
     def _relationship(
@@ -235,17 +253,8 @@ class PatternBinder:
         fixed: bool,
         shortest: str | None,
     ) -> str:
-        if pattern.quantifier is not None:
-            raise UnsupportedFeature(
-                "Quantified relationships are not supported yet.",
-                span=pattern.quantifier.span,
-                hint="Variable length is: -[:T*1..3]->.",
-            )
-        length = None
-        if pattern.length is not None:
-            low = 1 if pattern.length.low is None else pattern.length.low
-            length = Length(low, pattern.length.high)
-        elif shortest is not None:
+        length = length_of(pattern)
+        if length is None and shortest is not None:
             length = Length(1, 1)
         is_list = length is not None
         column = self._relationship_column(pattern.variable, is_list, scope, builder, fixed)
@@ -343,8 +352,10 @@ class PatternBinder:
                 reads |= b.free_variables(relationship.hop_predicate) - {relationship.hop_variable or ""}
         if extra is not None:
             reads |= b.free_variables(extra)
-        made -= builder.arguments
+        made = made.union(*(path.variables for path in builder.searches)) - builder.arguments
         needed = tuple(sorted(reads - made))
+        if builder.searches:
+            return builder.searched(nodes.Argument(needed), extra)
         graph = PatternGraph(graph.nodes, graph.relationships, graph.predicates, graph.arguments, graph.uniqueness)
         plan: nodes.LogicalNode = nodes.Match(nodes.Argument(needed), graph)
         if builder.paths:

@@ -176,10 +176,8 @@ class StatementBuilder:
     # --- reading
 
     def _match(self, clause: a.Match, plan: LogicalNode, scope: Scope) -> LogicalNode:
-        if clause.mode is not None:
-            raise UnsupportedFeature(f"MATCH {clause.mode.value} is not supported yet.", span=clause.span)
         before = scope.copy()
-        builder = self.patterns.bind_all(clause.patterns, scope)
+        builder = self.patterns.bind_all(clause.patterns, scope, mode=clause.mode)
         search = None
         if clause.search is not None:
             search = self._search(clause.search, plan, scope, before)
@@ -216,6 +214,8 @@ class StatementBuilder:
         return tuple(sorted(reads & outer))
 
     def _matched(self, plan: LogicalNode, builder: GraphBuilder, where: b.Expr | None) -> LogicalNode:
+        if builder.searches:
+            return builder.searched(plan, where)
         graph = builder.graph()
         paths = builder.paths
         terms = b.conjuncts(where)

@@ -19,6 +19,7 @@ from memoradb.core.cancellation import check_cancelled
 
 from ..cost.cardinality import group_rows, list_rows
 from ..cost.scope import EMPTY, Scope, scope_of
+from ..exec.paths.path_search import PathSearch, suits_bidirectional
 from ..exec.rows import aggregate, distinct, eager, limit, procedure, project, sort, union, unwind
 from ..exec.rows.filter import Filter
 from ..exec.rows.results import ProduceResults
@@ -33,7 +34,15 @@ from ..exec.writes.merge import Merge
 from ..plan import nodes
 from ..plan.expr import Expr, Literal, Subquery, Variable, free_variables, is_expression, map_children
 from ..plan.nodes import ApplyKind, LogicalNode
-from ..plan.properties import argument_variables, effects, is_volatile, output_columns, plan_is_volatile, writes
+from ..plan.properties import (
+    argument_variables,
+    effects,
+    expressions_of,
+    is_volatile,
+    output_columns,
+    plan_is_volatile,
+    writes,
+)
 from ..syntax.ast_expr import SubqueryKind
 from .catalog import PlanningCatalog
 from .distinct_rows import matches_as_sets
@@ -52,6 +61,10 @@ GROUPS_GUESS = 0.1
 
 FILE_ROWS_GUESS = 10_000.0
 """The assumed number of rows in a CSV file."""
+
+
+PATHS_GUESS = 50.0
+"""The assumed number of paths that a path search finds from one node."""
 
 
 FEW_ROWS = 10_000.0
@@ -116,7 +129,7 @@ class PhysicalPlanner:
         fold, as_set, joins = not context.existential, id(node) in self._sets, not context.limited
         is_stable = partial(self._is_stable, node)
         matched = plan_match(graph, source, catalog, required, available, expression, fold, as_set, joins, is_stable)
-        if context.optional is None or context.optional[0] is not node:
+        if context.optional is None or context.optional[0] is not node or not isinstance(node.input, nodes.Argument):
             return matched
         return outer_join(graph, matched, context.optional[1], catalog, required, available, expression)
 
@@ -126,6 +139,19 @@ class PhysicalPlanner:
         if self._stable is None:
             self._stable = stable_matches(self._root)
         return id(node.graph) in self._stable
+
+    def _path_search(self, node: nodes.PathSearch, required: frozenset[str], context: PlanContext) -> Operator:
+        expressions = expressions_of(node)
+        below = ((required | _read(expressions)) - node.path.variables).union(node.path.bound)
+        source = _unweighted_for(expressions, self.plan(node.input, below, context))
+        (path,) = self._items((replace(node.path, steps=self._items(node.path.steps, context)),), context)
+        bidirectional = suits_bidirectional(path) and self._catalog.enabled("bidirectional_selector")
+        if bidirectional:
+            self._catalog.use("bidirectional_selector")
+        walked = _rows(source) * PATHS_GUESS
+        rows = _rows(source) if len(path.bound) == 2 else walked
+        estimate = Estimate(rows, _cost(source) + walked * self._costs.var_expand_row_ns)
+        return PathSearch(source, path, required, bidirectional, estimate=estimate)
 
     def _vector_search(self, node: nodes.VectorSearch, required: frozenset[str], context: PlanContext) -> Operator:
         below = (required - {node.variable, node.score}) | _read((node.query, node.limit))
@@ -366,6 +392,7 @@ class PhysicalPlanner:
         nodes.LoadCsv: _load_csv,
         nodes.Match: _match,
         nodes.Merge: _merge,
+        nodes.PathSearch: _path_search,
         nodes.ProcedureCall: _procedure_call,
         nodes.ProduceResults: _produce_results,
         nodes.Projection: _projection,

@@ -12,10 +12,11 @@ from typing import TypeAlias
 from msgspec import Struct
 
 from memoradb.core.spans import NOWHERE, Located, Span
-from memoradb.storage.view import IndexDefinition
+from memoradb.storage.view import Direction, IndexDefinition
 
-from .expr import Expr
-from .pattern import PatternGraph
+from ..syntax.ast_pattern import PathMode
+from .expr import TRUE, Expr
+from .pattern import Length, PatternGraph
 
 
 class Argument(Struct, frozen=True):
@@ -29,6 +30,70 @@ class Match(Struct, frozen=True):
 
     input: LogicalNode
     graph: PatternGraph
+
+
+class PathHop(Struct, frozen=True):
+    """One relationship of a path step; ``direction`` is seen from the left."""
+
+    variable: str
+    types: tuple[str, ...]
+    direction: Direction
+
+
+class PathStep(Struct, frozen=True):
+    """A node, a relationship between two nodes, or a chain that repeats ``length`` times.
+
+    ``predicate`` must hold for each repetition. Outside of it, the variables of a repeated step are lists.
+    """
+
+    nodes: tuple[str, ...]
+    hops: tuple[PathHop, ...] = ()
+    length: Length | None = None
+    predicate: Expr = TRUE
+
+    @property
+    def variables(self) -> frozenset[str]:
+        """The node and relationship variables."""
+        return frozenset((*self.nodes, *(hop.variable for hop in self.hops)))
+
+
+class SearchedPath(Struct, frozen=True):
+    """A path pattern in which a node step stands before and after each step with hops.
+
+    Of the paths that satisfy ``predicate``, the ``count`` shortest between each two nodes are kept, or with ``groups``
+    all of the ``count`` least lengths. ``trail`` forbids repeated relationships, whatever the ``mode``.
+    """
+
+    variable: str
+    steps: tuple[PathStep, ...]
+    predicate: Expr
+    mode: PathMode
+    trail: bool
+    count: Expr | None
+    groups: bool
+    bound: tuple[str, ...] = ()
+    """The ends that the input binds; the search starts at the first."""
+
+    @property
+    def ends(self) -> tuple[str, str]:
+        """The variables of the first and the last node."""
+        return self.steps[0].nodes[0], self.steps[-1].nodes[0]
+
+    @property
+    def variables(self) -> frozenset[str]:
+        """The variables of the path and its elements."""
+        return frozenset((self.variable,)).union(*(step.variables for step in self.steps))
+
+    def step_with(self, variables: frozenset[str]) -> int | None:
+        """Return the index of an unrepeated step that binds all ``variables``, or None."""
+        return next((i for i, s in enumerate(self.steps) if s.length is None and variables <= s.variables), None)
+
+
+class PathSearch(Struct, frozen=True):
+    """Extends each input row with the matches of a path that has a selector, a mode or a quantified part."""
+
+    input: LogicalNode
+    path: SearchedPath
 
 
 class Selection(Struct, frozen=True):
@@ -354,6 +419,7 @@ class ShowIndexes(Struct, frozen=True):
 LogicalNode: TypeAlias = (
     Argument
     | Match
+    | PathSearch
     | Selection
     | Projection
     | Aggregation

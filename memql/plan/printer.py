@@ -163,6 +163,31 @@ def show_pattern(graph: PatternGraph) -> str:
     return text
 
 
+def show_path(path: nodes.SearchedPath) -> str:
+    """Format a searched path with its selector, its mode and the ends from which it is searched."""
+    selector = "" if path.count is None else f"SHORTEST {show(path.count)} {'GROUPS ' if path.groups else ''}"
+    mode = "TRAIL" if path.trail and path.mode.value == "WALK" else path.mode.value
+    steps, bound = "".join(map(_step, path.steps)), " and ".join(map(show_variable, path.bound))
+    return f"{selector}{mode} {steps}{_where(path.predicate)} from {bound}"
+
+
+def _step(step: nodes.PathStep) -> str:
+    where, names = _where(step.predicate), [show_variable(name) for name in step.nodes]
+    if step.length is None:
+        return _hop(step.hops[0], where) if step.hops else f"({names[0]}{where})"
+    chain = "".join(f"{_hop(hop)}({name})" for hop, name in zip(step.hops, names[1:], strict=True))
+    return f"(({names[0]}){chain}{where}){{{step.length.low},{'' if step.length.high is None else step.length.high}}}"
+
+
+def _hop(hop: nodes.PathHop, where: str = "") -> str:
+    inner = show_variable(hop.variable) + (":" + "|".join(hop.types) if hop.types else "") + where
+    return f"{'<' if hop.direction is Direction.IN else ''}-[{inner}]-{'>' if hop.direction is Direction.OUT else ''}"
+
+
+def _where(predicate: e.Expr) -> str:
+    return f" WHERE {show(predicate)}" if e.conjuncts(predicate) else ""
+
+
 # --- trees -------------------------------------------------------------------
 
 
@@ -178,6 +203,8 @@ def show_node(node: nodes.LogicalNode) -> str:
             return show_batching(node.batching)
         case nodes.Match(_, graph):
             return show_pattern(graph)
+        case nodes.PathSearch(_, path):
+            return show_path(path)
         case nodes.Projection(_, items, keep):
             return ("+ " if keep else "") + ", ".join(_item(n, x) for n, x in items)
         case nodes.Aggregation(_, keys, aggregates):

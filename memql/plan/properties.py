@@ -46,6 +46,8 @@ def output_columns(node: LogicalNode) -> frozenset[str]:
             return output_columns(input) | {variable}
         case nodes.Apply(outer, _, _, variables):
             return output_columns(outer) | frozenset(variables)
+        case nodes.PathSearch(input, path):
+            return output_columns(input) | path.variables
         case nodes.Union(_, columns, _):
             return frozenset(columns)
         case nodes.ProcedureCall(input, _, _, yields):
@@ -200,6 +202,8 @@ def own_effects(node: LogicalNode) -> Effects:
             own = Effects(
                 frozenset(("node", "label:*", "key:*", "type:*")), frozenset((ANY,)) if node.writes else frozenset()
             )
+        case nodes.PathSearch(_, path):
+            own = Effects(frozenset(f"type:{t}" for s in path.steps for hop in s.hops for t in hop.types or (ANY,)))
         case nodes.CreateIndex() | nodes.DropIndex():
             own = Effects(frozenset(), frozenset(("schema",)))
         case _:
@@ -261,6 +265,8 @@ _CARRIERS = frozenset(
         PatternRelationship,
         nodes.Aggregate,
         nodes.SortKey,
+        nodes.SearchedPath,
+        nodes.PathStep,
         nodes.NewNode,
         nodes.NewRelationship,
         nodes.SetPropertyItem,

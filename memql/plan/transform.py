@@ -16,6 +16,7 @@ from .nodes import LogicalNode
 _LOGICAL: tuple[type, ...] = (
     nodes.Argument,
     nodes.Match,
+    nodes.PathSearch,
     nodes.Selection,
     nodes.Projection,
     nodes.Aggregation,

@@ -28,6 +28,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "run_once": "Run an uncorrelated subquery once instead of once per row.",
     "outer_join": "Evaluate an OPTIONAL MATCH once for all rows and combine them with an outer join.",
     "semijoin_exists": "Evaluate EXISTS over a tree pattern rooted at one node as a semijoin with a node set.",
+    "bidirectional_selector": "Search from both bound ends for the shortest paths over one quantified relationship.",
     "reachability": "Find each endpoint of a variable-length pattern once, when only the endpoints are used.",
     "straight_line": "Run a point lookup, or a CREATE of constant nodes, without batches.",
 }

@@ -113,7 +113,7 @@ class Selector(Syntax, frozen=True):
     """A path selector, which restricts the matching paths that are returned."""
 
     kind: SelectorKind
-    count: int | None = None
+    count: int | Parameter | None = None
 
 
 class PathMode(Enum):

@@ -26,11 +26,12 @@ _INDEX_KINDS: Final = frozenset("RANGE TEXT POINT FULLTEXT VECTOR LOOKUP".split(
 _CREATED: Final = _INDEX_KINDS | {"INDEX", "CONSTRAINT"}
 _PLURALS: Final = {"PROCEDURE": "PROCEDURES", "FUNCTION": "FUNCTIONS", "INDEX": "INDEXES", "CONSTRAINT": "CONSTRAINTS"}
 _PATH_MODES: Final = frozenset("WALK TRAIL ACYCLIC SIMPLE".split())
+_PREFIX_TAGS: Final = {"PATH": None, "PATHS": None, "GROUP": "GROUPS", "GROUPS": "GROUPS"} | {m: m for m in _PATH_MODES}
 _NOT_A_NAME_AFTER: Final = frozenset(("DOT", "AS", "COLON", "COMMA", "DOLLAR", "AMP", "BANG", "BAR", "YIELD"))
 _ENDS_OPERAND: Final = frozenset(
     "IDENT INT FLOAT STRING PARAM RPAR RSQB RBRACE NULL TRUE FALSE END TYPE_END ISNULL ISNOTNULL STAR ASC DESC".split()
 )
-_BEFORE_PATH: Final = frozenset("MATCH CREATE INSERT MERGE COMMA EQ RELATIONSHIPS ELEMENTS ANY ALL LBRACE".split())
+_BEFORE_PATH: Final = frozenset("MATCH CREATE INSERT MERGE COMMA EQ RELATIONSHIPS ELEMENTS LBRACE".split())
 _BEGIN: Final = frozenset("SHOW DROP LET FILTER FOR FINISH INSERT LOAD USE EXPLAIN PROFILE".split())
 _CLAUSES: Final = frozenset("MATCH OPTIONAL WITH UNWIND RETURN CREATE MERGE CALL DELETE DETACH SET REMOVE".split())
 
@@ -254,41 +255,36 @@ def _is_key(row: Retagger, i: int) -> bool:
     return row.type(i - 1) == "LBRACE" and row.type(i + 1) in ("COLON", "COMMA", "RBRACE")
 
 
-def _selector(row: Retagger, i: int, word: str) -> None:
-    """Tag ANY, ALL or SHORTEST if it is the selector of a path pattern."""
-    if row.type(i - 1) not in _BEFORE_PATH:
-        return
-    j = i + 1
-    if row.type(j) == "INT":
-        j += 1
-    if row.word(j) in ("PATH", "PATHS"):
-        row.types[j] = None
-        j += 1
-    if row.word(j) in ("GROUPS", "GROUP"):
-        row.types[j] = "GROUPS"
-        j += 1
-    if row.word(j) == "SHORTEST" and word != "SHORTEST":
-        row.types[i] = word
-    elif row.type(j) == "LPAR" and row.node_like(j):
-        # In an expression list, `any(x)` is a function call unless a relationship follows.
-        if row.type(i - 1) == "MATCH" or j > i + 1 or word == "SHORTEST" or row.opens_pattern(j):
-            row.types[i] = word
-    elif row.word(j) in _PATH_MODES:
-        row.types[i] = word
-
-
-def _path_mode(row: Retagger, i: int, word: str) -> None:
-    j = i + 1
-    if row.word(j) in ("PATH", "PATHS"):
-        j += 1
-    if row.type(j) != "LPAR" or not row.node_like(j):
-        return
+def _path_prefix(row: Retagger, i: int, word: str) -> None:
+    """Tag the selector and the mode before a path pattern, as in ``SHORTEST 2 ACYCLIC PATH GROUPS``."""
     before = row.type(i - 1)
-    sure = before in ("MATCH", "RELATIONSHIPS", "ELEMENTS", "ANY", "ALL", "SHORTEST", "GROUPS")
-    if sure or ((before in _BEFORE_PATH or before == "INT") and row.opens_pattern(j)):
-        row.types[i] = word
-        if j > i + 1:
-            row.types[i + 1] = None
+    if before not in _BEFORE_PATH:
+        return
+    tags: list[str | None] = [word]
+    if word in ("ANY", "ALL") and row.word(i + 1) == "SHORTEST":
+        tags.append("SHORTEST")
+    elif word not in _PATH_MODES and row.type(i + 1) in ("INT", "PARAM"):
+        tags.append(row.type(i + 1))
+    while len(tags) < 6 and (following := row.word(i + len(tags))) in _PREFIX_TAGS:
+        tags.append(_PREFIX_TAGS[following])
+    j = i + len(tags)
+    if row.type(j) != "LPAR":
+        return
+    # In an expression, `any(x)` is a function call unless a relationship follows.
+    clause = row.type(i - 3) if before == "EQ" else before
+    if len(tags) > 1 or clause in ("MATCH", "RELATIONSHIPS", "ELEMENTS") or _opens_path(row, j, word):
+        if tags[-1] == "GROUPS":  # GQL writes the mode before GROUPS, the grammar after it
+            tags.sort(key=lambda tag: tag in _PATH_MODES)
+        row.types[i:j] = tags
+
+
+def _opens_path(row: Retagger, i: int, word: str) -> bool:
+    """Return whether the parenthesis at ``i``, after ``word``, begins a path and not the arguments of a function."""
+    if row.type(i + 1) == "IDENT" and row.type(i + 2) == "EQ":
+        return row.type(i + 3) == "LPAR" and _opens_path(row, i + 3, word)
+    if row.type(i + 1) == "LPAR":
+        return _opens_path(row, i + 1, word)
+    return row.opens_pattern(i) or (row.node_like(i) and (word == "SHORTEST" or row.type(row.match[i] + 1) == "LPAR"))
 
 
 def _match_mode(row: Retagger, i: int, word: str) -> None:
@@ -369,13 +365,13 @@ _TAGS: Final = {
     "FINISH": _finish,
     "INSERT": _insert,
     "OFFSET": _offset,
-    "SHORTEST": _selector,
-    "ANY": _selector,
-    "ALL": _selector,
-    "WALK": _path_mode,
-    "TRAIL": _path_mode,
-    "ACYCLIC": _path_mode,
-    "SIMPLE": _path_mode,
+    "SHORTEST": _path_prefix,
+    "ANY": _path_prefix,
+    "ALL": _path_prefix,
+    "WALK": _path_prefix,
+    "TRAIL": _path_prefix,
+    "ACYCLIC": _path_prefix,
+    "SIMPLE": _path_prefix,
     "DIFFERENT": _match_mode,
     "REPEATABLE": _match_mode,
     "NEXT": _next,

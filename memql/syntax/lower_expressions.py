@@ -338,6 +338,8 @@ class LowerExpressions:
     def selector(self, c: list[Any]) -> p.Selector:
         words = {x.type for x in c if x is not None}
         count = next((_bound(x) for x in c if x is not None and x.type == "INT"), None)
+        if "PARAM" in words:
+            count = e.Parameter(parameter_name(c[1]), span=span_of(c[1:2]))
         if "GROUPS" in words:
             kind = p.SelectorKind.SHORTEST_GROUPS
         elif "ANY" in words:
@@ -363,6 +365,10 @@ class LowerExpressions:
         if isinstance(last, p.PathPattern):
             return p.PathPattern(last.elements, variable, last.selector, span=span_of(c))
         return p.PathPattern(last, variable, c[2], c[3], span=span_of(c))
+
+    def path_named_inside(self, c: list[Any]) -> p.PathPattern:
+        whole = p.QuantifiedPath(c[5], c[6], None, span=span_of(c[2:]))
+        return p.PathPattern((whole,), variable_of(c[3]), c[0], c[1], span=span_of(c))
 
     def pattern_list(self, c: list[Any]) -> tuple[p.PathPattern, ...]:
         return nodes(c)

@@ -285,13 +285,14 @@ def print_path(path: p.PathPattern) -> str:
 
 
 def _selector(selector: p.Selector) -> str:
+    count = print_expression(selector.count) if isinstance(selector.count, e.Parameter) else selector.count
     match selector.kind:
         case p.SelectorKind.SHORTEST_K:
-            return f"SHORTEST {selector.count}"
+            return f"SHORTEST {count}"
         case p.SelectorKind.ANY if selector.count is not None:
-            return f"ANY {selector.count}"
+            return f"ANY {count}"
         case p.SelectorKind.SHORTEST_GROUPS:
-            return "SHORTEST GROUPS" if selector.count is None else f"SHORTEST {selector.count} GROUPS"
+            return "SHORTEST GROUPS" if selector.count is None else f"SHORTEST {count} GROUPS"
         case kind:
             return kind.value
 

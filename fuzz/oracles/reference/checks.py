@@ -131,9 +131,9 @@ class Checks:
     # --- reading
 
     def _match(self, clause: a.Match, scope: Scope) -> None:
-        if clause.mode is not None or clause.search is not None:
-            raise UnsupportedFeature("Match modes and SEARCH are not interpreted.", span=clause.span)
-        declared = self.patterns.bind_all(clause.patterns, scope).declared
+        if clause.search is not None:
+            raise UnsupportedFeature("SEARCH is not interpreted.", span=clause.span)
+        declared = self.patterns.bind_all(clause.patterns, scope, mode=clause.mode).declared
         if clause.where is not None:
             self.expressions.predicate(clause.where, scope)
         if clause.optional:

@@ -89,7 +89,7 @@ class Clauses:
         new = variables_of(clause.patterns)
         for row in rows:
             found = False
-            for matched in self._run.matcher.match(clause.patterns, row):
+            for matched in self._run.matcher.match(clause.patterns, row, clause.mode):
                 if expressions.holds(clause.where, matched):
                     found = True
                     yield matched

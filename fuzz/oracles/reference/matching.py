@@ -1,15 +1,16 @@
 """Matches patterns by exhaustive backtracking.
 
 A MATCH binds its patterns element by element and uses no relationship twice. Property maps and inline WHERE predicates
-are tested only on complete matches, since they may refer to any variable of the pattern.
+are tested only on complete matches, since they may refer to any variable of the pattern. A selector lists all paths of
+its pattern, groups them by their ends and sorts each group by length.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from memoradb.core.errors import TypeMismatch
+from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.semantics import equals, type_name
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 from memoradb.memql.syntax import ast_expr as e
@@ -25,10 +26,13 @@ class _State:
 
     row: Row
     used: frozenset[int] = frozenset()
-    waiting: tuple[tuple[p.NodePattern | p.RelationshipPattern, Value], ...] = ()
+    waiting: tuple[tuple[p.PathElement, Value, Row], ...] = ()
+    """Each element with its value and the variables of its repetition, if it is in a quantified path."""
+    repeatable: bool = False
+    mode: p.PathMode | None = None
 
     def bound(self, name: str, value: Value) -> _State:
-        return _State({**self.row, name: value}, self.used, self.waiting)
+        return replace(self, row={**self.row, name: value})
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,14 +45,34 @@ class _Trail:
     def longer(self, relationship: int, node: int) -> _Trail:
         return _Trail((*self.nodes, node), (*self.relationships, relationship))
 
+    def suits(self, mode: p.PathMode | None) -> bool:
+        match mode:
+            case p.PathMode.TRAIL:
+                parts = [self.relationships]
+            case p.PathMode.ACYCLIC:
+                parts = [self.nodes]
+            case p.PathMode.SIMPLE:
+                parts = [self.nodes[1:], self.nodes[:-1]]
+            case _:
+                parts = []
+        return all(len(set(part)) == len(part) for part in parts)
+
+
+_FUNCTIONS = (p.SelectorKind.SHORTEST_PATH, p.SelectorKind.ALL_SHORTEST_PATHS)
+
+
+def _selects(pattern: p.PathPattern) -> bool:
+    return pattern.selector is not None and pattern.selector.kind not in (p.SelectorKind.ALL, *_FUNCTIONS)
+
 
 def variables_of(patterns: tuple[p.PathPattern, ...]) -> list[str]:
     """Return the names of all path, node and relationship variables in the patterns."""
     found: dict[str, None] = {}
     for pattern in patterns:
         for element in pattern.elements:
-            assert not isinstance(element, p.QuantifiedPath)
-            if element.variable is not None:
+            if isinstance(element, p.QuantifiedPath):
+                found.update(dict.fromkeys(variables_of((p.PathPattern(element.elements),))))
+            elif element.variable is not None:
                 found[element.variable.name] = None
         if pattern.variable is not None:
             found[pattern.variable.name] = None
@@ -61,22 +85,52 @@ class Matcher:
     def __init__(self, run: Run) -> None:
         self._run = run
 
-    def match(self, patterns: tuple[p.PathPattern, ...], row: Row) -> Iterator[Row]:
+    def match(self, patterns: tuple[p.PathPattern, ...], row: Row, mode: p.MatchMode | None = None) -> Iterator[Row]:
         """Yield ``row`` extended by the patterns' variables, once per match."""
-        states = iter((_State(row),))
-        for pattern in patterns:
+        states = iter((_State(row, repeatable=mode is p.MatchMode.REPEATABLE_ELEMENTS),))
+        for pattern in sorted(patterns, key=_selects):
             states = self._all(states, pattern)
         for state in states:
-            if all(self._satisfies(element, value, state.row) for element, value in state.waiting):
+            if self._holds(state):
                 yield state.row
+
+    def _holds(self, state: _State) -> bool:
+        return all(self._satisfies(element, value, {**state.row, **own}) for element, value, own in state.waiting)
 
     def _all(self, states: Iterator[_State], pattern: p.PathPattern) -> Iterator[_State]:
         for state in states:
-            yield from self._path(pattern, state)
+            if _selects(pattern):
+                yield from self._selected(pattern, state)
+            else:
+                yield from (ended for _, ended in self._path(pattern, state))
 
-    def _satisfies(self, element: p.NodePattern | p.RelationshipPattern, value: Value, row: Row) -> bool:
+    def _selected(self, pattern: p.PathPattern, state: _State) -> Iterator[_State]:
+        """Select paths regardless of the other patterns, then drop those that share a relationship with them."""
+        assert pattern.selector is not None
+        count = pattern.selector.count or 1
+        if isinstance(count, e.Parameter):
+            count = self._run.expressions.evaluate(count, state.row)
+        if type(count) is not int or count < 1:
+            raise ArgumentError("The count of a path selector is an integer of 1 or more.")
+        by_ends: dict[tuple[int, int], list[tuple[int, _State]]] = {}
+        for trail, ended in self._path(pattern, _State(state.row, repeatable=state.repeatable)):
+            if self._holds(ended):
+                by_ends.setdefault((trail.nodes[0], trail.nodes[-1]), []).append((len(trail.relationships), ended))
+        for found in by_ends.values():
+            if pattern.selector.kind in (p.SelectorKind.ALL_SHORTEST, p.SelectorKind.SHORTEST_GROUPS):
+                lengths = sorted({length for length, _ in found})[:count]
+                kept = [way for way in found if way[0] in lengths]
+            else:
+                kept = sorted(self._run.in_some_order(found), key=lambda way: way[0])[:count]
+            for _, ended in kept:
+                if state.repeatable or not state.used & ended.used:
+                    yield replace(state, row=ended.row, used=state.used | ended.used)
+
+    def _satisfies(self, element: p.PathElement, value: Value, row: Row) -> bool:
         """Test an element's property map and WHERE. A variable-length relationship is tested once per hop."""
-        if isinstance(element, p.RelationshipPattern) and element.length is not None and element.variable is not None:
+        if isinstance(element, p.QuantifiedPath):
+            return self._run.expressions.holds(element.where, row)
+        if isinstance(element, p.RelationshipPattern) and element.variable is not None:
             row = {**row, element.variable.name: value}
         return self._has_properties(element, value, row) and self._run.expressions.holds(element.where, row)
 
@@ -92,19 +146,20 @@ class Matcher:
 
     # --- nodes
 
-    def _path(self, pattern: p.PathPattern, state: _State) -> Iterator[_State]:
-        first = pattern.elements[0]
-        assert isinstance(first, p.NodePattern)
-        for node, begun in self._nodes(first, None, state):
-            if pattern.selector is not None:
+    def _path(self, pattern: p.PathPattern, state: _State) -> Iterator[tuple[_Trail, _State]]:
+        first, rest = pattern.elements[0], pattern.elements[1:]
+        if not isinstance(first, p.NodePattern):
+            first, rest = p.NodePattern(), pattern.elements
+        for node, begun in self._nodes(first, None, replace(state, mode=pattern.mode)):
+            if pattern.selector is not None and pattern.selector.kind in _FUNCTIONS:
                 found = self._shortest(pattern, _Trail((node,)), begun)
             else:
-                found = self._steps(pattern, 1, _Trail((node,)), begun)
+                found = self._steps(rest, _Trail((node,)), begun)
             for trail, ended in found:
                 if pattern.variable is None:
-                    yield ended
+                    yield trail, ended
                 else:
-                    yield ended.bound(pattern.variable.name, PathRef(trail.nodes, trail.relationships))
+                    yield trail, ended.bound(pattern.variable.name, PathRef(trail.nodes, trail.relationships))
 
     def _nodes(self, pattern: p.NodePattern, at: int | None, state: _State) -> Iterator[tuple[int, _State]]:
         """Yield the nodes that match a node pattern, restricted to ``at`` and to an existing binding if present."""
@@ -130,29 +185,55 @@ class Matcher:
                 continue
             found = state if name is None else state.bound(name, ref)
             if pattern.properties is not None or pattern.where is not None:
-                found = _State(found.row, found.used, (*found.waiting, (pattern, ref)))
+                found = replace(found, waiting=(*found.waiting, (pattern, ref, {})))
             yield node, found
 
     # --- relationships
 
-    def _steps(self, pattern: p.PathPattern, i: int, trail: _Trail, state: _State) -> Iterator[tuple[_Trail, _State]]:
-        """Match the rest of a path pattern, starting at element ``i``."""
-        if i == len(pattern.elements):
+    def _steps(
+        self, elements: tuple[p.PathElement, ...], trail: _Trail, state: _State
+    ) -> Iterator[tuple[_Trail, _State]]:
+        """Match ``elements`` from the end of ``trail``."""
+        if not elements:
             yield trail, state
             return
-        step, target = pattern.elements[i], pattern.elements[i + 1]
-        assert isinstance(step, p.RelationshipPattern)
-        assert isinstance(target, p.NodePattern)
-        for longer, after in self._step(step, trail, state):
-            for _, ended in self._nodes(target, longer.nodes[-1], after):
-                yield from self._steps(pattern, i + 2, longer, ended)
+        match first := elements[0]:
+            case p.NodePattern():
+                found = ((trail, after) for _, after in self._nodes(first, trail.nodes[-1], state))
+            case p.RelationshipPattern():
+                found = self._step(first, trail, state)
+            case p.QuantifiedPath(inner, _, None):
+                found = self._steps(inner, trail, replace(state, waiting=(*state.waiting, (first, None, {}))))
+            case p.QuantifiedPath():
+                found = self._repeated(first, trail, state)
+        for longer, after in found:
+            yield from self._steps(elements[1:], longer, after)
+
+    def _repeated(self, part: p.QuantifiedPath, trail: _Trail, state: _State) -> Iterator[tuple[_Trail, _State]]:
+        """Match a quantified path, and bind each of its variables to the list of its values."""
+        assert part.quantifier is not None
+        names = variables_of((p.PathPattern(part.elements),))
+        stack: list[tuple[list[Row], _Trail, _State]] = [([], trail, state)]
+        while stack:
+            rounds, at, before = stack.pop()
+            if len(rounds) >= (part.quantifier.low or 0):
+                yield (
+                    at,
+                    replace(before, row={**state.row, **{name: [read(r, name) for r in rounds] for name in names}}),
+                )
+            if len(rounds) == part.quantifier.high:
+                continue
+            for longer, after in self._steps(part.elements, at, replace(before, row=state.row, waiting=())):
+                own = {name: after.row[name] for name in names}
+                waiting = (*before.waiting, *((x, value, own) for x, value, _ in after.waiting), (part, None, own))
+                stack.append(([*rounds, own], longer, replace(after, waiting=waiting)))
 
     def _step(self, step: p.RelationshipPattern, trail: _Trail, state: _State) -> Iterator[tuple[_Trail, _State]]:
-        if step.length is not None:
+        if step.length or step.quantifier:
             yield from self._variable_step(step, trail, state)
             return
         name = None if step.variable is None else step.variable.name
-        for relationship, node in self._hops(step, trail.nodes[-1], state):
+        for relationship, node in self._hops(step, trail, state):
             ref = RelationshipRef(relationship)
             row = state.row
             if name is not None:
@@ -166,16 +247,21 @@ class Matcher:
                     row = {**row, name: ref}
             waiting = state.waiting
             if step.properties is not None or step.where is not None:
-                waiting = (*waiting, (step, ref))
-            yield trail.longer(relationship, node), _State(row, state.used | {relationship}, waiting)
+                waiting = (*waiting, (step, ref, {}))
+            yield (
+                trail.longer(relationship, node),
+                replace(state, row=row, used=state.used | {relationship}, waiting=waiting),
+            )
 
-    def _hops(self, step: p.RelationshipPattern, node: int, state: _State) -> Iterator[tuple[int, int]]:
-        """Yield (relationship, neighbour) for each unused relationship of ``node`` that matches ``step``."""
-        graph = self._run.graph
+    def _hops(self, step: p.RelationshipPattern, trail: _Trail, state: _State) -> Iterator[tuple[int, int]]:
+        """Yield (relationship, neighbour) for each relationship that matches ``step`` and may extend ``trail``."""
+        graph, node = self._run.graph, trail.nodes[-1]
         for relationship in self._run.in_some_order(graph.incident(node)):
             self._run.step()
             record = graph.relationships[relationship]
-            if relationship in state.used or (
+            if not trail.longer(relationship, record.end if record.start == node else record.start).suits(state.mode):
+                continue
+            if (relationship in state.used and not state.repeatable) or (
                 step.types is not None and not labels_hold(step.types, {record.type}, self._run, state.row)
             ):
                 continue
@@ -187,16 +273,19 @@ class Matcher:
     def _variable_step(
         self, step: p.RelationshipPattern, trail: _Trail, state: _State
     ) -> Iterator[tuple[_Trail, _State]]:
-        assert step.length is not None
+        length = step.length or step.quantifier
+        assert length is not None
         name = None if step.variable is None else step.variable.name
-        low = 1 if step.length.low is None else step.length.low
+        low = 1 if length.low is None else length.low
         if name is not None and name in state.row and read(state.row, name) is None:
             return
-        for added, longer in self._trails(step, trail, state, step.length.high):
+        for added, longer in self._trails(step, trail, state, length.high):
             if len(added) < low:
                 continue
             refs = [RelationshipRef(r) for r in added]
-            used = _State(state.row, state.used | set(added), (*state.waiting, *((step, ref) for ref in refs)))
+            used = replace(
+                state, used=state.used | set(added), waiting=(*state.waiting, *((step, r, {}) for r in refs))
+            )
             if name is None:
                 yield longer, used
             elif name not in state.row:
@@ -214,8 +303,8 @@ class Matcher:
             yield added, at
             if high is not None and len(added) >= high:
                 continue
-            for relationship, node in self._hops(step, at.nodes[-1], within):
-                used = _State(within.row, within.used | {relationship})
+            for relationship, node in self._hops(step, at, within):
+                used = replace(within, used=within.used | {relationship})
                 stack.append(((*added, relationship), at.longer(relationship, node), used))
 
     # --- shortest paths
@@ -227,7 +316,7 @@ class Matcher:
         assert isinstance(target, p.NodePattern)
         assert pattern.selector is not None
         every = pattern.selector.kind is p.SelectorKind.ALL_SHORTEST_PATHS
-        length = step.length or p.Range(1, 1)
+        length = step.length or step.quantifier or p.Range(1, 1)
         low = 1 if length.low is None else length.low
         found: dict[int, list[tuple[tuple[int, ...], _Trail]]] = {}
         # A shortest path is exempt from relationship uniqueness with the rest of the MATCH.

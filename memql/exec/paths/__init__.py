@@ -7,4 +7,5 @@
 - ``reach``: variable-length patterns of which only the distinct endpoints matter.
 - ``shortest_path``: shortestPath and allShortestPaths.
 - ``breadth_first``, ``bidirectional``, ``closed_trails``, ``frontier``: the searches behind the last two.
+- ``path_search``: path selectors, path modes and quantified paths, with ``automaton``, ``distances`` and ``selection``.
 """

@@ -19,6 +19,7 @@ from tests.memql.plan_cases import PlanCases
         "joins",
         "needless_checks",
         "optional_joins",
+        "path_selectors",
         "reachability",
         "row_by_row",
         "subqueries",

@@ -488,6 +488,13 @@ def factorised_aggregation(p: Pieces) -> str:
     return f"MATCH {p.chain(*names)}{where} RETURN {key}{', '.join(parts)}"
 
 
+def bidirectional_selector(p: Pieces) -> str:
+    selector, shown = p.one((("ALL SHORTEST", "p, r"), ("ANY SHORTEST", "length(p)")))
+    mode, detail = p.one(("", "ACYCLIC", "SIMPLE")), p.one(("", ":R|S", " WHERE r.x <> a.x"))
+    step = p.one(("-[r{}]->", "<-[r{}]-", "-[r{}]-")).format(detail) + p.one(("+", "*", "{1,2}", "{0}"))
+    return f"MATCH {p.one(('(a), (b)', '(b)'))} MATCH p = {selector} {mode} (a {{x: 1}}){step}(b) RETURN a, b, {shown}"
+
+
 def reachability(p: Pieces) -> str:
     length = p.one(("*", "*1..2", "*0..", "*2..3", "*..3", "*0..1"))
     kind = p.one(("", ":R", ":R|S"))
@@ -655,6 +662,7 @@ BIASED: Final[dict[str, Biased]] = {
         index_union,
         factorised_aggregation,
         first_nodes,
+        bidirectional_selector,
         reachability,
         straight_line,
         semijoin_exists,
