@@ -35,7 +35,9 @@ class DropIndex(Operator):
     constraint: bool = False
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        context.writer.drop_index(self.index, self.if_exists)
+        others = {index.name for index in context.view.indexes() if index.kind.is_constraint is not self.constraint}
+        if self.index not in others:  # DROP CONSTRAINT ... IF EXISTS may name an index
+            context.writer.drop_index(self.index, self.if_exists)
         yield from ()
 
     def describe(self) -> str:

@@ -26,3 +26,8 @@ def test_an_optional_search_has_a_score(db):
 @pytest.mark.parametrize("key", ["CASE WHEN n.k > 1 THEN -n.k ELSE 0 END", "{x: -n.k}.x"])
 def test_order_by_finds_projected_items_inside_any_expression(db, key):
     assert db.execute(f"MATCH (n) RETURN DISTINCT n.k ORDER BY {key}").column("n.k") == [3, 2, 1]
+
+
+def test_dropping_a_constraint_leaves_an_index_of_that_name(db):
+    db.execute("DROP CONSTRAINT texts IF EXISTS")
+    assert "texts" in db.execute("SHOW INDEXES").column("name")
