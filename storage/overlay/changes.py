@@ -233,10 +233,8 @@ class Changes:
         self._notify((element, key), slots)
 
     def initialise(self, element: Element, key: str, slots: IntArray, values: Column) -> bool:
-        """Try to store an update of just created elements as a column of their chunk, which is cheaper to commit."""
+        """Try to store an update of elements of one recent chunk as its column, which is cheaper to commit."""
         chunks: Chunks[Any] = self.chunks(element)
-        if len(chunks.items) == chunks.sealed or not len(slots):
-            return False
         place = bisect.bisect_right(chunks.starts, slots.item(0)) - 1
         if place < chunks.sealed:
             return False
@@ -246,8 +244,6 @@ class Changes:
         if len(slots) * INITIALISED_PART < len(span) or (patches and not patches.keys().isdisjoint(span)):
             return False
         if len(slots) != len(span) or (len(span) > 1 and (slots != np.arange(span.start, span.stop)).any()):
-            if slots.min() < span.start or slots.max() >= span.stop:
-                return False
             positions = np.full(len(span), -1)
             np.maximum.at(positions, slots - span.start, np.arange(len(slots)))  # the last write wins
             if key in chunk.properties and len(kept := np.flatnonzero(positions < 0)):

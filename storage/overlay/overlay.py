@@ -110,8 +110,15 @@ class Overlay(OverlayView):
                 held[slot] = value
         else:
             self.counters.properties_set += len(slots)
-        if not (columns and self.changes.initialise(element, key, slots, values)):
-            self.changes.patch(element, key, slots.tolist(), values.values())
+        changes, chunks = self.changes, self.changes.chunks(element)
+        if columns and len(slots) and len(chunks.items) > chunks.sealed and (last := int(slots.max())) >= chunks.base:
+            new = slots >= chunks.at(last).start  # after a MERGE, the other elements were matched
+            if new.all():
+                if changes.initialise(element, key, slots, values):
+                    return
+            elif changes.initialise(element, key, slots.compress(new), values.take(np.flatnonzero(new))):
+                slots, values = slots.compress(~new), values.take(np.flatnonzero(~new))
+        changes.patch(element, key, slots.tolist(), values.values())
 
     def replace_properties(self, element: Element, slot: int, properties: Mapping[str, Value]) -> None:
         one = np.array([slot], np.int64)
