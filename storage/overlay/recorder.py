@@ -253,7 +253,12 @@ class Recorder:
     # --- identity
 
     def slot_of_id(self, element: Element, identity: int) -> int:
-        return self.slots_of_ids(element, np.array([identity], np.int64)).item(0)
+        slot = self._overlay.slot_of_id(element, identity)
+        if slot < 0:
+            self._reads.missing(element, np.array([identity], np.int64))
+        else:
+            self._reads.existence(element, np.array([slot], np.int64))
+        return slot
 
     def slots_of_ids(self, element: Element, ids: IntArray) -> IntArray:
         slots = self._overlay.slots_of_ids(element, ids)
