@@ -68,3 +68,6 @@ class ElementIds(ListColumn):
 
     def slice(self, start: int, stop: int) -> Column:
         return ElementIds(self.prefix, self.ids[start:stop])
+
+    def nulls(self) -> None:
+        return None

@@ -37,6 +37,7 @@ def _conditions() -> list[Pair]:
         "any(l IN labels(n) WHERE l IN $labels)": "n:Admin|Company",
         "labels(n)[0] = 'Company'": "n:Company&!Person",
         "'level' IN keys(n)": "n.level IS NOT NULL",
+        "properties(n).age > 5": "n.age > 5",
         "n['age'] > 5": "n.age > 5",
     }
     return [
@@ -76,6 +77,7 @@ def pairs(people: int) -> list[Pair]:
         Pair("id(n) IN collected ids", SEEN.format("id(s)", "NOT id(n) IN seen"), unseen),
         Pair("elementId(n) IN collected ids", SEEN.format("elementId(s)", "NOT elementId(n) IN seen"), unseen),
         Pair("none(s IN seen WHERE s = n)", SEEN.format("s", "none(s IN seen WHERE s = n)"), unseen),
+        Pair("none(... s.k = n.k)", SEEN.format("s", "none(s IN seen WHERE s.number = n.number)"), unseen),
         Pair("IN a comprehension", SEEN.format("s", "NOT n.number IN [s IN seen | s.number]"), unseen),
         Pair(
             "IN COLLECT { }",

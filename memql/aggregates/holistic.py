@@ -10,15 +10,20 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
+from memoradb.core.columns import Column, IntArray, Kind, StringColumn, TypedColumn, lift
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.footprint import items_bytes, weighed
 from memoradb.core.garbage import FREED_AT_ONCE, free_unshared
+from memoradb.core.lazy_columns import CodedLists
 from memoradb.core.pieces import ITEMS, paced_sorted
 from memoradb.core.semantics import equivalence_key, type_name
 from memoradb.core.values import Value
 
+from ..kernels.grouping import group_rows
 from .aggregator import ENTRY_BYTES, Aggregator, listed, present, total_rows
+
+_GROUPED_ROWS_MIN = 256
+"""The batch size from which encoded values are deduplicated by their codes first."""
 
 
 class Gathered(Aggregator):
@@ -52,6 +57,9 @@ class Gathered(Aggregator):
             for code, value in zip(listed(codes, rows), extra, strict=True):
                 self._extra[code] = value
         codes, column, weights = present(codes, columns[0], weights)
+        if self._distinct and len(column) >= _GROUPED_ROWS_MIN and isinstance(column, (StringColumn, CodedLists)):
+            _, first = group_rows([column], codes, len(column))
+            codes, column = None if codes is None else codes.take(first), column.take(first)
         values = column.values()
         if self._distinct:
             before = sum(map(len, self._values)) if self.groups < rows else -1

@@ -39,6 +39,7 @@ from memoradb.storage.view import Element
 
 from ..functions.registry import FunctionDefinition, lookup
 from ..plan import expr as e
+from ..plan.membership import quantifier_as_in
 from ..plan.memo import remembered
 from ..plan.properties import is_volatile
 from . import boolean, compare, elements, lists, paths, strings
@@ -89,6 +90,8 @@ def _compiled(expr: e.Expr) -> Evaluator:
             return lambda batch, context: ConstantColumn(context.parameters[name], batch.length)
         case e.Variable(name):
             return lambda batch, context: batch.columns[name]
+        case e.Property(e.AllProperties(subject) | e.Call("properties", (subject,)), key):
+            return _at(expr.span, _property(_property_owner(compile_expression(subject)), key))
         case e.Property(subject, key):
             return _at(expr.span, _property(compile_expression(subject), key))
         case e.Call(name, arguments):
@@ -118,7 +121,8 @@ def _compiled(expr: e.Expr) -> Evaluator:
             body = None if projection is None else compile_expression(projection)
             return _once_if_shared(expr, lists.comprehension(variable, compile_expression(source), test, body))
         case e.Quantifier(kind, variable, source, predicate):
-            return lists.quantifier(kind, variable, compile_expression(source), compile_expression(predicate))
+            each = lists.quantifier(kind, variable, compile_expression(source), compile_expression(predicate))
+            return _hashed(expr, each)
         case e.Reduce(accumulator, initial, variable, source, step):
             compiled_source = compile_expression(source)
             start, body = compile_expression(initial), compile_expression(step)
@@ -163,6 +167,23 @@ def _once_if_shared(expr: e.Expr, evaluate: Evaluator) -> Evaluator:
         return ConstantColumn(last[1], batch.length)
 
     return shared
+
+
+def _hashed(expr: e.Quantifier, each: Evaluator) -> Evaluator:
+    """Use ``IN`` for ``any(v IN list WHERE v.key = x)`` if many rows share the list. Single rows short-circuit."""
+    if not isinstance(expr.source, (e.Variable, e.Parameter)) or e.subqueries_in(expr):
+        return each
+    if (membership := quantifier_as_in(expr, projected=True)) is None:
+        return each
+    source, hashed = compile_expression(expr.source), compile_expression(membership)
+
+    def evaluate(batch: Batch, context: Context) -> Column:
+        if batch.length > context.grouping_rows_min and "IN" not in context.kernels_off:
+            if isinstance(items := source(batch, context), ConstantColumn) and items.value:
+                return hashed(batch, context)
+        return each(batch, context)
+
+    return evaluate
 
 
 def _operand(expr: e.Expr) -> boolean.Operand:
@@ -281,6 +302,19 @@ def true_positions(column: Column) -> IntArray:
 def _property(subject: Evaluator, key: str) -> Evaluator:
     def evaluate(batch: Batch, context: Context) -> Column:
         return property_column(subject(batch, context), key, context)
+
+    return evaluate
+
+
+def _property_owner(subject: Evaluator) -> Evaluator:
+    """Evaluate the ``properties(x)`` of ``properties(x).key``. Elements stand for their maps, which are not built."""
+    properties = _call("properties", (compile_expression(e.Variable("x")),))
+
+    def evaluate(batch: Batch, context: Context) -> Column:
+        column = subject(batch, context)
+        if isinstance(column, TypedColumn) and column.kind in (Kind.NODE, Kind.RELATIONSHIP):
+            return column
+        return properties(Batch({"x": column}, batch.length), context)
 
     return evaluate
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 from itertools import chain
+from math import prod
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
@@ -38,7 +39,6 @@ if TYPE_CHECKING:
     from ..exec.runtime.context import Context
 
 _ELEMENTS: Final = {Kind.NODE: Element.NODE, Kind.RELATIONSHIP: Element.RELATIONSHIP}
-_ID: Final = re.compile(r"0|[1-9][0-9]{0,17}")
 _POWERS: Final = 10 ** np.arange(18)
 
 
@@ -127,15 +127,18 @@ KERNELS: dict[str, Callable[..., Column | None]] = {
 
 
 def per_list(columns: list[Column], evaluate: Callable[[list[Column], int], Column], context: Context) -> Column | None:
-    """Evaluate a pure function once per distinct list, if its only varying argument is a ``CodedLists``."""
-    varying = [column for column in columns if not isinstance(column, ConstantColumn)]
-    if len(varying) != 1 or not isinstance(lists := varying[0], CodedLists) or len(lists.entries) > len(lists):
+    """Evaluate a pure function once per combination of lists, if all arguments are constants or ``CodedLists``."""
+    coded = [column for column in columns if isinstance(column, CodedLists)]
+    count = prod(len(lists.entries) for lists in coded)
+    if not all(isinstance(column, (CodedLists, ConstantColumn)) for column in columns) or count > len(columns[0]):
         return None
-    count = len(lists.entries)
+    choices = iter(np.indices([len(lists.entries) for lists in coded]).reshape(len(coded), count))
+    combinations = [
+        c.entries.take(next(choices)) if isinstance(c, CodedLists) else ConstantColumn(c.item(0), count)
+        for c in columns
+    ]
     try:
-        values = evaluate(
-            [lists.entries if c is lists else ConstantColumn(c.item(0), count) for c in columns], count
-        ).values()
+        values = evaluate(combinations, count).values()
     except MemQLError:  # perhaps for an entry that no row uses
         return None
     if set(map(type, values)) <= {str, type(None)}:
@@ -143,7 +146,10 @@ def per_list(columns: list[Column], evaluate: Callable[[list[Column], int], Colu
         found.codes[[value is None for value in values]] = -1
     else:
         found = lift(values)
-    return found.take(lists.codes)
+    codes = coded[0].codes
+    for lists in coded[1:]:
+        codes = codes * len(lists.entries) + lists.codes
+    return found.take(codes)
 
 
 def as_integers(operator: str, columns: list[Column], memo: Memo) -> list[Column]:
@@ -158,20 +164,19 @@ def as_integers(operator: str, columns: list[Column], memo: Memo) -> list[Column
             ConstantColumn() as b,
             ElementIds() as a,
         ):
-            other = _id_in(b.value, a.prefix)
+            other = next(iter(_ids_in([b.value], a.prefix)), -1)
         case "IN", ElementIds() as a, b if (items := shared_list(b)) and len(items) <= len(a):
             prefix = a.prefix
-            other = remembered(memo, (prefix, Identity(items)), lambda: [_id_in(v, prefix) for v in paced(items)])
+            other = remembered(memo, (prefix, Identity(items)), lambda: _ids_in(items, prefix))
         case _:
             return columns
     return [TypedColumn(Kind.INTEGER, a.ids), ConstantColumn(other, len(a))]
 
 
-def _id_in(value: Value, prefix: str) -> int | None:
-    """Return the id in an element id with ``prefix``, None for null, and -1 for any other value."""
-    if type(value) is str and value.startswith(prefix) and _ID.fullmatch(value, len(prefix)):
-        return int(value[len(prefix) :])
-    return None if value is None else -1
+def _ids_in(values: list[Value], prefix: str) -> list[Value]:
+    """Return the ids of those ``values`` that are element ids with ``prefix``, and any nulls."""
+    start, matches = len(prefix), re.compile(re.escape(prefix) + "(?:0|[1-9][0-9]{0,17})").fullmatch
+    return [v and int(v[start:]) for v in paced(values) if v is None or (type(v) is str and matches(v))]
 
 
 def _in_text_order(ids: IntArray) -> Column:

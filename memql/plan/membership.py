@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from memoradb.core.pieces import checked
 
 from ..syntax.ast_expr import QuantifierKind
 from .expr import Call, Expr, ListComprehension, ListOf, Or, Property, Quantifier, Variable, free_variables
 from .failure import is_safe
+
+_OPERATORS: Final = {QuantifierKind.ANY: "=", QuantifierKind.NONE: "=", QuantifierKind.ALL: "<>"}
 
 
 def as_membership(predicate: Expr, variable: str | None = None) -> Expr:
@@ -42,3 +46,18 @@ def _equated(test: Expr, variable: str | None) -> dict[Expr, Expr]:
                 case _:
                     pass
     return found
+
+
+def quantifier_as_in(expr: Expr, projected: bool = False) -> Expr | None:
+    """Return the ``IN`` that can replace ``expr``, or None. ``projected`` also accepts ``v.key = x`` for ``v = x``."""
+    match expr:
+        case Quantifier(kind, name, source, Call(operator, (a, b), span)) if operator == _OPERATORS.get(kind):
+            for item, value in ((a, b), (b, a)):
+                fits = item == Variable(name) or (projected and is_safe(item) and free_variables(item) == {name})
+                if fits and name not in free_variables(value) and is_safe(value):
+                    items = source if item == Variable(name) else ListComprehension(name, source, None, item)
+                    found = Call("IN", (value, items), span)
+                    return found if kind is QuantifierKind.ANY else Call("NOT", (found,))
+            return None
+        case _:
+            return None

@@ -3,6 +3,7 @@
 import pytest
 
 import memoradb
+from memoradb.core.columns import ConstantColumn
 from memoradb.core.errors import EntityNotFound, WriteConflict
 from memoradb.memql.exec.runtime import context
 from memoradb.memql.kernels import compile as compiler
@@ -21,7 +22,7 @@ WRITE = (
 VALUES = [
     *(f"{function}({x})" for function in ("id", "elementId", "keys", "properties") for x in "mr"),
     *("type(r)", "labels(m)", "startNode(r).i", "endNode(r).i", "labels(m)[1]", "tail(labels(m))", "r:!R", "m:%"),
-    *("[k IN keys(m) | n[k]]", "'A' IN labels(m)", "size(keys(m))"),
+    *("[k IN keys(m) | n[k]]", "'A' IN labels(m)", "size(keys(m))", "labels(n) + labels(m)", "properties(m).i"),
 ]
 SEEN = "MATCH (s:A) WITH {} AS seen MATCH (n) RETURN {} AS v, count(*)"
 QUERIES = [
@@ -29,6 +30,10 @@ QUERIES = [
     "MATCH (n) UNWIND labels(n) AS l RETURN l, count(*)",
     "MATCH (n) WITH n, keys(n) AS k ORDER BY k DESC, id(n) LIMIT 70 RETURN id(n), k",
     "MATCH (n:A), (m:A) RETURN id(n), id(m), elementId(n) < elementId(m), elementId(n) = elementId(m)",
+    "MATCH (n) RETURN n.i > 2, collect(DISTINCT labels(n)), collect(DISTINCT keys(n)[-1]), count(elementId(n))",
+    SEEN.format("collect(s)", "any(s IN seen WHERE s.s = n.s)"),
+    SEEN.format("collect(s) + [null]", "all(s IN seen WHERE n.i <> s.i)"),
+    SEEN.format("collect(elementId(s))", "elementId(n) <> seen[0]"),
     SEEN.format("collect(s)", "n IN seen"),
     SEEN.format("collect(s) + [null, 1]", "none(s IN seen WHERE s = n)"),
     SEEN.format("collect(elementId(s)) + [4, 'n', null]", "elementId(n) IN seen"),
@@ -68,7 +73,7 @@ def test_columns_give_the_scalar_results(db, monkeypatch, text):
     expected, scalar, lengths = rows(db, text, options=SCALAR), compiler.apply_scalar, [0]
 
     def counted(function, columns, length, context):
-        lengths.append(length)
+        lengths.append(1 if all(isinstance(column, ConstantColumn) for column in columns) else length)
         return scalar(function, columns, length, context)
 
     monkeypatch.setattr(compiler, "apply_scalar", counted)
