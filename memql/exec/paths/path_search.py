@@ -9,7 +9,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import first_places
+from memoradb.core.arrays import distinct, first_places
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, IntArray, PathColumn, RaggedColumn, node_column, relationship_column
 from memoradb.core.errors import ArgumentError
@@ -29,6 +29,9 @@ from .var_expand import gathered
 
 DISTANCES_MAX: Final = 1 << 21
 """Searches run together while their states times the graph's nodes stay below this number."""
+
+TARGETS_MANY: Final = 32
+"""From this many rows per start node, one shared search replaces a bidirectional search for each row."""
 
 COUNT_MAX: Final = 1 << 40
 """A selector's count is clipped to this, which no result reaches, so that multiples of it fit in 64 bits."""
@@ -82,13 +85,16 @@ class PathSearch(Operator):
                 continue
             if count is None:
                 found = self._all(batch, ends, frame.demand if frame.n > 1 else None, context)
-            elif count == 1 and self.bidirectional:
+            elif count == 1 and self.bidirectional and not self._has_many_targets(ends[0]):
                 found = self._from_both_ends(batch, ends, context)
             else:
                 found = self._selected(batch, ends, count, context)
             for out in gathered(found, context.rows_max) if frame.demand is None else found:
                 for start in range(0, out.length, context.rows_max):
                     yield out.slice(start, start + context.rows_max)
+
+    def _has_many_targets(self, starts: IntArray) -> bool:
+        return self._automaton.reads <= {self.path.bound[0]} and len(starts) >= TARGETS_MANY * len(distinct(starts))
 
     def _count(self, context: Context) -> int | None:
         if self.path.count is None:

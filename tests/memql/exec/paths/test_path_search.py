@@ -163,3 +163,9 @@ def test_selectors_do_not_enumerate_paths(grid, pattern, count, monkeypatch):
 
     monkeypatch.setattr(automaton.Automaton, "joined", counted)
     assert grid.execute(f"MATCH p = {pattern} RETURN count(p)").rows[0][0] == count
+
+
+def test_many_targets_share_one_search(grid, monkeypatch):
+    monkeypatch.delattr(path_search, "Bidirectional")
+    query = "MATCH p = ANY SHORTEST ({i: 0})--+(b) WHERE b.i % 2 = 1 RETURN count(p), max(length(p))"
+    assert grid.execute(query).rows == [(200, 38)]
