@@ -12,13 +12,14 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from hashlib import sha256
 from itertools import chain
 from typing import Any
+
+from parts import read_from_clone
 
 
 @dataclass
@@ -47,13 +48,9 @@ class Conversation:
             self.questions.append(Question(text, frozenset(known)))
 
 
-def _read(clone: str, path: str) -> bytes:
-    return subprocess.run(["git", "-C", clone, "show", f"HEAD:{path}"], capture_output=True, check=True).stdout
-
-
 def locomo(clone: str) -> list[Conversation]:
     """Load the development half of LoCoMo, without its adversarial questions."""
-    samples = json.loads(_read(clone, "data/locomo10.json"))
+    samples = json.loads(read_from_clone(clone, "data/locomo10.json"))
     samples.sort(key=lambda sample: sha256(sample["sample_id"].encode()).hexdigest())
     return [_locomo(sample) for sample in samples[: len(samples) // 2]]
 
@@ -78,22 +75,24 @@ def _locomo(sample: dict[str, Any]) -> Conversation:
 
 def beam(clone: str) -> list[Conversation]:
     """Twenty chats of about 100,000 tokens."""
-    folders = [name.strip("/") for name in _read(clone, "chats/100K/").decode().split()]
+    folders = [name.strip("/") for name in read_from_clone(clone, "chats/100K/").decode().split()]
     return [_beam(clone, f"chats/100K/{name}") for name in sorted(filter(str.isdigit, folders), key=int)]
 
 
 def _beam(clone: str, folder: str) -> Conversation:
     found, at = Conversation(), None
     # Questions refer to the truncated chat if there is one. The misspelling is the data set's.
-    name = "chat_trunecated" if "chat_trunecated.json" in _read(clone, f"{folder}/").decode() else "chat"
-    for batch in json.loads(_read(clone, f"{folder}/{name}.json")):
+    name = "chat_trunecated" if "chat_trunecated.json" in read_from_clone(clone, f"{folder}/").decode() else "chat"
+    for batch in json.loads(read_from_clone(clone, f"{folder}/{name}.json")):
         for message in chain(*batch["turns"]):
             if message.get("time_anchor"):  # stated now and then: it holds until the next
                 at = datetime.strptime(message["time_anchor"], "%B-%d-%Y").replace(tzinfo=UTC)
             text = re.sub(r"\s*->->.*$", "", message["content"], flags=re.DOTALL)  # the generator's own mark
             session = str(batch["batch_number"])
             found.messages.append(Message(str(message["id"]), text, message["role"], session, at))
-    for question in chain(*json.loads(_read(clone, f"{folder}/probing_questions/probing_questions.json")).values()):
+    for question in chain(
+        *json.loads(read_from_clone(clone, f"{folder}/probing_questions/probing_questions.json")).values()
+    ):
         found.ask(question["question"], set(map(str, _leaves(question.get("source_chat_ids", [])))))
     return found
 

@@ -73,22 +73,23 @@ def resident_bytes() -> int:
     return next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmRSS")) * 1024
 
 
-def peer_python() -> Path:
+def peer_python(*extra: str) -> Path:
     """Return the interpreter of a virtual environment with the peers and this checkout, creating it on first use."""
     venv = CACHE / "peers"
     python = venv / ("Scripts" if os.name == "nt" else "bin") / "python"
-    if not (venv / "made").exists():
+    made = venv / "-".join(("made", *extra))
+    if not made.exists():
         subprocess.run([sys.executable, "-m", "venv", venv], check=True)
-        pip = [python, "-m", "pip", "install", "-q", "--disable-pip-version-check"]
-        subprocess.run([*pip, "-e", f"{ROOT}[arrow]", *PEER_PACKAGES], check=True)
-        (venv / "made").touch()
+        pip = [python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "--prefer-binary"]
+        subprocess.run([*pip, "-e", f"{ROOT}[arrow]", *PEER_PACKAGES, *extra], check=True)
+        made.touch()
     return python
 
 
-def require_peers(engines: list[str]) -> None:
-    """Restart this program in the peers' environment if one of ``engines`` is not installed in the current one."""
-    if any(name in PEER_PACKAGES and find_spec(name) is None for name in engines):
-        python = peer_python()
+def require_peers(engines: list[str], *extra: str) -> None:
+    """Restart this program in the peers' environment if one of ``engines`` or an ``extra`` package is missing."""
+    if any(name in (*PEER_PACKAGES, *extra) and find_spec(name) is None for name in engines):
+        python = peer_python(*extra)
         if Path(sys.prefix).resolve() != python.parents[1].resolve():
             sys.exit(subprocess.run([python, *sys.argv]).returncode)
 
@@ -98,3 +99,8 @@ def compile_source(source: Path) -> None:
     package = source / "memoradb"
     for folder in (package, *filter(Path.is_symlink, package.iterdir())):
         compileall.compile_dir(folder.resolve(), quiet=1)
+
+
+def read_from_clone(clone: str, path: str) -> bytes:
+    """Return a file of the current commit of a git repository, bare or not."""
+    return subprocess.run(["git", "-C", clone, "show", f"HEAD:{path}"], capture_output=True, check=True).stdout
