@@ -81,6 +81,8 @@ def serve(pipe: Connection, path: Path, texts: dict[str, str], clock_name: str) 
             print(f"{query}, {path.name}: {str(error)[:200]}", file=sys.stderr)
             pipe.send("fails")
         else:
+            if texts[query].endswith("LIMIT 1"):  # engines may break a tie differently, so only the count is compared
+                answers = [[tuple(v for v in row if isinstance(v, int)) for row in rows] for rows in answers]
             pipe.send({"cold": times[0], "warm": median(times[1:]), "answers": (answers[0], answers[-1])})
 
 
@@ -96,6 +98,7 @@ class Worker:
         self._pipe, theirs = context.Pipe()
         self._process = context.Process(target=serve, args=(theirs, *self._arguments), daemon=True)
         self._process.start()
+        theirs.close()
 
     def stop(self) -> None:
         self._process.kill()

@@ -71,7 +71,7 @@ class DuckDB(duckdb.Adapter):
 
 
 class LanceGraph(Engine):
-    """Queries Arrow tables in memory, as in graph-benchmark-ldbc. It keeps parsed queries, but no plans."""
+    """Queries Arrow tables in memory, as in graph-benchmark-ldbc. It has no prepared statements."""
 
     version = version("lance-graph")
 
@@ -84,19 +84,21 @@ class LanceGraph(Engine):
             config = config.with_relationship(name, "src", "dst") if ends else config.with_node_label(name, "id")
             table = pq.read_table(file)
             tables[name] = table.rename_columns([column.lower() for column in table.column_names])
-        self.config, self.tables, self.parsed = config.build(), tables, {}
+        self.config, self.tables = config.build(), tables
+        # Releases before 0.5, the only ones built for glibc older than 2.39, register the tables for every query.
+        self.engine = lance_graph.CypherEngine(self.config, tables) if hasattr(lance_graph, "CypherEngine") else None
 
     def close(self) -> None:
         self.tables.clear()
 
     def run(self, operation: str, values: Parameters, fresh: bool = False) -> Rows:
-        if fresh:
-            text = self.texts[operation]
-            # Every table passed is registered anew for each run.
+        text = self.texts[operation]
+        if self.engine is None:
             used = {name: self.tables[name] for name in re.findall(r":(\w+)", text)}
-            self.parsed[operation] = lance_graph.CypherQuery(text).with_config(self.config), used
-        query, used = self.parsed[operation]
-        return list(zip(*query.execute(used).to_pydict().values(), strict=True))
+            result = lance_graph.CypherQuery(text).with_config(self.config).execute(used)
+        else:
+            result = self.engine.execute(text)
+        return list(zip(*result.to_pydict().values(), strict=True))
 
 
 ADAPTERS = {"memoradb": MemoraDB, "ladybug": Ladybug, "duckdb": DuckDB, "lance_graph": LanceGraph}

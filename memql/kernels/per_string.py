@@ -122,12 +122,11 @@ class Results:
         strings = self._dictionary.strings()
         if len(missing) * ALL_SHARE >= self._open:
             missing = np.flatnonzero(~self._known)
-        are_all = len(missing) == len(strings)
-        every, string = iter(strings), self._dictionary.string
+        are_all, every = len(missing) == len(strings), iter(strings)
         for start in range(0, len(missing), RUN_STRINGS):
             check()
             run = missing[start : start + RUN_STRINGS]
-            found = list(islice(every, len(run))) if are_all else [string(code) for code in run.tolist()]
+            found = list(islice(every, len(run))) if are_all else [strings[code] for code in run.tolist()]
             self._values[run] = self._compute(found)
             self._known[run] = True
             self._open -= len(run)

@@ -8,13 +8,14 @@ from typing import Final
 from msgspec.structs import replace
 
 from ..exec.runtime.operator import Alternative
+from ..plan.expr import subqueries_in
 from ..plan.failure import cannot_fail
 from ..plan.pattern import PatternGraph
 from ..plan.printer import show_variable
 from .catalog import PlanningCatalog
 from .folding import foldings, with_counts
 from .patterns.planner import ALTERNATIVES_KEPT, order_pattern
-from .patterns.steps import Costed, Test
+from .patterns.steps import Costed, Count, Test
 
 FOLDED_MAX: Final = 40
 """Patterns with more relationships are not folded, because each folding needs its own join ordering."""
@@ -58,9 +59,20 @@ def _over_others(steps: Sequence[Costed], considered: Sequence[tuple[Sequence[Co
 
 
 def _failing_last(steps: Sequence[Costed]) -> Sequence[Costed]:
-    """Move predicates that may fail to the end, so that they never see rows that a folded tree would drop."""
+    """Move predicates that may fail to the end, so that they never fail for rows that a folded tree would drop.
+
+    A lenient copy stays behind, which spares the tree the rows that the predicate rejects.
+    """
     last = [s for s in steps if isinstance(s.step, Test) and not s.step.lenient and not cannot_fail(s.step.predicate)]
-    return [*(s for s in steps if not any(s is x for x in last)), *last]
+    early: list[Costed] = []
+    tried = {id(s.step.predicate) for s in steps if isinstance(s.step, Test) and s.step.lenient}
+    for item in steps:
+        if not any(item is x for x in last):
+            early.append(item)
+        elif isinstance(test := item.step, Test) and id(test.predicate) not in tried and not subqueries_in(test.predicate):
+            if isinstance(steps[-1].step, Count):
+                early.append(replace(item, step=replace(test, lenient=True)))
+    return [*early, *last]
 
 
 def _cost(steps: Sequence[Costed]) -> float:

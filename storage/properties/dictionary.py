@@ -29,6 +29,9 @@ PART: Final = 1 << 13
 HOT_ASKED: Final = 32
 """Consecutive reads from one part after which the whole part is decoded, which is cheaper per string."""
 
+HOT_STRIDE: Final = 6
+"""The maximum mean distance between those reads. Sparser reads would use too few of the decoded strings."""
+
 PACKED_MIN: Final = 1 << 16
 """Minimum number of strings to stay file-backed. Smaller dictionaries are fully decoded after a few reads."""
 
@@ -57,10 +60,11 @@ def unpack(section: Section) -> list[str]:
 class _Hot:
     """The most recently read part, with its decoded strings once it has been read repeatedly."""
 
-    __slots__ = ("asked", "part", "strings")
+    __slots__ = ("asked", "first", "part", "strings")
 
-    def __init__(self, part: int) -> None:
+    def __init__(self, part: int, first: int = 0) -> None:
         self.part = part
+        self.first = first
         self.asked = 0
         self.strings: list[str] | None = None
 
@@ -99,11 +103,11 @@ class PackedStrings(Sequence[str]):
             if hot.strings is not None:
                 return hot.strings[place]
             hot.asked += 1
-            if hot.asked > HOT_ASKED:
+            if hot.asked > HOT_ASKED and abs(place - hot.first) <= HOT_STRIDE * hot.asked:
                 hot.strings = unpack(self._parts[part])
                 return hot.strings[place]
         else:
-            self._hot = _Hot(part)
+            self._hot = _Hot(part, place)
         view = self._views[part]
         if view is None:
             arrays = self._parts[part].arrays

@@ -209,7 +209,7 @@ class Elements:
         if len(parts) == 1:
             return Neighbours(*parts[0])
         positions, nodes, relationships = (np.concatenate(c) for c in zip(*parts, strict=True))
-        order = np.lexsort((relationships, positions))
+        order = np.argsort(positions << 32 | relationships, kind="stable")  # merges the sorted parts in linear time
         return Neighbours(positions.take(order), nodes.take(order), relationships.take(order))
 
     def far_ends(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:

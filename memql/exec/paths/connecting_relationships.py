@@ -5,6 +5,7 @@ near node and one column per node slot. Each expanded relationship writes its nu
 one cell, so a probe takes constant time regardless of degree. Only written cells are cleared. Parallel relationships
 collide in one cell; those overwritten are retried in another round. If the table would be too sparse (many low-degree
 near nodes in a large graph), the relationships are sorted by endpoints and binary-searched instead.
+If one side has very low degrees, each pair simply compares all neighbours of that side.
 """
 
 from __future__ import annotations
@@ -34,6 +35,12 @@ MARK_NS: Final = 12
 
 SORT_NS: Final = 60
 """The cost of sorting one relationship or binary-searching for one pair, in nanoseconds."""
+
+SCAN_DEGREE: Final = 8
+"""The mean degree up to which comparing all neighbours is faster than marking or sorting them."""
+
+SAMPLE_PAIRS: Final = 128
+"""The approximate number of pairs from which that mean is estimated."""
 
 
 def ranked(values: IntArray) -> tuple[IntArray, IntArray]:
@@ -91,6 +98,24 @@ def between(
     """
     if not len(starts):
         return
+    step = 1 + len(starts) // SAMPLE_PAIRS
+    for near, far, way in ((starts, ends, direction), (ends, starts, direction.reversed)):
+        sample = context.view.degrees(near[::step].copy(), types or None, way)
+        if int(sample.sum()) <= SCAN_DEGREE * len(sample):
+            degrees = sample if step == 1 else context.view.degrees(near, types or None, way)
+            if int(degrees.sum()) <= 2 * SCAN_DEGREE * len(near):
+                for first, stop in degree_slices(degrees, 4 * context.expand_rows_max):
+                    context.check()
+                    found = context.view.expand(near[first:stop], types or None, way)
+                    hits = np.flatnonzero(found.node == far[first:stop].take(found.source_position))
+                    yield found.source_position.take(hits) + first, found.relationship.take(hits)
+                return
+    yield from _by_lookup(starts, ends, types, direction, context)
+
+
+def _by_lookup(
+    starts: IntArray, ends: IntArray, types: tuple[str, ...], direction: Direction, context: Context
+) -> Iterator[tuple[IntArray, IntArray]]:
     top = max(int(starts.max()), int(ends.max())) + 1
     sides = [_Side.of(starts, ends, types, direction, context)]
     if sides[0].cost(top) <= 2 * (TABLE_NS + MARK_NS * len(starts)):

@@ -30,6 +30,7 @@ from ..runtime.traversal import (
     with_nodes,
 )
 from .connecting_relationships import between
+from .pair_counts import PairCounts
 
 WIDE_COLUMNS = 16
 """From this many columns on, chunks have fewer rows, which bounds their time and memory."""
@@ -242,6 +243,10 @@ class ExpandInto(Operator):
     direction: Direction
     unique: tuple[str, ...] = ()
 
+    @property
+    def makes_rows(self) -> bool:
+        return self.relationship is not None
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
             batch, (sources, targets) = with_nodes(batch, self.source, self.target)
@@ -249,6 +254,13 @@ class ExpandInto(Operator):
                 yield from self._into(batch, sources, targets, context)
 
     def _into(self, batch: Batch, sources: IntArray, targets: IntArray, context: Context) -> Iterator[Batch]:
+        if self.relationship is None and not self.unique:
+            counts = context.kept(self, lambda: PairCounts(self.types, self.direction)).of(sources, targets, context)
+            kept = np.flatnonzero(counts != 0)
+            if len(kept):
+                out = batch.take(kept)
+                yield Batch(out.columns, out.length, out.row, multiplied(out.weight, counts.take(kept).astype(np.int64)))
+            return
         found = list(between(sources, targets, self.types, self.direction, context))
         if not found:
             return
