@@ -40,7 +40,7 @@ install = $(PIP) -e '.[hnsw,$(1)]' $(2) || { \
 	$(PIP) -e '.[$(1)]' $(2); }
 endif
 
-.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-served bench-simulator sweep-storage sweep-sharing clean
+.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-public bench-served bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
@@ -94,6 +94,10 @@ bench-language: $(VENV)/.test
 # LOCOMO and BEAM are clones of the repositories named in bench/memory_data.py. Data sets not given are skipped.
 bench-memory: $(VENV)/.test
 	$(BIN)/python bench/memory.py --locomo '$(LOCOMO)' --beam '$(BEAM)' --kit '$(KIT)'
+
+# LDBC and LSQB are clones of the repositories named in bench/public_queries.py.
+bench-public: $(VENV)/.test
+	$(BIN)/python bench/public.py --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --rounds $(ROUNDS)
 
 bench-served: $(VENV)/.test
 	$(BIN)/python bench/served.py --only '$(ONLY)'

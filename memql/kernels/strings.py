@@ -50,7 +50,7 @@ def predicate(name: str, test: Test) -> Callable[..., Column | None]:
         def verdicts(strings: Sequence[str]) -> BoolArray:
             step = rows_per_check((strings,), BATCH_ROWS)
             if len(strings) <= step:
-                return np.fromiter(test(strings, constant), np.bool_, len(strings))
+                return np.frombuffer(bytearray(test(strings, constant)), np.bool_)
             return np.concatenate([np.fromiter(test(s, constant), np.bool_, len(s)) for s in slices(strings, step)])
 
         if isinstance(a, StringColumn):

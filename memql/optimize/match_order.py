@@ -69,8 +69,8 @@ def _failing_last(steps: Sequence[Costed]) -> Sequence[Costed]:
     for item in steps:
         if not any(item is x for x in last):
             early.append(item)
-        elif isinstance(test := item.step, Test) and id(test.predicate) not in tried and not subqueries_in(test.predicate):
-            if isinstance(steps[-1].step, Count):
+        elif isinstance(test := item.step, Test) and id(test.predicate) not in tried:
+            if isinstance(steps[-1].step, Count) and not subqueries_in(test.predicate):
                 early.append(replace(item, step=replace(test, lenient=True)))
     return [*early, *last]
 

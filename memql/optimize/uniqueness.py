@@ -13,6 +13,8 @@ from typing import Final
 
 from memoradb.storage.view import Direction
 
+from ..plan.expr import Call, Variable
+from ..plan.failure import cannot_fail
 from ..plan.pattern import PatternGraph, PatternRelationship
 from ..plan.tree import Guard, common_types
 from .catalog import PlanningCatalog
@@ -69,13 +71,23 @@ class Uniqueness:
             return True
         key = a.variable, b.variable
         if key not in self._loops:
-            self._loops[key] = [self._forced_loops(a, b, *ends) for ends in _overlaps(a, b)]
+            self._loops[key] = [self._forced_loops(a, b, *ends) for ends in _overlaps(a, b) if not self._is_excluded(*ends)]
         if not all(self._loops[key]):
             return True
         trial = self._catalog.trial()
         if not all(any(map(trial.loop_free, loops)) for loops in self._loops[key]):
             return True
         (catalog or self._catalog).adopt(trial)
+        return False
+
+    def _is_excluded(self, start: _Pair, end: _Pair) -> bool:
+        """Return whether a predicate ``x <> y`` rejects the matches with these merged nodes before any can fail."""
+        graph = self._graph
+        merged = [{*start, *end}] if set(start) & set(end) else [set(start), set(end)]
+        for predicate in graph.predicates:
+            match predicate:
+                case Call("<>", (Variable(x), Variable(y))) if any({x, y} <= nodes for nodes in merged):
+                    return all(map(cannot_fail, graph.predicates)) and not any(r.length for r in graph.relationships)
         return False
 
     def guard(self) -> tuple[Guard, dict[str, str]] | None:

@@ -12,9 +12,9 @@ import numpy as np
 
 from memoradb.core.arrays import distinct, is_run
 from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray, TypedColumn, node_column, relationship_column
+from memoradb.core.columns import BoolArray, IntArray, TypedColumn, node_column, ragged_positions, relationship_column
 from memoradb.core.values import NodeRef, RelationshipRef, Value
-from memoradb.storage.view import Direction
+from memoradb.storage.view import Direction, Neighbours
 
 from ..runtime.context import Context
 from ..runtime.operator import Demand, Frame, Operator
@@ -29,8 +29,11 @@ from ..runtime.traversal import (
     relationship_conflicts,
     with_nodes,
 )
-from .connecting_relationships import between
+from .connecting_relationships import between, ranked
 from .pair_counts import PairCounts
+
+REPEATS_FROM = 64
+"""The number of sources from which looking for repeated ones pays off."""
 
 WIDE_COLUMNS = 16
 """From this many columns on, chunks have fewer rows, which bounds their time and memory."""
@@ -164,7 +167,7 @@ class Expand(Operator):
             yield from self._ends(context.view.far_ends(sources, types, self.direction), context)
             return
         if part is None:
-            found = context.view.expand(sources, types, self.direction)
+            found = self._neighbours(sources, context)
         else:
             found = context.view.expand_part(sources, types, self.direction, *part)
         size = max(1, context.expand_rows_max // (1 + len(batch.columns) // WIDE_COLUMNS))
@@ -174,6 +177,18 @@ class Expand(Operator):
             piece = slice(start, start + size)
             positions, nodes = found.source_position[piece], found.node[piece]
             yield from self._reached(batch, rest, positions, nodes, found.relationship[piece], context)
+
+    def _neighbours(self, sources: IntArray, context: Context) -> Neighbours:
+        """Expand ``sources``. If several adjacency lists must be merged, do so once per distinct node."""
+        if len(sources) >= REPEATS_FROM and (self.direction is Direction.BOTH or len(self.types) > 1):
+            different, which = ranked(sources)
+            if 4 * len(different) <= len(sources):
+                found = context.view.expand(different, self.types or None, self.direction)
+                offsets = np.searchsorted(found.source_position, np.arange(len(different) + 1))
+                offsets, inner = ragged_positions(offsets, which)
+                positions = np.repeat(np.arange(len(sources)), np.diff(offsets))
+                return Neighbours(positions, found.node.take(inner), found.relationship.take(inner))
+        return context.view.expand(sources, self.types or None, self.direction)
 
     def _reached(
         self, batch: Batch, rest: Batch, positions: IntArray, nodes: IntArray, relationships: IntArray, context: Context

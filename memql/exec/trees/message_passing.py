@@ -288,6 +288,8 @@ class MessagePassing:
     ) -> Message:
         """Propagate ``message`` over few relationships, without allocating an array of all nodes."""
         source, end = self._neighbours(message.slots, degrees, types, back)
+        order = np.argsort(end, kind="stable")  # binary search is several times faster for sorted values
+        source, end = source.take(order), end.take(order)
         if onto is None:
             onto = distinct(end)
         elif len(onto):
