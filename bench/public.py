@@ -33,6 +33,8 @@ ENGINES = {"memoradb": "MemoraDB", "ladybug": "Ladybug", "duckdb": "DuckDB", "la
 STATES = ("warm", "cold")
 WARM_SECONDS = 0.02
 """Warm runs repeat until they have taken this long."""
+SLOW_SECONDS = 0.15
+"""There are at least three warm runs, unless fewer take this long."""
 
 Figures = dict[str, dict[str, Any]]
 """By query and engine, either the milliseconds of each state or the reason why there are none."""
@@ -73,7 +75,7 @@ def serve(pipe: Connection, path: Path, texts: dict[str, str], clock_name: str) 
             continue
         times, answers = [], []
         try:
-            while sum(times[1:]) < WARM_SECONDS:
+            while sum(times[1:]) < (WARM_SECONDS if len(times) > 3 else SLOW_SECONDS):
                 started = clock()
                 answers.append(engine.run(query, {}, not times))
                 times.append(clock() - started)
@@ -132,16 +134,16 @@ def measure(suite: str, options: argparse.Namespace) -> Figures:
     home, names = databases(suite, texts), options.engines.split(",")
     workers = {name: Worker(home / name, texts[name], options.clock) for name in names}
     runs: dict[tuple[str, str], list[Any]] = defaultdict(list)
-    for _ in range(options.rounds):
+    for round_number in range(options.rounds):
+        # A query that met the limit once is not dropped because of one slow round.
+        limit = options.limit * (10 if round_number else 1)
         names = names[1:] + names[:1]
         for worker in workers.values():
             worker.reopen()
         for query in queries:
             for name in names:
                 if not any(isinstance(run, str) for run in runs[query, name]):
-                    runs[query, name].append(
-                        workers[name].measure(query, None if name == "memoradb" else options.limit)
-                    )
+                    runs[query, name].append(workers[name].measure(query, None if name == "memoradb" else limit))
     for worker in workers.values():
         worker.stop()
     return {query: summarise(query, {name: runs[query, name] for name in workers}) for query in queries}
@@ -202,7 +204,7 @@ def main() -> None:
     parser.add_argument("--only", default="", help="suites or queries, separated by commas")
     parser.add_argument("--engines", default=",".join(ENGINES), help="memoradb and any of its peers")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
-    parser.add_argument("--limit", type=float, default=1.0, help="seconds for a peer's query, averaged over two runs")
+    parser.add_argument("--limit", type=float, default=0.5, help="seconds for a peer's query, averaged over two runs")
     parser.add_argument("--clock", default="perf_counter", choices=("perf_counter", "process_time"))
     parser.add_argument("--render", action="store_true", help="only copy the saved figures to docs/performance.md")
     options = parser.parse_args()

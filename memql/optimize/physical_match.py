@@ -41,6 +41,7 @@ from ..plan.nodes import ApplyKind
 from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..plan.properties import is_volatile
 from .catalog import PlanningCatalog
+from .exclusions import with_exclusions
 from .match_order import ordered
 from .patterns.bitsets import FEW
 from .patterns.parts import name_of, parts_of
@@ -203,7 +204,10 @@ class _Match:
                         item = costed[position]
                         terms.append(following.predicate)
                         parts += parts_of(following, self._labels, self._selectivity, self._name)
-                    operator = self._filter(operator, terms, step.lenient, later[position])
+                    test = self._filter(operator, terms, step.lenient, later[position])
+                    operator = with_exclusions(test, self._catalog)
+                    if operator is not test and test.input.estimate is not None:
+                        parts += test.input.estimate.parts
                 case BindNode(path):
                     bind = path.physical(self._expression)
                     operator = bind.operator(operator, path.variable not in live)

@@ -71,7 +71,9 @@ class Uniqueness:
             return True
         key = a.variable, b.variable
         if key not in self._loops:
-            self._loops[key] = [self._forced_loops(a, b, *ends) for ends in _overlaps(a, b) if not self._is_excluded(*ends)]
+            self._loops[key] = [
+                self._forced_loops(a, b, *ends) for ends in _overlaps(a, b) if not self._is_excluded(*ends)
+            ]
         if not all(self._loops[key]):
             return True
         trial = self._catalog.trial()

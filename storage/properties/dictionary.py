@@ -113,7 +113,7 @@ class PackedStrings(Sequence[str]):
             arrays = self._parts[part].arrays
             view = self._views[part] = (arrays["offsets"], arrays["text"].data)
         offsets, text = view
-        return str(text[offsets[place] : offsets[place + 1]], "utf-8", "surrogatepass")
+        return str(text[offsets.item(place) : offsets.item(place + 1)], "utf-8", "surrogatepass")
 
     def __iter__(self) -> Iterator[str]:
         for part in self._parts:

@@ -1,6 +1,6 @@
 """Operators that traverse relationships. Start with ``expand``.
 
-- ``expand``: single hops.
+- ``expand``: single hops; ``expand_except`` counts those that avoid another node and its neighbours.
 - ``intersect``: multiway intersection, which closes cycles in a pattern.
 - ``connecting_relationships``: batched lookup of the relationships between node pairs, used by both.
 - ``pair_counts``: only the number of those relationships, from a matrix if the same nodes recur.

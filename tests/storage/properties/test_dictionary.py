@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
-from memoradb.storage.properties.dictionary import StringDictionary, pack, unpack
+from memoradb.storage.properties.dictionary import PART, PackedStrings, StringDictionary, pack, unpack
 from tests.storage.internals import encode_section
 
 
@@ -57,3 +57,11 @@ def test_many_strings_get_the_codes_that_each_would_get(known: list[str], more: 
 @given(st.lists(st.one_of(st.text("abc", max_size=4), st.text(max_size=4))))
 def test_strings_are_unpacked_as_they_were_packed(strings: list[str]) -> None:
     assert unpack(Section("s", pack(strings))) == strings
+
+
+@pytest.mark.parametrize(("stride", "decoded"), [(1, 1), (100, 0)])
+def test_only_dense_reads_decode_a_whole_part(monkeypatch: pytest.MonkeyPatch, stride: int, decoded: int) -> None:
+    strings, calls = list(map(str, range(PART))), []
+    monkeypatch.setattr("memoradb.storage.properties.dictionary.unpack", lambda part: calls.append(part) or strings)
+    assert PackedStrings([Section("part", pack(strings))], [])[::stride] == strings[::stride]
+    assert len(calls) == decoded
