@@ -126,7 +126,8 @@ class Results:
         for start in range(0, len(missing), RUN_STRINGS):
             check()
             run = missing[start : start + RUN_STRINGS]
-            found = list(islice(every, len(run))) if are_all else [strings[code] for code in run.tolist()]
+            wanted: list[int] = [] if are_all else run.tolist()
+            found = list(islice(every, len(run))) if are_all else [strings[code] for code in wanted]
             self._values[run] = self._compute(found)
             self._known[run] = True
             self._open -= len(run)
