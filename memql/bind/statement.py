@@ -23,13 +23,11 @@ from ..plan.properties import as_writer, output_columns
 from ..plan.properties import writes as plan_writes
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
-from ..syntax.ast_pattern import NodePattern
 from ..syntax.suggest import did_you_mean
 from ..types import Type
 from .call import CallBuilder
 from .catalog import Catalog
 from .expressions import ExpressionBinder
-from .functions import counted_pattern
 from .loading import load_csv
 from .patterns import GraphBuilder, PatternBinder, with_arguments
 from .projection import ProjectionBuilder
@@ -121,7 +119,6 @@ class StatementBuilder:
     ) -> tuple[LogicalNode, tuple[tuple[str, str], ...] | None, Scope]:
         """Bind a query without UNION; the result has the same form as that of ``query``."""
         self._check_order(query)
-        _check_size_of_pattern(query)
         plan, columns = start, None
         clauses = query.clauses
         if len(clauses) == 1 and isinstance(clauses[0], a.Call) and isinstance(start, nodes.Argument):
@@ -290,25 +287,6 @@ class StatementBuilder:
             kind = Type.RELATIONSHIP if known is not None and known.of_relationships else Type.ANY
         scope.add(clause.variable.name, BoundVariable(column, kind))
         return nodes.Unwind(plan, source, column)
-
-
-def _check_size_of_pattern(query: a.SingleQuery) -> None:
-    """Reject ``MATCH (a), (b) RETURN size((a)-->(b))``: a product of all nodes, and one column without a name.
-
-    openCypher has dropped size() of a pattern, and its kit requires this error. MemQL accepts it everywhere else.
-    """
-    match query.clauses:
-        case (a.Match(patterns, None), a.Return(a.Projection((a.ProjectionItem(item, None),)))) if len(patterns) > 1:
-            elements = (x for pattern in patterns for x in pattern.elements)
-            if counted_pattern(item) and all(type(x) is NodePattern and x == NodePattern(x.variable) for x in elements):
-                raise SemanticError(
-                    "openCypher does not allow size() of a pattern here.",
-                    span=item.span,
-                    hint="Name the column with AS, or write COUNT { (a)-->(b) }.",
-                    detail="UnexpectedSyntax",
-                )
-        case _:
-            pass
 
 
 def output_columns_of(plan: LogicalNode) -> frozenset[str]:

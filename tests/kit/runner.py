@@ -14,6 +14,9 @@ from tests.kit.steps import Database, Run
 
 JOBS = 1 if "PYTEST_XDIST_WORKER" in os.environ else os.cpu_count() or 1
 
+ACCEPTED = "Fail for `size()` on pattern predicates"
+"""The outline whose statements MemQL accepts on purpose. They must succeed; see docs/memql/patterns.md."""
+
 
 def failure(scenario: Scenario, open_database: Callable[[], Database]) -> str | None:
     """Run a scenario on a new database in this process. Return why it failed, or None."""
@@ -21,7 +24,10 @@ def failure(scenario: Scenario, open_database: Callable[[], Database]) -> str | 
         with closing(open_database()) as database:
             run = Run(database)
             for step in scenario.steps:
-                run.step(step)
+                if ACCEPTED in scenario.id and "should be raised" in step.text:
+                    assert run.error is None, run.error
+                else:
+                    run.step(step)
     except Exception as error:
         return f"{type(error).__name__}: {error}"[:500]
     return None

@@ -1,4 +1,7 @@
-"""MemoraDB passes every scenario of the openCypher kit, under each option that must not change results."""
+"""MemoraDB passes every scenario of the openCypher kit, under each option that must not change results.
+
+One outline is held to the opposite outcome: ``runner.ACCEPTED``.
+"""
 
 from functools import partial
 

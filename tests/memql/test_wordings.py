@@ -30,6 +30,7 @@ def column(db: Database, text: str, **given: object) -> list[object]:
         ("match (end:A) with end, 1 as limit where end.k > limit return end.k order by end.k limit 1", [3]),
         ("MATCH (a) RETURN size((a)-->())", [0, 1, 2]),
         ("MATCH (a) WHERE size((a)-[:T]->(:B)) > 1 RETURN a.k", [1]),
+        ("MATCH (a), (b) RETURN size((a)-->(b))", [0] * 6 + [1] * 3),
         ("MATCH (a), (b) RETURN sum(size((a)-->(b)))", [3]),
         ("MATCH (a) RETURN a.k ORDER BY size((a)<--()) DESC LIMIT 1", [3]),
         ("MATCH (a:A) USING INDEX a:A(k) WHERE a.k = 1 RETURN a.k", [1]),
