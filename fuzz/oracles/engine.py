@@ -11,7 +11,7 @@ import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemoraDBError, TransactionError
 from memoradb.core.rng import SeededRandom
-from memoradb.core.values import Node, Relationship
+from memoradb.core.values import Node, Path, Relationship
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax.parser import parse
@@ -20,6 +20,7 @@ from ..strategies.queries import Query
 from .outcomes import Known, Outcome
 from .reference.graph import NodeRecord, PlainGraph, RelationshipRecord
 from .reference.interpreter import Reference
+from .reference.run import Exhausted
 
 
 def _numbers(up_to: int | None) -> list[dict[str, Any]]:
@@ -184,12 +185,28 @@ class Bench:
             )
         except MemoraDBError as error:
             return Outcome(_error(error))
+        _check_size(answer.rows)
         # New elements sort by id, which depends on row order, so after a write rows are compared as a multiset.
         keys = None if query.writes else answer.keys
         outcome = Outcome(None, answer.columns, self._forms(answer.rows), keys, None, answer.rows)
         if query.writes:
             outcome.graph = self.known.graph(*whole(reference.graph))
         return outcome
+
+
+def _check_size(rows: Sequence[Any]) -> None:
+    """Raise Exhausted for a result of more than ``STEPS_MAX`` values, which would take minutes to compare."""
+    waiting, count = list(rows), 0
+    while waiting:
+        value = waiting.pop()
+        if isinstance(value, Path):
+            waiting += (*value.nodes, *value.relationships)
+        elif isinstance(value, (Node, Relationship)):
+            count += len(value.properties)
+        elif isinstance(value, (list, tuple, dict)):
+            waiting += value.values() if isinstance(value, dict) else value
+        if (count := count + 1) > STEPS_MAX:
+            raise Exhausted(f"The result has more than {STEPS_MAX} values.")
 
 
 _WHOLE = ("MATCH (n) RETURN n", "MATCH ()-[r]->() RETURN r")
