@@ -126,7 +126,7 @@ def test_a_deadline_ends_a_statement_as_a_cancellation_does(database: memoradb.D
         f"{_ROWS} RETURN stDev(x)",
         f"{_ROWS} RETURN sum(DISTINCT x)",
         "MATCH (a:Fan) RETURN collect(a)",
-        "MATCH (a:Fan) SET a += {z: 1}",
+        "MATCH (a:Fan)-->(h) SET h += {x: h.x + a.x}",
         "MATCH (a:Fan)-->(h) SET h.x = h.x + a.x",
         "CALL db.changes(null) YIELD kind RETURN count(*)",
     ],
