@@ -265,7 +265,7 @@ class _Reader:
 _LOOK_UPS: Final = (IndexKind.RANGE, IndexKind.UNIQUE, IndexKind.KEY)
 
 
-def _written(clause: a.Clause) -> set[str]:
+def _written(clause: e.Syntax) -> set[str]:
     """Return the labels, types and property keys that an updating clause may create."""
     names: set[str] = set()
     for node in walk(clause):

@@ -55,7 +55,7 @@ class ProjectionChecks:
         self._checks.columns[id(projection)] = tuple(names)
         after = Scope()
         aggregating = any(contains_aggregate(x) for _, x in items)
-        keys: Known = []
+        keys: dict[e.Expression, BoundVariable] = {}
         collected = Aggregation(keys) if aggregating else None
         # Bind grouping keys first, because aggregating items may refer to them.
         for name, expression in sorted(items, key=lambda item: contains_aggregate(item[1])):
@@ -67,13 +67,13 @@ class ProjectionChecks:
                 variable = BoundVariable(self._checks.names.user(name), kind)
             after.add(name, variable)
             if inside is None and isinstance(expression, (e.Variable, e.Property)):
-                keys.append((expression, variable))
+                keys.setdefault(expression, variable)
         grouped = aggregating or projection.distinct
         both = _over(after, scope)
         projected: Known = [
             (x, v) for n, x in items if (v := after.get(n)) is not None and not isinstance(x, e.Literal)
         ]
-        known = projected + keys
+        known = [*projected, *keys.items()]
         for item in projection.order_by:
             self._sort_key(item.expression, after, both, known if grouped else None, collected)
         for count, clause in ((projection.skip, "SKIP"), (projection.limit, "LIMIT")):
@@ -109,7 +109,7 @@ class ProjectionChecks:
             )
         before = len(collected.found)
         names: Known = [(e.Variable(n), v) for n, v in after.items()]
-        visible = Aggregation([*collected.keys, *names], list(collected.found))
+        visible = Aggregation({**dict(names), **collected.keys}, dict(collected.found))
         try:
             self._checks.expressions.bind(expression, both, visible)
         except AmbiguousAggregation as error:
