@@ -69,7 +69,7 @@ def broken(monkeypatch):
 @pytest.mark.timeout(400)
 def test_a_finding_is_shrunk_and_saved_as_a_script(broken, monkeypatch, tmp_path):
     monkeypatch.setattr(campaign, "FINDINGS_MAX", 1)
-    report = stress(Settings(iterations=200, seed=1, save_dir=tmp_path))
+    report = stress(Settings(iterations=200, seed=2, save_dir=tmp_path))
     (path,) = report.saved
     script, finding = replay(path)
     assert finding is not None
