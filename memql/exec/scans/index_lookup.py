@@ -254,7 +254,7 @@ class ById(Search, frozen=True):
 def _whole_numbers(values: Sequence[Value]) -> list[int]:
     """Return the id that each value equals, or -1."""
     return [
-        v if type(v) is int else int(v) if type(v) is float and v.is_integer() and 0 <= v < 1 << 63 else -1
+        int(v) if (type(v) is int or (type(v) is float and v.is_integer())) and 0 <= v < 1 << 63 else -1
         for v in paced(values)
     ]
 
