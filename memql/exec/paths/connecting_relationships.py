@@ -99,7 +99,10 @@ def between(
     if not len(starts):
         return
     step = 1 + len(starts) // SAMPLE_PAIRS
-    for near, far, way in ((starts, ends, direction), (ends, starts, direction.reversed)):
+    sides = ((starts, ends, direction), (ends, starts, direction.reversed))
+    # Marks are set once for all pairs that share a node, which beats a comparison per pair.
+    is_shared = step > SCAN_DEGREE and min(map(_runs, (starts, ends))) * 2 * SCAN_DEGREE < len(starts)
+    for near, far, way in () if is_shared else sides:
         sample = context.view.degrees(near[::step].copy(), types or None, way)
         if int(sample.sum()) <= SCAN_DEGREE * len(sample):
             degrees = sample if step == 1 else context.view.degrees(near, types or None, way)
@@ -111,6 +114,10 @@ def between(
                     yield found.source_position.take(hits) + first, found.relationship.take(hits)
                 return
     yield from _by_lookup(starts, ends, types, direction, context)
+
+
+def _runs(nodes: IntArray) -> int:
+    return 1 + int(np.count_nonzero(nodes[1:] != nodes[:-1]))
 
 
 def _by_lookup(
