@@ -22,8 +22,8 @@ from .connecting_relationships import SCAN_DEGREE, between
 SIDE: Final = 4_000
 """The number of rows and of columns. A cell has one byte, and unused rows are never touched."""
 
-PAIRS_MIN: Final = 8_192
-"""The number of requested pairs from which a matrix is used."""
+PAIRS_MIN: Final = 65_536
+"""The number of requested pairs from which a matrix is used. An attempt that overflows wastes milliseconds."""
 
 
 class _Numbers:
