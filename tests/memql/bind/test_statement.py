@@ -31,3 +31,11 @@ def test_order_by_finds_projected_items_inside_any_expression(db, key):
 def test_dropping_a_constraint_leaves_an_index_of_that_name(db):
     db.execute("DROP CONSTRAINT texts IF EXISTS")
     assert "texts" in db.execute("SHOW INDEXES").column("name")
+
+
+@pytest.mark.xfail(reason="a value join skips rows that a null condition excludes, and with them their errors")
+def test_a_join_raises_where_the_scalar_semantics_does():
+    with memoradb.open() as database:
+        database.execute("CREATE (:A {x: 0}), (:B)")
+        with pytest.raises(memoradb.MemoraDBError):
+            database.execute("MATCH (e:B), (n:A) WHERE 0 = 6 / n.x AND n.x = e.x RETURN 1")

@@ -23,7 +23,7 @@ QUERIES = int(os.environ.get("MEMORADB_SCRAMBLED_QUERIES", "60"))
 SCHEMA = ("CREATE INDEX FOR (n:A) ON (n.x)", "CREATE INDEX FOR (n:B) ON (n.y)", "CREATE INDEX FOR ()-[r:R]-() ON (r.x)")
 
 
-@pytest.mark.timeout(max(60, QUERIES))
+@pytest.mark.timeout(max(300, QUERIES))  # one deliberately bad plan runs for about a minute
 def test_plans_made_with_scrambled_statistics_give_the_same_rows(monkeypatch):
     compared = 0
     bench: Bench | None = None

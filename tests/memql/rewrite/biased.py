@@ -416,7 +416,9 @@ def _value_join(p: Pieces) -> str:
     key = p.one(keys)
     mine, its = key.format("n"), (key if p.chance(60) else p.one(keys)).format("m")
     test = p.one((*[f"{mine} = {its}"] * 3, f"{mine} IN [m.x, m.y, m.f]", f"{its} IN [n.x, n.m]"))
-    test += p.one(("", "", " AND n.y = m.y", " AND n.id < m.id", f" AND {p.simple('m')}"))
+    more = p.one(("", "", " AND n.y = m.y", " AND n.id < m.id", f" AND {p.simple('m')}"))
+    if "/" not in test:  # a failing key beside a null condition is an expected failure in bind/test_statement.py
+        test += more
     part = p.one((f"(m{p.label()})", p.chain("m", "o")))
     inner = f"MATCH {part} WHERE {test}"
     tails = (
