@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 import tempfile
@@ -62,8 +63,9 @@ class Client:
 
 
 def processor_seconds(pid: int) -> float:
-    """Processor time of all threads of a running process. Linux only."""
-    return sum(int(path.read_text().split()[0]) for path in Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
+    """Processor time of a running process, including its ended threads. Linux only."""
+    user, system = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+    return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
 
 
 def start_costs() -> list[Row]:
@@ -160,5 +162,5 @@ def _await_ready(assistants: list[Assistant]) -> None:
         before = [processor_seconds(one.client.process.pid) for one in assistants]
         time.sleep(0.2)
         after = [processor_seconds(one.client.process.pid) for one in assistants]
-        if sum(new - old > 0.01 for old, new in zip(before, after, strict=True)) <= 1:  # the holder
+        if sum(new - old > 0.025 for old, new in zip(before, after, strict=True)) <= 1:  # the holder
             return
