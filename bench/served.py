@@ -42,7 +42,7 @@ STUCK_SECONDS: Final = 10
 PAUSE_SECONDS: Final = 0.005
 """The pause between two requests of a bystander."""
 
-LOAD_ROUNDS: Final = 3
+ROUNDS: Final = 5
 LOAD_SECONDS: Final = 3
 NO_ANSWER: Final = "no answer"
 
@@ -174,7 +174,7 @@ def load(server: Server) -> list[Row]:
         "an import": [body_of("UNWIND $rows AS r CREATE (:Imported {id: r.id, name: r.name})", {"rows": records})],
     }
     waits: dict[tuple[str, str], list[float]] = {(name, who): [] for name in loads for who in BYSTANDERS}
-    for _ in range(LOAD_ROUNDS):
+    for _ in range(ROUNDS):
         for name, bodies in loads.items():
             with repeating(server, bodies) as loaded, repeating(server, list(BYSTANDERS.values())) as answers:
                 time.sleep(LOAD_SECONDS)
@@ -209,7 +209,7 @@ def texts(server: Server) -> list[Row]:
         took = statistics.median(seconds(listing(items)) for _ in range(1 + 20 // kilobytes))
         return 1e6 * (took - fixed) / (2 * items)
 
-    took = alternate({f"{size} KB": partial(token_us, size) for size in (1, 10, 100, 500)}, 3)
+    took = alternate({f"{size} KB": partial(token_us, size) for size in (1, 10, 100, 500)}, ROUNDS)
     smallest = took.pop("1 KB")
     conditions = f"EXPLAIN MATCH (n:Person) WHERE {repeated('n.p# > #', ' AND ', 1_000)} RETURN n"
     return [

@@ -14,7 +14,7 @@ from itertools import chain, islice
 from operator import length_hint
 from typing import Any, Final, TypeVar, cast
 
-from .cancellation import check_cancelled
+from .cancellation import CURRENT, check_cancelled
 
 T = TypeVar("T")
 S = TypeVar("S", bound=Sequence[Any])
@@ -28,7 +28,16 @@ CHARACTERS: Final = 1 << 17
 CHECKED_ITEMS: Final = 256
 """Items between the checks of ``checked``."""
 
+CONTENDED_DIVISOR: Final = 16
+"""How many times smaller steps are while other clients wait for the statement's checks."""
+
 _spent = 0
+
+
+def fair_step(size: int) -> int:
+    """Return the step ``size``, or a fraction of it if the current statement is contended."""
+    token = CURRENT.get()
+    return -(-size // CONTENDED_DIVISOR) if token is not None and token.is_contended else size
 
 
 def spend(items: int) -> None:
@@ -45,7 +54,7 @@ def paced(items: Collection[T]) -> Iterable[T]:
     if len(items) <= ITEMS:
         spend(len(items) + 4)
         return items
-    return in_runs(items, ITEMS)
+    return in_runs(items, fair_step(ITEMS))
 
 
 def checked(items: Collection[T]) -> Iterable[T]:

@@ -10,7 +10,7 @@ from typing import Any
 from memoradb.core import limits
 from memoradb.core.allocation import uncollected
 from memoradb.core.errors import ArithmeticOverflow, LimitError, TypeMismatch
-from memoradb.core.pieces import ITEMS, paced, slices, spend, text_pieces
+from memoradb.core.pieces import ITEMS, fair_step, paced, slices, spend, text_pieces
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
 
 from .types import Type
@@ -161,7 +161,7 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
         if len(value) <= _PIECE:
             return _items(value, 0, where, depth)
         made = uncollected(len(value))
-        for some in slices(value, _PIECE):
+        for some in slices(value, fair_step(_PIECE)):
             made += _items(some, len(made), where, depth)
         return made
     if isinstance(value, Mapping):

@@ -166,7 +166,11 @@ class Server:
         loop = asyncio.get_running_loop()
         if config.http_port:
             # The handlers enforce the body limit and report an error. Tornado would just close the connection.
-            http = self._http = HttpListener(make_application(self.endpoint), max_body_size=4 * DISCARD_BYTES_MAX)
+            http = self._http = HttpListener(
+                make_application(self.endpoint),
+                note_activity=self.endpoint.note_activity,
+                max_body_size=4 * DISCARD_BYTES_MAX,
+            )
             http.add_socket(next(sockets))
         if config.wire_port:
             self._wire = await loop.create_server(

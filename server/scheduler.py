@@ -4,7 +4,7 @@ Python runs one thread at a time, so every additional busy thread delays short s
 and runs freely. After ``LONG_NS`` of processor time it is *long*, and its cancellation checks become scheduling points:
 
 - Long tasks run one at a time. Turns go round-robin to clients, however many tasks each has.
-- A long task stands back while short work is active, for a time proportional to the time that it has just run.
+- A long task stands back while short work is active, for a time proportional to the time that long tasks have run.
 - The holder of the writer lock needs no turn, and does not stand back while other writers wait for it.
 
 A task can block anywhere, so nothing relies on its next check: both turns and the precedence of short work expire.
@@ -28,6 +28,9 @@ from memoradb.storage.transactions.writer_lock import WriterLock
 LONG_NS: Final = 3_000_000
 """Processor time after which a task is long."""
 
+DECODING_NS: Final = 300_000
+"""Processor time after which decoding is long, and with it the statement that gets the decoded values."""
+
 STEP_NS: Final = 200_000
 """Minimum time between two scheduling points of a task."""
 
@@ -44,7 +47,7 @@ STAND_BACK_RATIO: Final = 7
 """Maximum pause of a long task, as a multiple of the time that it ran. Long work keeps an eighth of the time."""
 
 CONTENDED_NS: Final = 300_000_000
-"""Time for which a long task works in small batches after it had to stand back."""
+"""Time for which tasks take small steps after one had to stand back."""
 
 WAKE_SECONDS: Final = 0.1
 """Interval at which a task that waits for its turn checks its deadline and the holder's lease."""
@@ -70,7 +73,7 @@ class Task(Cancellation):
     looked_ns = 0
     """The time of the last scheduling point."""
     looked_cpu_ns = 0
-    contended_until_ns = 0
+    started_ns = 0
     wake: threading.Event | None = None
 
     def __init__(self, scheduler: Scheduler, client: Hashable, clock: Clock, deadline_ns: int | None = None) -> None:
@@ -90,7 +93,7 @@ class Task(Cancellation):
 
     @property
     def is_contended(self) -> bool:
-        return self.looked_ns < self.contended_until_ns
+        return self.looked_ns < self._scheduler.contended_until_ns
 
     def cancel(self) -> None:
         super().cancel()
@@ -166,7 +169,11 @@ class Scheduler:
         self._cpu_ns = cpu_ns
         self._short: dict[Task, int] = {}
         """The running short tasks, and when their precedence expires."""
-        self._active_until_ns = 0
+        self._active_ns = 0
+        """The time of the latest ``note_activity``."""
+        self._owed_ns = 0
+        """How long long tasks may still be paused for the time that they have run."""
+        self.contended_until_ns = 0
         self._lock = threading.Lock()
         """Guards the queue and the turn."""
         self._unwinding = threading.Lock()
@@ -179,14 +186,15 @@ class Scheduler:
 
     def note_activity(self) -> None:
         """Ask long tasks to stand back for a moment, because an event loop is handling a request."""
-        self._active_until_ns = self._clock.monotonic_ns() + LINGER_NS
+        self._active_ns = self._clock.monotonic_ns()
 
     @contextmanager
     def working(self, task: Task) -> Generator[None]:
         """Run the block on the calling thread as ``task``."""
         task.thread = threading.get_ident()
         task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
-        self._short[task] = task.looked_ns + LEASE_NS
+        task.started_ns = task.looked_ns
+        self._short[task] = task.started_ns + LEASE_NS
         previous = CURRENT.set(task)
         try:
             yield
@@ -228,15 +236,17 @@ class Scheduler:
             self._leave(task)
         elif self._holder is not task or now >= self._turn_end_ns:
             self._await_turn(task)
-        end = self._clock.monotonic_ns() + min(STAND_BACK_RATIO * used_ns, LEASE_NS)
-        while (now := self._clock.monotonic_ns()) < end and self._is_short_work_active(now):
+        end = self._clock.monotonic_ns() + min(self._owed_ns + STAND_BACK_RATIO * used_ns, LEASE_NS)
+        while (now := self._clock.monotonic_ns()) < end and self._is_short_work_active(task, now):
             if is_writer and self._writer_lock.present() > 1:
-                return
-            task.contended_until_ns = now + CONTENDED_NS
+                break
+            self.contended_until_ns = now + CONTENDED_NS
             self._clock.sleep(min(LINGER_NS, end - now))
+        self._owed_ns = max(0, end - now)
 
-    def _is_short_work_active(self, now: int) -> bool:
-        return now < self._active_until_ns or now < max(self._short.copy().values(), default=0)
+    def _is_short_work_active(self, task: Task, now: int) -> bool:
+        since = max(task.started_ns, now - LINGER_NS)  # activity before the task's start was its own request
+        return self._active_ns > since or now < max(self._short.copy().values(), default=0)
 
     def _await_turn(self, task: Task) -> None:
         wake = task.wake = task.wake or threading.Event()

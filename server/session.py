@@ -34,7 +34,7 @@ from .changes import Page, page, wait_for_changes
 from .endpoint import POLL_SECONDS, Endpoint
 from .metrics import Metrics, collect
 from .retried import kept_answer
-from .scheduler import Task
+from .scheduler import DECODING_NS, LONG_NS, Task
 from .transactions import Owner
 
 T = TypeVar("T")
@@ -102,6 +102,7 @@ class Session:
         self.is_closed = False
         self.decoding_ns = 0
         """The time that the latest request took to decode. It counts towards the limits of the next task."""
+        self._was_decoding_long = False
         self._address = address
         self._imports = import_directory if endpoint.is_local else endpoint.config.import_directory or ""
         self._origin = Origin(self.principal)
@@ -149,6 +150,8 @@ class Session:
         clock = self._engine.clock
         task = Task(self._core.scheduler, (self.principal, self._address), clock)
         task.arrived_ns -= self.decoding_ns
+        if self.decoding_ns and self._was_decoding_long:
+            task.used_ns = LONG_NS
         self.decoding_ns = 0
         for limit in (timeout_ms, self._limit_ms):
             if limit is not None:
@@ -260,7 +263,9 @@ class Session:
     async def decode(self, work: Callable[[], T]) -> T:
         """Decode a request like ``call``. The time counts towards the next ``task``, which must follow at once."""
         task = self.task()
+        task.used_ns = LONG_NS - DECODING_NS
         found = await self._in_worker(task, work)
+        self._was_decoding_long = task.is_long
         self.decoding_ns = self._engine.clock.monotonic_ns() - task.arrived_ns
         return found
 

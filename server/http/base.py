@@ -41,7 +41,6 @@ class Handler(BodyHandler):
     # --- access control
 
     def prepare(self) -> None:
-        self.endpoint.note_activity()
         try:
             self.check_origin()
             self.authenticate()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, Final
 
 from tornado.httpserver import HTTPServer
@@ -31,15 +32,36 @@ class _ShortHost(HTTPMessageDelegate):
         return self._inner.headers_received(start_line, headers)
 
 
+class _NotingStream(IOStream):
+    """Calls ``note_activity`` before each system call, since a long task would take over the interpreter there."""
+
+    def __init__(self, unused: IOStream, note_activity: Callable[[], None]) -> None:
+        super().__init__(unused.socket, unused.max_buffer_size, unused.read_chunk_size)
+        self._note_activity = note_activity
+
+    def read_from_fd(self, buf: bytearray | memoryview) -> int | None:
+        self._note_activity()
+        return super().read_from_fd(buf)
+
+    def write_to_fd(self, data: memoryview) -> int:
+        self._note_activity()
+        try:
+            return super().write_to_fd(data)
+        finally:
+            del data  # as in Tornado: a traceback must not keep the buffer exported
+
+
 class HttpListener(HTTPServer):
     """Accepts the connections of the HTTP API."""
 
-    def initialize(self, *args: Any, **kwargs: Any) -> None:
+    def initialize(self, *args: Any, note_activity: Callable[[], None], **kwargs: Any) -> None:
         super().initialize(*args, **kwargs)
+        self._note_activity = note_activity
         self._watchdogs: dict[IOStream, Watchdog] = {}
         self._half_sent: set[IOStream] = set()
 
     def handle_stream(self, stream: IOStream, address: tuple[Any, ...]) -> None:
+        stream = _NotingStream(stream, self._note_activity)
         try:
             admit(stream)
         except LimitError as error:

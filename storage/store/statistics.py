@@ -20,9 +20,11 @@ from pyroaring import BitMap
 from memoradb.core.arrays import run_of, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, IntArray
+from memoradb.core.pieces import fair_step
 
 from ..distributions import DegreeSummary, ValueSummary, places_of, summary_of, summary_of_degrees
 from ..graph.bitmaps import bitmap_of, contained, mask_of
+from ..graph.delta import COUNTED_MIN
 from ..view import Direction, Element, EndsLabelled, Follows, GraphView
 from .facts import ends_of, loops_of
 
@@ -166,9 +168,10 @@ class ViewStatistics:
 
     def _degrees(self, slots: IntArray, follows: Follows) -> IntArray:
         found = np.empty(len(slots), np.int64)
-        for start in range(0, len(slots), COUNTED_ROWS):  # the view may have to expand the nodes
+        size = max(fair_step(COUNTED_ROWS), COUNTED_MIN)
+        for start in range(0, len(slots), size):  # the view may have to expand the nodes
             check_cancelled()
-            part = slice(start, start + COUNTED_ROWS)
+            part = slice(start, start + size)
             found[part] = self._view.degrees(slots[part], follows.types or None, follows.direction)
         return found
 

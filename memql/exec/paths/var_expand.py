@@ -14,6 +14,7 @@ from msgspec import Struct
 
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import IntArray, RaggedColumn, node_column, relationship_column
+from memoradb.core.pieces import fair_step
 from memoradb.storage.view import Direction
 
 from ...plan.expr import Expr
@@ -116,7 +117,7 @@ class VarLengthExpand(Operator):
 
     def _longer(self, batch: Batch, chunk: _Chunk, context: Context) -> Iterator[_Chunk]:
         degrees = context.view.degrees(chunk.node, self.types or None, self.direction)
-        size = max(1, min(context.expand_rows_max, CHUNK_HOPS // (chunk.hops.shape[1] + 1)))
+        size = fair_step(max(1, min(context.expand_rows_max, CHUNK_HOPS // (chunk.hops.shape[1] + 1))))
         with context.held() as memory:
             memory.add(chunk.hops.nbytes)
             for start, stop in degree_slices(degrees, size):

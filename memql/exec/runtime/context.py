@@ -48,7 +48,7 @@ _ROWS_MIN: Final[dict[KernelUse, tuple[int, int]]] = {
     "never": (1 << 62, 1 << 62),
 }
 
-CONTENDED_ROWS: Final = 1_024
+CONTENDED_ROWS: Final = 512
 """Rows in a batch of a reading statement while other clients are waiting for its checks."""
 
 
