@@ -36,6 +36,10 @@ class Cancellation:
         """Whether other clients are waiting for this statement's checks, so that it should take smaller steps."""
         return bool(self._others) and any(other.is_contended for other in self._others)
 
+    def for_commit(self) -> Cancellation | None:
+        """Return a token for applying a large commit, whose checks may pause briefly but never raise."""
+        return next(filter(None, (other.for_commit() for other in self._others)), None)
+
     def check(self) -> None:
         """Raise Cancelled or DeadlineExceeded if the statement must stop."""
         if self._cancelled:

@@ -43,6 +43,9 @@ LEASE_NS: Final = 50_000_000
 LINGER_NS: Final = 700_000
 """Time for which short work counts as active after it ends, to cover sending the response."""
 
+PAUSE_NS: Final = 2_000_000
+"""Interval at which a task that stands back looks whether it may go on. Each look interrupts the short work."""
+
 STAND_BACK_RATIO: Final = 7
 """Maximum pause of a long task, as a multiple of the time that it ran. Long work keeps an eighth of the time."""
 
@@ -109,6 +112,23 @@ class Task(Cancellation):
         self.check_stopped()
         if self.thread == threading.get_ident():
             self._scheduler.pace(self)
+
+    def for_commit(self) -> Cancellation | None:
+        return _Commit(self._scheduler) if self.is_contended else None
+
+
+class _Commit(Cancellation):
+    """Pauses a commit while an event loop is active. Writers wait too, so this at most about doubles its time."""
+
+    def __init__(self, scheduler: Scheduler) -> None:
+        super().__init__(scheduler._clock)
+        self._scheduler = scheduler
+        self._started_ns, self._started_cpu_ns = self._clock.monotonic_ns(), scheduler._cpu_ns()
+
+    def check(self) -> None:
+        end = self._started_ns + LONG_NS + 2 * (self._scheduler._cpu_ns() - self._started_cpu_ns)
+        while (left := min(end, self._scheduler._active_ns + LINGER_NS) - self._clock.monotonic_ns()) > 0:
+            self._clock.sleep(left)
 
 
 def limit_current(timeout_ms: object) -> None:
@@ -241,7 +261,7 @@ class Scheduler:
             if is_writer and self._writer_lock.present() > 1:
                 break
             self.contended_until_ns = now + CONTENDED_NS
-            self._clock.sleep(min(LINGER_NS, end - now))
+            self._clock.sleep(min(PAUSE_NS, end - now))
         self._owed_ns = max(0, end - now)
 
     def _is_short_work_active(self, task: Task, now: int) -> bool:

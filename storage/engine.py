@@ -60,6 +60,9 @@ from .transactions.validation import check_commit
 from .transactions.writer_lock import WriterLock
 from .view import Statistics
 
+PACED_BYTES_MIN = 64 << 10
+"""Log bytes from which a commit lets a server answer reads while it is applied."""
+
 _T = TypeVar("_T", bound=Transaction)
 
 
@@ -431,10 +434,11 @@ class Engine:
                     indexes = NewIndexes(overlay.base, changeset)
                 payload = b"" if isinstance(self._sequencer, MemorySequencer) else encode(changeset)
                 prepared_ns = self._clock.monotonic_ns() - began
+                token = CURRENT.get() if len(payload) >= PACED_BYTES_MIN else None
                 must_lock = not transaction.keep_lock()
                 if must_lock:
                     self.writer_lock.acquire(transaction.check_waiting)
-                previous = CURRENT.set(None)  # ``uninterrupted``, inlined for small commits
+                previous = CURRENT.set(token and token.for_commit())  # a commit must not stop half-way
                 try:
                     if must_lock:
                         transaction.check_committable()

@@ -6,9 +6,24 @@ from collections import Counter
 
 import pytest
 
+import memoradb
+from memoradb.storage import engine
+from memoradb.memql.session import Options
+from memoradb.server.scheduler import LINGER_NS
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import DeadlineExceeded
-from memoradb.server.scheduler import LEASE_NS, LONG_NS, STAND_BACK_RATIO, TURN_NS, Scheduler, Task, Turns
+from memoradb.core.pieces import fair_step
+from memoradb.server.scheduler import (
+    CONTENDED_NS,
+    LEASE_NS,
+    LONG_NS,
+    STAND_BACK_RATIO,
+    STEP_NS,
+    TURN_NS,
+    Scheduler,
+    Task,
+    Turns,
+)
 from memoradb.storage.transactions.writer_lock import WriterLock
 
 
@@ -51,6 +66,30 @@ def test_a_long_task_stands_back_for_short_work_but_not_for_ever() -> None:
         assert machine.work(long, LONG_NS) == STAND_BACK_RATIO * LONG_NS
         assert machine.work(long, LEASE_NS) == 0
     assert sys.getswitchinterval() == interval
+
+
+def test_undisturbed_work_pays_for_a_later_pause_and_then_all_tasks_take_small_steps() -> None:
+    machine = Machine()
+    with machine.scheduler.working(long := machine.task()):
+        assert machine.work(long, LONG_NS) == 0
+        assert fair_step(1_000) == 1_000
+        with machine.scheduler.working(machine.task()):
+            assert machine.work(long, STEP_NS) == STAND_BACK_RATIO * (LONG_NS + STEP_NS)
+            assert machine.work(long, STEP_NS) == STAND_BACK_RATIO * STEP_NS
+    with machine.scheduler.working(later := machine.task()):
+        assert 1 == fair_step(1) < fair_step(1_000) < 100
+        machine.work(later, CONTENDED_NS)
+        assert fair_step(1_000) == 1_000
+
+
+def test_a_task_does_not_stand_back_for_its_own_request() -> None:
+    machine = Machine()
+    machine.scheduler.note_activity()
+    with machine.scheduler.working(task := machine.task()):
+        task.used_ns = LONG_NS
+        assert machine.work(task, STEP_NS) == 0
+        machine.scheduler.note_activity()
+        assert machine.work(task, STEP_NS) > 0
 
 
 def test_the_holder_of_the_writer_lock_does_not_pause_while_writers_wait() -> None:
@@ -96,3 +135,26 @@ def test_a_stopped_task_frees_its_values_before_its_error_reaches_the_loop() -> 
         work()
     assert caught.value.__traceback__ is not None
     assert held[0]() is None
+
+
+def test_a_contended_import_is_whole_and_its_commit_pauses_but_cannot_be_stopped(tmp_path, monkeypatch) -> None:
+    machine, pauses = Machine(), []
+    task, apply = machine.task(), engine.apply
+    machine.scheduler.contended_until_ns = 10**18
+
+    def disturbed(*arguments) -> None:
+        task.cancel()
+        machine.scheduler.note_activity()
+        before = machine.clock.monotonic_ns()
+        apply(*arguments)
+        pauses.append(machine.clock.monotonic_ns() - before)
+
+    monkeypatch.setattr(engine, "apply", disturbed)
+    rows = [{"id": i, "name": f"name {i}"} for i in range(5_000)]
+    with memoradb.open(str(tmp_path / "data")) as database:
+        text = "UNWIND $rows AS r CREATE (:Imported {id: r.id, name: r.name})"
+        database.execute(text, {"rows": rows}, options=Options(cancellation=task))
+        text = "MATCH (n) RETURN properties(n) ORDER BY n.name + '!'"
+        found = database.execute(text, options=Options(cancellation=machine.task())).rows
+    assert [row[0] for row in found] == sorted(rows, key=lambda row: row["name"])
+    assert pauses == [LINGER_NS]
