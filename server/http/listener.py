@@ -36,6 +36,7 @@ class _NotingStream(IOStream):
     """Calls ``note_activity`` before each system call, since a long task would take over the interpreter there."""
 
     def __init__(self, unused: IOStream, note_activity: Callable[[], None]) -> None:
+        assert unused.socket is not None
         super().__init__(unused.socket, unused.max_buffer_size, unused.read_chunk_size)
         self._note_activity = note_activity
 

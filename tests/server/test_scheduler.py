@@ -7,15 +7,14 @@ from collections import Counter
 import pytest
 
 import memoradb
-from memoradb.storage import engine
-from memoradb.memql.session import Options
-from memoradb.server.scheduler import LINGER_NS
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import DeadlineExceeded
 from memoradb.core.pieces import fair_step
+from memoradb.memql.session import Options
 from memoradb.server.scheduler import (
     CONTENDED_NS,
     LEASE_NS,
+    LINGER_NS,
     LONG_NS,
     STAND_BACK_RATIO,
     STEP_NS,
@@ -24,6 +23,7 @@ from memoradb.server.scheduler import (
     Task,
     Turns,
 )
+from memoradb.storage import engine
 from memoradb.storage.transactions.writer_lock import WriterLock
 
 
