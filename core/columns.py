@@ -205,6 +205,10 @@ class Dictionary(Protocol):
         """Return all strings, indexed by code."""
         ...
 
+    def decode(self, codes: list[int]) -> list[str]:
+        """Return the string for each code. Codes must not be negative."""
+        ...
+
     def code(self, string: str) -> int:
         """Return the code of ``string``, or -1 if it is not in the dictionary."""
         ...

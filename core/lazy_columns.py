@@ -8,8 +8,11 @@ from functools import cached_property
 
 import numpy as np
 
+from .arrays import is_run
 from .columns import Column, IntArray, ListColumn, RaggedColumn, ragged_positions
 from .values import Value
+
+_TWO_DIGITS = [f"{number:02}" for number in range(100)]
 
 
 class CodedLists(RaggedColumn):
@@ -57,8 +60,17 @@ class ElementIds(ListColumn):
 
     @cached_property
     def items(self) -> list[Value]:
-        prefix = self.prefix
-        return [f"{prefix}{number}" for number in self.ids.tolist()]
+        prefix, ids = self.prefix, self.ids
+        if len(ids) < 1_000 or not is_run(ids):
+            return [f"{prefix}{number}" for number in ids.tolist()]
+        # Concatenating is much faster than formatting, and consecutive ids share all but their last digits.
+        first, last = ids.item(0), ids.item(-1)
+        heads = [f"{prefix}{hundreds}" for hundreds in range(first // 100, last // 100 + 1)]
+        made: list[Value] = [head + tail for head in heads for tail in _TWO_DIGITS]
+        if first < 100:
+            made[:100] = [f"{prefix}{number}" for number in range(100)]
+        del made[first % 100 + len(ids) :], made[: first % 100]
+        return made
 
     def __len__(self) -> int:
         return len(self.ids)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import gc
 import importlib
 import pkgutil
 import time
@@ -68,6 +69,7 @@ def write(pair: Pair, form: Form) -> tuple[float, list[Any]]:
     """Return the seconds of one run on a new graph, and its rows followed by what it wrote."""
     assert pair.written is not None
     with built(pair.setup or (), pair.parameters) as database:
+        gc.collect()  # or a full collection, which takes longer than the run, can fall on the same form in each round
         started = time.process_time()
         rows = run(database, pair, form)
         return time.process_time() - started, [*rows, *run(database, pair, pair.written)]

@@ -460,12 +460,13 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
     kernel = _kernel(name) if definition is not None else None
     remembers, prepares = name in _REMEMBERING, name == "IN"
     reads_graph = name in elements.KERNELS
+    pure = None if definition is None or definition.volatile else partial(apply_scalar, definition)
 
     def evaluate(batch: Batch, context: Context) -> Column:
         columns = [a(batch, context) for a in arguments]
         if batch.length >= context.kernel_rows_min and not _ENCODED.isdisjoint(map(type, columns)):
-            if definition is not None and not definition.volatile:
-                found = elements.per_list(columns, partial(apply_scalar, definition, context=context), context)
+            if pure is not None:
+                found = elements.per_list(columns, pure, context)
                 if found is not None:
                     return found
             columns = elements.as_integers(name, columns, context.memo)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from itertools import chain
+from itertools import accumulate, chain
 from math import prod
-from typing import TYPE_CHECKING, Any, Final
+from operator import is_
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 
@@ -37,6 +38,8 @@ from .per_string import DerivedDictionary, Identity, Memo, remembered
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
+
+_Scalar: TypeAlias = Callable[[list[Column], int, "Context"], Column]
 
 _ELEMENTS: Final = {Kind.NODE: Element.NODE, Kind.RELATIONSHIP: Element.RELATIONSHIP}
 _POWERS: Final = 10 ** np.arange(18)
@@ -76,8 +79,12 @@ def _names(names: Sequence[str], context: Context) -> StringColumn:
 
 
 def _lists(found: NameSets, context: Context) -> Column:
-    offsets = np.cumsum([0, *map(len, found.sets)])
-    return CodedLists(found.codes, RaggedColumn(offsets, _names(list(chain.from_iterable(found.sets)), context)))
+    last = context.memo.get(_lists)
+    if last is None or last[0] != found.sets:
+        offsets = np.array([0, *accumulate(map(len, found.sets))], np.int64)
+        names = _names(list(chain.from_iterable(found.sets)), context)
+        last = context.memo[_lists] = (found.sets, RaggedColumn(offsets, names))
+    return CodedLists(found.codes, last[1])
 
 
 def _labels(element: Element, slots: IntArray, context: Context) -> Column:
@@ -126,30 +133,41 @@ KERNELS: dict[str, Callable[..., Column | None]] = {
 """The kernels by name. Each takes the statement's ``context`` after its column arguments."""
 
 
-def per_list(columns: list[Column], evaluate: Callable[[list[Column], int], Column], context: Context) -> Column | None:
+def per_list(columns: list[Column], evaluate: _Scalar, context: Context) -> Column | None:
     """Evaluate a pure function once per combination of lists, if all arguments are constants or ``CodedLists``."""
-    coded = [column for column in columns if isinstance(column, CodedLists)]
-    count = prod(len(lists.entries) for lists in coded)
-    if not all(isinstance(column, (CodedLists, ConstantColumn)) for column in columns) or count > len(columns[0]):
+    coded = [column for column in columns if type(column) is CodedLists]
+    if not {CodedLists, ConstantColumn}.issuperset(map(type, columns)):
         return None
-    choices = iter(np.indices([len(lists.entries) for lists in coded]).reshape(len(coded), count))
-    combinations = [
-        c.entries.take(next(choices)) if isinstance(c, CodedLists) else ConstantColumn(c.item(0), count)
-        for c in columns
-    ]
-    try:
-        values = evaluate(combinations, count).values()
-    except MemQLError:  # perhaps for an entry that no row uses
-        return None
-    if set(map(type, values)) <= {str, type(None)}:
-        found = _names([value or "" for value in values], context)
-        found.codes[[value is None for value in values]] = -1
-    else:
-        found = lift(values)
+    inputs = [c.entries if isinstance(c, CodedLists) else c.item(0) for c in columns]
+    last = context.memo.get(evaluate)
+    if last is None or not all(map(is_, inputs, last[0])):
+        found = _combinations(columns, [len(lists.entries) for lists in coded], evaluate, context)
+        if found is None:
+            return None
+        last = context.memo[evaluate] = (inputs, found)
     codes = coded[0].codes
     for lists in coded[1:]:
         codes = codes * len(lists.entries) + lists.codes
-    return found.take(codes)
+    return last[1].take(codes)
+
+
+def _combinations(columns: list[Column], sizes: list[int], evaluate: _Scalar, context: Context) -> Column | None:
+    """Evaluate every combination of entries. Return None if they outnumber the rows or one fails."""
+    count = prod(sizes)
+    if count > len(columns[0]):
+        return None
+    entries = [c.entries for c in columns if isinstance(c, CodedLists)]
+    choices = iter(entries) if len(sizes) == 1 else map(RaggedColumn.take, entries, np.indices(sizes).reshape(-1, count))
+    arguments = [next(choices) if isinstance(c, CodedLists) else ConstantColumn(c.item(0), count) for c in columns]
+    try:
+        values = evaluate(arguments, count, context).values()
+    except MemQLError:  # perhaps for an entry that no row uses
+        return None
+    if not set(map(type, values)) <= {str, type(None)}:
+        return lift(values)
+    found = _names([value or "" for value in values], context)
+    found.codes[[value is None for value in values]] = -1
+    return found
 
 
 def as_integers(operator: str, columns: list[Column], memo: Memo) -> list[Column]:

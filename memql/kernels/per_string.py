@@ -126,8 +126,7 @@ class Results:
         for start in range(0, len(missing), RUN_STRINGS):
             check()
             run = missing[start : start + RUN_STRINGS]
-            wanted: list[int] = [] if are_all else run.tolist()
-            found = list(islice(every, len(run))) if are_all else [strings[code] for code in wanted]
+            found = list(islice(every, len(run))) if are_all else self._dictionary.decode(run.tolist())
             self._values[run] = self._compute(found)
             self._known[run] = True
             self._open -= len(run)
@@ -161,8 +160,8 @@ def per_string(
 
 def _of_few(column: StringColumn, compute: Compute, null: bool | int) -> NDArray[Any]:
     """Apply ``compute`` to every non-null row, without deduplicating or caching."""
-    string, codes = column.dictionary.string, column.codes.tolist()
-    texts = [string(code) for code in codes if code >= 0]
+    codes = column.codes.tolist()
+    texts = column.dictionary.decode([code for code in codes if code >= 0])
     if len(texts) == len(codes):
         return compute(texts)
     found = np.array([null] * len(codes))
@@ -174,8 +173,7 @@ def _of_few(column: StringColumn, compute: Compute, null: bool | int) -> NDArray
 def _of_batch(column: StringColumn, compute: Compute, null: bool | int) -> NDArray[Any]:
     """Apply ``compute`` to the distinct strings of one batch, without caching."""
     shown = distinct(column.codes)
-    string = column.dictionary.string
-    texts = [string(code) for code in shown.tolist() if code >= 0]
+    texts = column.dictionary.decode(shown.compress(shown >= 0).tolist())
     found = compute(texts) if texts else np.array([null])[:0]
     if len(texts) < len(shown):  # null has code -1, which sorts first
         found = np.concatenate([np.array([null], found.dtype), found])
@@ -207,6 +205,11 @@ class DerivedDictionary:
     def strings(self) -> Sequence[str]:
         """Return all strings in code order."""
         return self._strings
+
+    def decode(self, codes: list[int]) -> list[str]:
+        """Return the string for each code."""
+        strings = self._strings
+        return [strings[code] for code in codes]
 
     def code(self, string: str) -> int:
         """Return the code of ``string``, or -1 if it is absent."""

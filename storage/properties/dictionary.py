@@ -74,7 +74,7 @@ class PackedStrings(Sequence[str]):
 
     def __init__(self, parts: Sequence[Section], fresh: list[str]) -> None:
         self._parts = parts
-        self._views: list[tuple[NDArray[Any], memoryview] | None] = [None] * len(parts)
+        self._views: list[tuple[memoryview, memoryview] | None] = [None] * len(parts)
         self._hot = _Hot(-1)
         self.packed = len(parts) * PART
         self.fresh = fresh
@@ -108,12 +108,26 @@ class PackedStrings(Sequence[str]):
                 return hot.strings[place]
         else:
             self._hot = _Hot(part, place)
-        view = self._views[part]
-        if view is None:
-            arrays = self._parts[part].arrays
-            view = self._views[part] = (arrays["offsets"], arrays["text"].data)
-        offsets, text = view
-        return str(text[offsets.item(place) : offsets.item(place + 1)], "utf-8", "surrogatepass")
+        offsets, text = self._views[part] or self._view(part)
+        return str(text[offsets[place] : offsets[place + 1]], "utf-8", "surrogatepass")
+
+    def _view(self, part: int) -> tuple[memoryview, memoryview]:
+        arrays = self._parts[part].arrays
+        offsets = np.ascontiguousarray(arrays["offsets"], np.int64).view(np.uint8).data.cast("q")
+        view = self._views[part] = (offsets, arrays["text"].data)
+        return view
+
+    def decode(self, codes: list[int]) -> list[str]:
+        """Return the string for each code, without a call for each."""
+        views, packed, found = self._views, self.packed, list[str]()
+        for code in codes:
+            if code >= packed:
+                found.append(self.fresh[code - packed])
+                continue
+            offsets, text = views[code // PART] or self._view(code // PART)
+            place = code % PART
+            found.append(text[offsets[place] : offsets[place + 1]].tobytes().decode("utf-8", "surrogatepass"))
+        return found
 
     def __iter__(self) -> Iterator[str]:
         for part in self._parts:
@@ -223,6 +237,12 @@ class StringDictionary:
             with self._building:
                 self._read()
         return self._strings
+
+    def decode(self, codes: list[int]) -> list[str]:
+        strings = self._strings
+        if isinstance(strings, _Unread):
+            return list(map(self.string, codes))
+        return strings.decode(codes) if isinstance(strings, PackedStrings) else [strings[code] for code in codes]
 
     def code(self, string: str) -> int:
         return self._index().find(string)

@@ -9,10 +9,11 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct
+from memoradb.core.arrays import distinct, is_run
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray
 from memoradb.core.errors import SnapshotTooOld
+from memoradb.core.limits import BATCH_ROWS
 from memoradb.core.name_sets import NameSets
 from memoradb.core.values import Value
 
@@ -46,6 +47,9 @@ class Elements:
     """An immutable view of nodes and relationships. Several readers may share it."""
 
     _nodes: BitMap | None = None
+    _labels_read = 0
+    _all_labels: tuple[NDArray[np.uint8], list[tuple[str, ...]]] | None = None
+    """The ``NameSets`` of all slots, built once ``_labels_read`` exceeds their number, if there are few sets."""
 
     def __init__(self, store: GraphStore) -> None:
         self.store = store
@@ -420,6 +424,28 @@ class Elements:
     def labels_of(self, slots: IntArray) -> NameSets:
         if len(slots) < LABELS_AT_ONCE_MIN:
             return NameSets.of_rows(map(self.node_labels, slots.tolist()))
+        before = self._labels_read
+        self._labels_read += len(slots)
+        if before <= self.nodes_top < before + len(slots):
+            self._all_labels = self._encode_all_labels()
+        if self._all_labels is None:
+            return self._label_sets(slots)
+        codes, sets = self._all_labels
+        found = codes[slots.item(0) : slots.item(-1) + 1] if is_run(slots) else codes.take(slots)
+        return NameSets(found.astype(np.int64), sets)
+
+    def _encode_all_labels(self) -> tuple[NDArray[np.uint8], list[tuple[str, ...]]] | None:
+        codes, known = np.empty(self.nodes_top, np.uint8), dict[tuple[str, ...], int]()
+        for start in range(0, len(codes), BATCH_ROWS):
+            stop = min(start + BATCH_ROWS, len(codes))
+            part = self._label_sets(np.arange(start, stop))
+            numbers = [known.setdefault(names, len(known)) for names in part.sets]
+            if len(known) > LABELS_AT_ONCE_MIN:  # a batch must not have more sets than nodes
+                return None
+            codes[start:stop] = np.take(numbers, part.codes)
+        return codes, list(known)
+
+    def _label_sets(self, slots: IntArray) -> NameSets:
         if len(self._labels) <= LABEL_MASKS_MAX:
             span = BitMap(range(int(slots.min()), int(slots.max()) + 1))
             near = ((name, span.issubset(nodes)) for name, nodes in self._labels.items() if nodes.intersect(span))

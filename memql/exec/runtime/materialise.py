@@ -20,6 +20,7 @@ from memoradb.core.columns import (
     TypedColumn,
 )
 from memoradb.core.footprint import NUMBER_BYTES
+from memoradb.core.lazy_columns import ElementIds
 from memoradb.core.pieces import slices
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
@@ -139,7 +140,7 @@ def materialise(column: Column, view: GraphView, meter: Meter | None = None) -> 
             for i in np.flatnonzero(column.mask).tolist():
                 out[i] = None
         return out
-    if isinstance(column, (StringColumn, TemporalColumn)):
+    if isinstance(column, (StringColumn, TemporalColumn, ElementIds)):
         return column.values()
     if isinstance(column, PathColumn) and len(column) >= PATHS_MIN and not view.is_writable:
         from .path_values import path_values
