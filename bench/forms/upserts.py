@@ -53,6 +53,7 @@ def pairs(people: int) -> list[Pair]:
     upsert, create = EACH + MERGE, EACH + "CREATE (p:P) SET "
     by_keys, literal = f"{upsert}SET {KEYS}", f"{EACH}CREATE (:P {MAP})"
     link = HUB + EACH + "MATCH (b:P {id: row.id}) MERGE (a)-[p:T]->(b) "
+    ends = "MATCH (a:P {id: row.id}), (b:P {id: row.age}) MERGE (a)-[p:T]->(b) "
     composite = EACH + "MERGE (p:C {id: row.id, name: row.name}) "
     more = " MERGE (q:Q {id: row.age}) MERGE (p)-[:IN]->(q)"
 
@@ -80,6 +81,10 @@ def pairs(people: int) -> list[Pair]:
         pair("MERGE of a path at a hub", HUB + EACH + PATH, HUB + EACH + STEPS, owned),
         pair("MERGE in FOREACH", f"FOREACH (row IN $rows | {MERGE}SET p += row)", by_keys),
         pair("MERGE in CALL", f"{EACH}CALL {{ WITH row {MERGE}SET p += row }}", by_keys),
+        *(
+            pair(f"MATCH and MERGE in CALL, {sets}", f"{EACH}CALL (row) {{ {ends}{sets} }}", EACH + ends + sets, stored)
+            for sets in ("SET p.age = row.age", "SET p += row")
+        ),
         pair("late in a transaction", _transaction(upsert + _both("p += row"), late), _transaction(by_keys, late)),
         pair(
             "path late in a transaction", _transaction(HUB + EACH + PATH, late), _transaction(HUB + EACH + STEPS, late)

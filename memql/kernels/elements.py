@@ -157,7 +157,9 @@ def _combinations(columns: list[Column], sizes: list[int], evaluate: _Scalar, co
     if count > len(columns[0]):
         return None
     entries = [c.entries for c in columns if isinstance(c, CodedLists)]
-    choices = iter(entries) if len(sizes) == 1 else map(RaggedColumn.take, entries, np.indices(sizes).reshape(-1, count))
+    choices = iter(entries)
+    if len(sizes) > 1:
+        choices = map(RaggedColumn.take, entries, np.indices(sizes).reshape(len(sizes), count))
     arguments = [next(choices) if isinstance(c, CodedLists) else ConstantColumn(c.item(0), count) for c in columns]
     try:
         values = evaluate(arguments, count, context).values()

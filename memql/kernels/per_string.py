@@ -48,6 +48,9 @@ FEW_STRINGS: Final = 256
 FEW_ROWS: Final = 64
 """The batch size, in rows, below which strings from a large dictionary are evaluated without caching."""
 
+SPARSE_SHARE: Final = 512
+"""The dictionary entries per row above which a cache costs more to allocate than it saves."""
+
 ALL_SHARE: Final = 4
 """Compute all uncached strings once a batch needs 1/4 of them.
 
@@ -126,9 +129,13 @@ class Results:
         for start in range(0, len(missing), RUN_STRINGS):
             check()
             run = missing[start : start + RUN_STRINGS]
-            found = list(islice(every, len(run))) if are_all else self._dictionary.decode(run.tolist())
-            self._values[run] = self._compute(found)
-            self._known[run] = True
+            if are_all:
+                places = slice(start, start + len(run))
+                found = strings[places] if isinstance(strings, list) else list(islice(every, len(run)))
+            else:
+                places, found = run, self._dictionary.decode(run.tolist())
+            self._values[places] = self._compute(found)
+            self._known[places] = True
             self._open -= len(run)
 
 
@@ -152,7 +159,7 @@ def per_string(
     size = len(column.dictionary)
     if len(column) < FEW_ROWS and size > FEW_STRINGS:
         return _of_few(column, compute, null)
-    if size > KEPT_MAX:
+    if size > KEPT_MAX or 0 < len(column) * SPARSE_SHARE < size:
         return _of_batch(column, compute, null)
     results = remembered(memo, (key, column.dictionary), lambda: Results(column.dictionary, compute, null))
     return results.of(column.codes) if memo is None else results.of(column.codes, memo.check)

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Iterable, Sequence
-from itertools import repeat
-from typing import Any, TypeAlias
+from itertools import islice, repeat
+from typing import Any, Final, TypeAlias
 
 import numpy as np
 
@@ -28,6 +28,9 @@ from memoradb.core.pieces import rows_per_check, slices
 from memoradb.core.semantics import contains
 
 from .per_string import FEW_STRINGS, DerivedDictionary, Memo, Translation, per_string, remembered
+
+_BLOCK: Final = 256
+"""The number of strings that CONTAINS searches at once."""
 
 Test: TypeAlias = Callable[[Sequence[str], str], Iterable[bool]]
 """A predicate that tests each string in a sequence against a constant."""
@@ -51,7 +54,7 @@ def predicate(name: str, test: Test) -> Callable[..., Column | None]:
             step = rows_per_check((strings,), BATCH_ROWS)
             if len(strings) <= step:
                 return np.frombuffer(bytearray(test(strings, constant)), np.bool_)
-            return np.concatenate([np.fromiter(test(s, constant), np.bool_, len(s)) for s in slices(strings, step)])
+            return np.frombuffer(bytearray().join(bytes(test(s, constant)) for s in slices(strings, step)), np.bool_)
 
         if isinstance(a, StringColumn):
             found = per_string(a, (name, constant), verdicts, False, memo)
@@ -79,8 +82,18 @@ def _matches(strings: Sequence[str], pattern: str) -> Iterable[bool]:
 
 
 def _contain(strings: Sequence[str], part: str) -> Iterable[Any]:
-    # Very long strings arrive one at a time.
-    return map(contains if len(strings) == 1 else operator.contains, strings, repeat(part))
+    """Test each string. While matches are rare, one search in a block's joined text rules out the whole block."""
+    if len(strings) < 4 * _BLOCK:  # very long strings arrive one at a time
+        return map(contains if len(strings) == 1 else operator.contains, strings, repeat(part))
+    found, hits = bytearray(), 0
+    for number, block in enumerate(slices(strings, _BLOCK)):
+        if part not in "".join(block):
+            found += bytes(len(block))
+        elif (hits := hits + 1) > 1 + number // 2:
+            return found + bytearray(map(operator.contains, islice(strings, len(found), None), repeat(part)))
+        else:
+            found += bytearray(map(operator.contains, block, repeat(part)))
+    return found
 
 
 def _mapped(convert: Callable[[str], str]) -> Callable[..., Column | None]:

@@ -266,9 +266,9 @@ class PhysicalPlanner:
             optional=(match_of(node.inner), _rows(outer)) if may_join else None,
         )
         if updates:
-            inner, per_row = self._body(node.inner, frozenset(shown), inside)
+            inner, per_row, subjects = self._body(node.inner, frozenset(shown), inside)
         else:
-            inner, per_row = self.plan(node.inner, frozenset(shown), inside), False
+            inner, per_row, subjects = self.plan(node.inner, frozenset(shown), inside), False, ()
         repeated = not isinstance(node.outer, nodes.Argument) and kind in (ApplyKind.CROSS, ApplyKind.OPTIONAL)
         if repeated and not updates and not volatile:
             inner = once(inner, arguments, self._catalog)
@@ -276,7 +276,9 @@ class PhysicalPlanner:
         if kind in (ApplyKind.SEMI, ApplyKind.ANTI, ApplyKind.UNIT):
             rows = _rows(outer)
         cost = _cost(outer) + _rows(outer) * max(_cost(inner), self._costs.apply_row_ns)
-        return apply.Apply(outer, inner, kind, shown, arguments, updates, per_row, estimate=Estimate(rows, cost))
+        return apply.Apply(
+            outer, inner, kind, shown, arguments, updates, per_row, subjects, estimate=Estimate(rows, cost)
+        )
 
     def _in_transactions(self, node: nodes.InTransactions, required: frozenset[str], context: PlanContext) -> Operator:
         from ..exec.subqueries.in_transactions import InTransactions
@@ -351,19 +353,22 @@ class PhysicalPlanner:
         arguments = argument_variables(node.inner)
         below = required | free_variables(node.source) | (frozenset(arguments) - {node.variable})
         source = self.plan(node.input, below, context)
-        body, per_row = self._body(node.inner, frozenset(), context)
+        body, per_row, unchecked = self._body(node.inner, frozenset(), context)
+        per_row = per_row or bool(unchecked)
         conflict = read_conflict((node.source,), effects(node.inner).writes)
         items, subjects = self._expression(node.source, context), tuple(sorted(conflict.subjects))
         return apply.Foreach(source, node.variable, items, body, arguments, per_row or conflict.always, subjects)
 
-    def _body(self, body: LogicalNode, required: frozenset[str], context: PlanContext) -> tuple[Operator, bool]:
-        """Plan an inner plan that writes; also return whether it must run for one row at a time."""
-        batched = batched_body(body, self._catalog)
+    def _body(
+        self, body: LogicalNode, required: frozenset[str], context: PlanContext
+    ) -> tuple[Operator, bool, tuple[str, ...]]:
+        """Plan an inner plan that writes; also return the ``per_row`` and ``subjects`` of its ``Apply``."""
+        batched, subjects = batched_body(body, self._catalog) or (None, ())
         plan = self.plan(batched or body, required, context)
         if batched is None or not keeps_order(plan):
-            return plan, True
+            return plan, True, ()
         self._catalog.use("batch_updates")
-        return plan, False
+        return plan, False, tuple(sorted(subjects))
 
     # --- schema
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from typing import Final
 
 import numpy as np
 from msgspec import Struct
@@ -12,12 +13,26 @@ from memoradb.core.columns import IntArray
 from memoradb.core.errors import MemQLError
 
 from ...kernels.compile import compile_count, compile_predicate
-from ...plan.expr import Expr
+from ...plan.expr import Call, Expr, Literal, Parameter, Property, Variable, conjuncts
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import with_nodes
+from ..scans.node_scan import ArgumentScan, NodeScan
+
+SCAN_BATCHES: Final = 4
+"""The number of batches that cheap comparisons read from a label scan at once, to spread the cost of each call."""
+
+_COMPARISONS: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "CONTAINS", "STARTS WITH", "ENDS WITH"))
+
+
+def _compares_property(test: Expr) -> bool:
+    match test:
+        case Call(name, (Property(Variable()), Literal() | Parameter())):
+            return name in _COMPARISONS
+        case _:
+            return False
 
 
 class Untried(Struct, frozen=True, eq=False):
@@ -62,6 +77,7 @@ class Filter(Operator):
     untried: Untried | None = None
     _positions: Callable[[Batch, Context], IntArray] | None = None
     _count: Callable[[Batch, Context], int] | None = None
+    _is_cheap: bool = False
 
     @property
     def makes_rows(self) -> bool:
@@ -69,6 +85,8 @@ class Filter(Operator):
 
     def __post_init__(self) -> None:
         self._positions = compile_predicate(self.predicate)
+        if isinstance(self.input, NodeScan):
+            self._is_cheap = all(map(_compares_property, conjuncts(self.predicate)))
         if self.live is not None and not self.live and not self.lenient:
             self._count = compile_count(self.predicate)
 
@@ -93,8 +111,20 @@ class Filter(Operator):
             batch = batch.narrowed(self.live)
             return batch if len(found) == batch.length else batch.take(found)
 
-        for batch in context.batches(self.input, frame):
-            yield from prefixed(batch, kept)
+        if not (self._is_cheap and self._scans_all(frame) and context.batch_rows is None):
+            for batch in context.batches(self.input, frame):
+                yield from prefixed(batch, kept)
+            return
+        size = context.rows_max
+        for batch in context.batches(self.input, Frame(frame.argument, 1, scan_rows=SCAN_BATCHES * size)):
+            for out in prefixed(batch, kept):
+                for start in range(0, out.length, size):
+                    yield out.slice(start, start + size)
+
+    def _scans_all(self, frame: Frame) -> bool:
+        """Return whether the input is a single label scan without other columns, all of which is needed."""
+        is_scan = isinstance(self.input, NodeScan) and isinstance(self.input.input, ArgumentScan)
+        return is_scan and frame.n == 1 and frame.demand is None and not frame.argument.columns
 
     def _found(self, batch: Batch, context: Context) -> IntArray:
         """Return the positions of the rows for which the predicate is true or raises."""

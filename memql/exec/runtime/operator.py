@@ -94,6 +94,8 @@ class Frame(Struct):
     argument: Batch
     n: int
     demand: Demand | None = None
+    scan_rows: int | None = None
+    """The batch size that a filter requests from the label scan directly below it."""
 
     def whole(self) -> Frame:
         """Return this frame without a demand."""

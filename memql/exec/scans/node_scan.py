@@ -123,7 +123,7 @@ class NodeScan(Operator):
                 continue
             if slots is None:
                 slots = self._slots(context)
-            yield from cross(batch, self.variable, slots, context.rows_max, demand=frame.demand)
+            yield from cross(batch, self.variable, slots, frame.scan_rows or context.rows_max, demand=frame.demand)
 
     def _count(self, context: Context) -> int:
         return len(labelled(self.labels, context.view)) if self.test is None else len(self._slots(context))

@@ -34,7 +34,8 @@ class Apply(Operator):
     """Run a correlated subquery clause and combine its rows with the outer rows according to ``kind``.
 
     ``updating`` means that the inner plan writes, so outer weights are expanded and it is never rerun. ``per_row``
-    means that it also reads its own writes, so outer rows run one at a time.
+    means that it also reads its own writes, so outer rows run one at a time. They also do if a column in ``subjects``
+    holds graph elements.
     """
 
     outer: Operator
@@ -44,6 +45,7 @@ class Apply(Operator):
     arguments: tuple[str, ...]
     updating: bool = False
     per_row: bool = False
+    subjects: tuple[str, ...] = ()
 
     @property
     def name(self) -> str:
@@ -70,7 +72,7 @@ class Apply(Operator):
                 yield from found
 
     def _pieces(self, batch: Batch, slices: OutputSlices) -> Iterator[Batch]:
-        if not self.per_row:
+        if not self.per_row and not any(holds_elements(batch.columns[name]) for name in self.subjects):
             return slices.of(batch)
         return (batch.slice(i, i + 1) for i in range(batch.length))
 

@@ -1,10 +1,12 @@
 """Functions of elements and ``IN`` give the scalar results without a call per row."""
 
+import numpy as np
 import pytest
 
 import memoradb
 from memoradb.core.columns import ConstantColumn
 from memoradb.core.errors import EntityNotFound, WriteConflict
+from memoradb.core.lazy_columns import ElementIds
 from memoradb.memql.exec.runtime import context
 from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.optimize import planner
@@ -147,3 +149,18 @@ def test_one_instant_is_ordered_by_offset_and_equal_after_conversion(db):
     text = """WITH datetime('2024-05-09T00:00+08:00') AS a, datetime('2024-05-08T16:00Z') AS b
               RETURN a = b, b < a, datetime({datetime: a, timezone: 'Z'}) = b"""
     assert tuple(db.execute(text).rows[0]) == (False, True, True)
+
+
+@pytest.mark.parametrize("first", [0, 7, 99, 100, 9_901, 10**12])
+def test_consecutive_element_ids_are_spelled_like_single_ones(first):
+    assert ElementIds("n:", np.arange(first, first + 1_100)).values() == [f"n:{first + i}" for i in range(1_100)]
+
+
+def test_labels_that_are_read_repeatedly_follow_later_writes():
+    text = "UNWIND [0, 1, -1] AS i MATCH (n) RETURN i, id(n) AS id, labels(n)[i], labels(n)[0] ORDER BY i, id"
+    many = "MATCH (n) SET n:$('L' + id(n) % 70)"
+    with filled() as database:
+        for write in (WRITE, "MATCH (n:A) DETACH DELETE n", many):
+            database.execute(write)
+            expected = database.execute(text, options=SCALAR).rows
+            assert database.execute(text, options=Options(batch_rows=100)).rows == expected

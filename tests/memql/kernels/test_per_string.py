@@ -194,3 +194,10 @@ def test_strings_written_by_the_statement_itself_are_found(db):
         assert transaction.execute(query).value() == 99
         transaction.rollback()
     assert db.execute(query).value() == 0
+
+
+@pytest.mark.parametrize("part", ["", "7", "s1999", "s25", "9s1", "absent"])
+def test_contains_finds_rare_and_frequent_parts_but_none_across_two_strings(part):
+    texts = [f"s{i}" for i in range(3_000)]
+    found = strings.KERNELS["CONTAINS"](ListColumn(texts), ConstantColumn(part, len(texts)))
+    assert found.values() == [part in text for text in texts]

@@ -42,6 +42,7 @@ def test_a_packed_dictionary_is_what_it_was_before(strings: list[str], more: lis
             assert list(dictionary.strings())[: len(strings)] == strings
             assert [dictionary.code(s) for s in strings] == list(range(len(strings)))
             assert [dictionary.string(i) for i in range(len(strings))] == strings
+            assert dictionary.decode(list(range(len(strings)))[::-1]) == strings[::-1]
             known = list(dictionary.dump("nodes/property-0-strings", len(dictionary)))
             assert [s for section in known for s in unpack(section)] == list(dictionary.strings())
             assert known[: len(strings) // 8] == sections[: len(strings) // 8]

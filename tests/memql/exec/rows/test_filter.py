@@ -49,3 +49,9 @@ def test_what_fails_is_an_error_only_where_it_is_part_of_a_match(database, batch
     database.execute("MATCH (i:Interest {name: 7}) CREATE (i)<-[:LIKES]-(:Person {age: 9})")
     with pytest.raises(TypeMismatch):
         database.execute(TEXT, options=options)
+
+
+def test_comparisons_over_several_batches_of_a_scan_keep_every_row_in_order(database, monkeypatch):
+    monkeypatch.setattr("memoradb.core.limits.BATCH_ROWS", 16)
+    found = database.execute("MATCH (p:Person) WHERE p.age > 3 AND p.age <> 50 RETURN p.age").rows
+    assert found == [(age,) for age in range(4, 50)] * 4

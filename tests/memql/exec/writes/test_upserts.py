@@ -88,6 +88,7 @@ def test_a_batch_has_the_effects_and_counters_of_its_rows_in_turn(pattern, monke
         "MERGE (:A {k: row.k})-[:T]->(:B {k: row.k})-[:T]->(:C)",
         "MERGE (p:P {k: row.k}) MERGE (a)-[r:T]-(p) SET r += row, r.h = a.h",
         "CALL { WITH row MERGE (p:P {k: row.k}) SET p += row }",
+        "CALL (row) { MATCH (h:H) WHERE row.k >= 0 MERGE (p:P {k: row.k}) MERGE (h)-[r:T]->(p) SET r += row }",
         "FOREACH (k IN [row.k] | MERGE (p:P {k: k}) MERGE (a)-[:T]->(p))",
     ],
 )
@@ -101,6 +102,30 @@ def test_the_number_of_writes_does_not_grow_with_the_batch(text, monkeypatch):
         rows = [{"k": i // 2, f"v{i % 3}": i} for i in range(300)]
         database.execute(f"MATCH (a:H) UNWIND $rows AS row {text}", {"rows": rows})
     assert len(calls) < 20
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "UNWIND $rows AS row",
+        "MATCH (h:H {h: 0}) CREATE (h)-[row:U {a: 0, b: 0}]->(h) WITH row UNWIND $rows AS again",
+    ],
+)
+@pytest.mark.parametrize(
+    "rest",
+    [
+        "MERGE (a)-[n:U]->(b) SET n += row, n.a = 1",
+        "MERGE (a)-[n:U]->(b) ON CREATE SET n = row ON MATCH SET n += {a: 2}",
+        "MERGE (a)-[n:U {a: 0}]->(b) SET n += row",
+        "MERGE (a)-[n:U]->(b) SET n += row, a += {h: row.b}",
+    ],
+)
+def test_a_call_that_matches_and_merges_sees_the_writes_of_earlier_rows(source, rest):
+    text = f"{source} CALL (row) {{ MATCH (a:H {{h: row.a}}), (b:H {{h: row.b}}) {rest} }} RETURN count(*)"
+    rows = [{"a": i % 3, "b": i % 2, "i": i} for i in range(14)]
+    with memoradb.open(None) as database:
+        database.execute("CREATE INDEX FOR (h:H) ON (h.h)")
+        assert outcome(database, text, rows, Options()) == outcome(database, text, rows, ROW_BY_ROW)
 
 
 @pytest.mark.parametrize("count", [1, 40])
