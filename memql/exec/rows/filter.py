@@ -19,7 +19,6 @@ from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import with_nodes
-from ..scans.node_scan import ArgumentScan, NodeScan
 
 SCAN_BATCHES: Final = 4
 """The number of batches that cheap comparisons read from a label scan at once, to spread the cost of each call."""
@@ -85,7 +84,7 @@ class Filter(Operator):
 
     def __post_init__(self) -> None:
         self._positions = compile_predicate(self.predicate)
-        if isinstance(self.input, NodeScan):
+        if self.input.is_first_scan:
             self._is_cheap = all(map(_compares_property, conjuncts(self.predicate)))
         if self.live is not None and not self.live and not self.lenient:
             self._count = compile_count(self.predicate)
@@ -123,8 +122,7 @@ class Filter(Operator):
 
     def _scans_all(self, frame: Frame) -> bool:
         """Return whether the input is a single label scan without other columns, all of which is needed."""
-        is_scan = isinstance(self.input, NodeScan) and isinstance(self.input.input, ArgumentScan)
-        return is_scan and frame.n == 1 and frame.demand is None and not frame.argument.columns
+        return self.input.is_first_scan and frame.n == 1 and frame.demand is None and not frame.argument.columns
 
     def _found(self, batch: Batch, context: Context) -> IntArray:
         """Return the positions of the rows for which the predicate is true or raises."""

@@ -141,6 +141,11 @@ class Operator(Struct, eq=False, kw_only=True):
         return True
 
     @property
+    def is_first_scan(self) -> bool:
+        """Whether this is a label scan that starts its plan. Only such an operator may be given ``Frame.scan_rows``."""
+        return False
+
+    @property
     def grows(self) -> bool:
         """Whether this subtree can output more rows than its argument has."""
         return self.makes_rows or any(child.grows for child in self.children)

@@ -112,6 +112,10 @@ class NodeScan(Operator):
     labels: tuple[str, ...] = ()
     test: LabelTest | None = None
 
+    @property
+    def is_first_scan(self) -> bool:
+        return isinstance(self.input, ArgumentScan)
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         slots: IntArray | range | None = None
         for batch in context.batches(self.input, frame):
