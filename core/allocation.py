@@ -13,7 +13,7 @@ from typing import Any, Final, Protocol, TypeVar
 
 from . import limits
 from .errors import LimitError, QueryMemoryExceeded
-from .pieces import ITEMS, slices, spend
+from .pieces import ITEMS, paced, slices, spend
 from .values import Value
 
 T = TypeVar("T")
@@ -54,27 +54,33 @@ class Budget(Protocol):
 class Ledger:
     """The large values that one statement's expressions have made and that may still be in use."""
 
-    __slots__ = ("_due", "_entries", "_probed", "budget", "bytes")
+    __slots__ = ("_due", "_entries", "_probed", "_shared", "_shared_bytes", "budget", "bytes")
 
     def __init__(self, budget: Budget) -> None:
         self.budget = budget
-        self.bytes = self._probed = 0
+        self.bytes = self._probed = self._shared_bytes = 0
         self._due = _SWEEP_BYTES
         self._entries: dict[int, tuple[Any, int]] = {}
+        self._shared: dict[int, int] = {}
+        """The bytes of the entries that operators count too."""
+
+    @property
+    def total(self) -> int:
+        """The bytes of the statement's values and operators together."""
+        return self.bytes + max(0, self.budget.held_bytes - self._shared_bytes)
 
     def require(self, bytes: int) -> None:
         """Raise QueryMemoryExceeded unless there is room for ``bytes`` more."""
         limit = self.budget.memory_limit
-        if self.bytes + bytes > min(self._due, limit):
+        if self.bytes + bytes > self._due or self.total + bytes > limit:
             self.sweep()
-        # Not the sum: operators count the values that they keep, so both figures may include the same ones.
-        if max(self.bytes, self.budget.held_bytes) + bytes > limit:
-            raise QueryMemoryExceeded(
-                f"The statement needs more than {limit:,} bytes.",
-                limit="QUERY_MEMORY_BYTES",
-                value=limit,
-                hint="Build shorter lists and strings, or fewer of them.",
-            )
+            if self.total + bytes > limit:
+                raise QueryMemoryExceeded(
+                    f"The statement needs more than {limit:,} bytes.",
+                    limit="QUERY_MEMORY_BYTES",
+                    value=limit,
+                    hint="Build shorter lists and strings, or fewer of them.",
+                )
         if self.bytes + bytes > self._probed + PROBE_BYTES:
             probe(bytes)
             self._probed = self.bytes + bytes
@@ -85,6 +91,15 @@ class Ledger:
         self._entries[id(value)] = value, before + bytes
         self.bytes += bytes
 
+    def share(self, values: Sequence[object], sample: Sequence[object]) -> None:
+        """Note that an operator counts ``values``. They are looked up only if their ``sample`` has an entry."""
+        known = self._entries.keys()
+        if not known.isdisjoint(map(id, sample)):
+            for key in map(id, paced(values)):
+                if key in known and key not in self._shared:
+                    self._shared[key] = bytes = self._entries[key][1]
+                    self._shared_bytes += bytes
+
     def sweep(self) -> None:
         """Free the unused values, newest first because they may contain older ones."""
         entries = self._entries
@@ -92,6 +107,7 @@ class Ledger:
             if getrefcount(entries[key][0]) == 2:  # the entry and the argument
                 value, bytes = entries.pop(key)
                 self.bytes -= bytes
+                self._shared_bytes -= self._shared.pop(key, 0)
                 while value.__class__ is list and value:
                     del value[-ITEMS:]
         self._due = self.bytes + _SWEEP_BYTES + 1_024 * len(entries)

@@ -97,8 +97,10 @@ def items_bytes(items: Sequence[Value]) -> int:
     if not count:
         return 0
     sample = items if count <= _SAMPLE else items[:: -(-count // _SAMPLE)]
-    if LEDGER.get() is not None:
+    if (ledger := LEDGER.get()) is not None:
         spend(len(sample) + 8)  # shared nested values are visited once per path to them
+        if ledger.bytes:
+            ledger.share(items, sample)
     single = {id(v): v for v in sample}
     total = sum(map(value_bytes, single.values()))
     # If the sample mostly repeats the same objects, assume that the rest does too and do not extrapolate.
@@ -115,6 +117,8 @@ def column_bytes(column: Column, item_bytes: int | None = None) -> int:
     if isinstance(column, StringColumn):
         return _COLUMN_BYTES + column.codes.nbytes
     if isinstance(column, ConstantColumn):
+        if (ledger := LEDGER.get()) is not None and ledger.bytes:
+            ledger.share((column.value,), (column.value,))
         return _COLUMN_BYTES + (value_bytes(column.value) if item_bytes is None else item_bytes)
     if isinstance(column, TemporalColumn):
         mask = 0 if column.mask is None else column.mask.nbytes

@@ -63,6 +63,7 @@ def truncate(kind: str, unit: Value, value: Value, overrides: Value, now: DateTi
         return None
     if not isinstance(unit, str) or not isinstance(value, (Date, LocalTime, Time, LocalDateTime, DateTime)):
         raise TypeMismatch(f"{kind}.truncate() takes a unit and a temporal value.")
+    unit = unit[:200]
     name = unit.lower()
     wants_date, wants_time = kind not in ("time", "localtime"), kind != "date"
     has_date = not isinstance(value, (LocalTime, Time))

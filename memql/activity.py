@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 
     from .options import Options
 
-PREEMPTIBLE_ATTEMPTS: Final = 3
-"""Runs of an auto-commit write that other writers may overtake. The next run keeps the lock, so it cannot starve."""
+FAVOURED_EVERY: Final = 4
+"""Every fourth run of an auto-commit write is favoured: other writers wait seconds before they overtake it."""
 
 IMPORT_ROWS_MIN: Final = 500
 """Minimum rows for which releasing the lock is worth the cost of recording reads."""
@@ -50,6 +50,8 @@ class Statement(Cancellation):
         self.began_ns = began_ns
         self.thread = get_ident()
         self.attempt = 1
+        self.is_repeatable = True
+        """False once a procedure has begun a bulk import, which commits by itself."""
         self.own: PreemptibleTransaction | None = None
         """The auto-commit transaction of this attempt."""
 
@@ -79,9 +81,9 @@ class Statement(Cancellation):
         Recording reads costs time and is rarely needed, so a first attempt that is harmless to repeat goes without.
         An import has nothing to lose to other writers, so it runs without the lock until it commits.
         """
-        if self.attempt > PREEMPTIBLE_ATTEMPTS:
+        if not self.is_repeatable:
             return storage.begin(exclusive=True, origin=origin)
-        own = self.own = storage.begin_preemptible(origin)
+        own = self.own = storage.begin_preemptible(origin, is_favoured=self.attempt % FAVOURED_EVERY == 0)
         if has_side_effects or self.attempt > 1:
             own.record_reads()
         elif imports:

@@ -153,7 +153,7 @@ class BatchedRun:
     def _commit(self, work: Callable[[Context], T], rows: Iterable[Batch]) -> tuple[T, Overlay]:
         """Run ``work``, which uses the elements in ``rows``, and commit. Repeat it if another writer overtakes it."""
         statement, engine = self._statement, self._engine
-        statement.attempt, slots = 1, referenced(rows)
+        statement.attempt, statement.is_repeatable, slots = 1, True, referenced(rows)
         while True:
             try:
                 with statement.begin(engine.storage, self._origin, engine.procedures.has_user_defined) as own:

@@ -27,7 +27,6 @@ from memoradb.core.errors import MemQLError, TransactionClosed, WriteConflict
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 
-from .activity import PREEMPTIBLE_ATTEMPTS
 from .exec.runtime.context import Context
 from .options import PLAIN_OPTIONS, Options
 from .procedures.registry import UNDECLARED, Procedure
@@ -70,7 +69,7 @@ def check_import(engine: QueryEngine, caller: Context) -> None:
     # An import commits by itself, so the statement must not run again after it.
     statement = engine.activity.current()
     if statement is not None:
-        own, statement.attempt = statement.own, PREEMPTIBLE_ATTEMPTS + 1
+        own, statement.is_repeatable = statement.own, False
         if own is not None and own.is_open and not own.keep_lock():
             raise WriteConflict("Another writer took the lock before the import began.")
 

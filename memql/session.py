@@ -254,7 +254,7 @@ class QueryEngine:
             try:
                 if logical.read_only or options.read_only or logical.mode is StatementMode.EXPLAIN:
                     return self.run(text, prepared, given, snapshot, options)
-                if statement is None or prepared.plan.line is not None:
+                if statement is None or (prepared.plan.line is not None and self.storage.store.is_settled):
                     own = self.storage.begin(exclusive=True, origin=options.origin)
                 elif logical.is_batched:
                     return None  # left to ``_in_batches``: committed batches must not run again

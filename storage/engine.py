@@ -45,7 +45,7 @@ from .log.writer import LogWriter
 from .memory_limit import MemoryPool
 from .opening.directory import open_directory
 from .opening.recovery import Progress, recover
-from .store.apply import apply
+from .store.apply import apply, settle_indexes
 from .store.graph_store import GraphStore
 from .store.index_builder import IndexBuilder
 from .store.replay import Replay
@@ -340,9 +340,10 @@ class Engine:
         transaction = self._begin_locked(Transaction) if exclusive else self._begin_explicit(isolation, timeout_ms)
         return _with_origin(transaction, origin)
 
-    def begin_preemptible(self, origin: Origin | None = None) -> PreemptibleTransaction:
-        """Begin a transaction that is exclusive until it keeps other writers waiting."""
+    def begin_preemptible(self, origin: Origin | None = None, is_favoured: bool = False) -> PreemptibleTransaction:
+        """Begin a transaction that is exclusive until it keeps other writers waiting; a favoured one for longer."""
         transaction = self._begin_locked(PreemptibleTransaction)
+        self.writer_lock.offer(is_favoured)
         return _with_origin(transaction, origin)
 
     def _begin_locked(self, kind: type[_T]) -> _T:
@@ -353,8 +354,7 @@ class Engine:
         try:
             return kind(self, self.store.head())
         except BaseException:
-            if self.writer_lock.keep():
-                self.writer_lock.release()
+            self.writer_lock.release()
             raise
 
     def _begin_explicit(self, isolation: Isolation, timeout_ms: int | None) -> Transaction:
@@ -428,6 +428,8 @@ class Engine:
             # Even without changes, the result depends on the state that was read, so wait for that to commit.
             position = overlay.base.position
             if not changeset.is_empty:
+                if CURRENT.get() is not None:
+                    settle_indexes(self.store, changeset)  # while the wait can still be cancelled
                 began = self._clock.monotonic_ns()
                 indexes = None
                 if changeset.create_indexes and not changeset.size:

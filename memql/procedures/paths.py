@@ -128,7 +128,7 @@ class _Asked:
         name = self._given.get("direction")
         if name is None:
             return Direction.OUT
-        if not isinstance(name, str) or name.upper() not in Direction.__members__:
+        if not isinstance(name, str) or name[:200].upper() not in Direction.__members__:
             raise ArgumentError(f"`direction` is 'OUT', 'IN' or 'BOTH', not {name!r}.")
         return Direction[name.upper()]
 

@@ -12,6 +12,10 @@ from hashlib import blake2b
 from typing import Any, Final
 from weakref import WeakValueDictionary
 
+from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.errors import DeadlineExceeded
+
 from ..transport.traffic import SMALL_BYTES, Payload
 
 REQUEST_BYTES_MAX: Final = 4 << 20
@@ -33,6 +37,7 @@ class Detached:
 
 
 _detached: Final[WeakValueDictionary[str, Detached]] = WeakValueDictionary()
+_clock: Final[Clock] = SystemClock()
 _thread: Final = ThreadPoolExecutor(1, "memoradb-mcp")
 """Not a session's worker: the client is not known before its message is decoded, and no database may be open yet."""
 
@@ -41,11 +46,13 @@ async def detach(message: Payload) -> tuple[bytes, Detached | None]:
     """Return the message for the SDK, and what was taken out of it."""
     if message.size <= SMALL_BYTES:
         return message.take(), None
-    loop = asyncio.get_running_loop()
-    arrived = loop.time()
-    text, kept = await loop.run_in_executor(_thread, _detach, message)
+    token, arrived_ns = Cancellation(_clock), _clock.monotonic_ns()
+    try:
+        text, kept = await asyncio.get_running_loop().run_in_executor(_thread, _detach, message, token, arrived_ns)
+    finally:
+        token.cancel()  # stops the thread if this task was cancelled
     if kept is not None:
-        kept.decoding_ns = int((loop.time() - arrived) * 1e9)
+        kept.decoding_ns = _clock.monotonic_ns() - arrived_ns
     return text, kept
 
 
@@ -60,18 +67,37 @@ def _is_quick(text: bytes) -> bool:
     return len(text) <= REQUEST_BYTES_MAX and sum(text.count(mark) for mark in b",[{") <= VALUES_MAX
 
 
-def _detach(source: Payload) -> tuple[bytes, Detached | None]:
+def _decoded(text: bytes, token: Cancellation, arrived_ns: int) -> Any:
+    """Decode a message. A query that runs out of time loses its parameters; its session then refuses it as late."""
+    from ..transport.decoding import decode_json
+    from ..transport.envelope import without_parameters
+
+    match envelope := without_parameters(text):
+        case {"params": {"arguments": {"parameters": {}, "timeout_ms": int(limit_ms)}}}:
+            token.end_by(arrived_ns + limit_ms * 1_000_000)
+    previous = CURRENT.set(token)
+    try:
+        return decode_json(text)
+    except DeadlineExceeded:
+        return envelope
+    finally:
+        CURRENT.reset(previous)
+
+
+def _detach(source: Payload, token: Cancellation, arrived_ns: int) -> tuple[bytes, Detached | None]:
     from ..http.values import json_bytes, json_pieces
-    from ..transport.decoding import MALFORMED, decode_json
+    from ..transport.decoding import MALFORMED
 
     if _is_quick(text := source.take()):
         return text, None
     try:
-        message, kept = decode_json(text), None
+        message, kept = _decoded(text, token, arrived_ns), None
         match message:
             case {"method": "tools/call", "params": {"arguments": dict(arguments)}}:
                 ticket = blake2b(text).hexdigest()  # the same when a relay repeats the call
                 kept = _detached.setdefault(ticket, Detached(arguments, source))
+                if arguments.get("parameters"):
+                    kept.arguments = arguments  # the earlier call may have run out of time without them
                 message["params"]["arguments"] = {_TICKET: ticket}
         if _is_quick(text := b"".join(json_pieces(message))):
             return text, kept

@@ -162,7 +162,7 @@ def _load(sections: dict[str, Section]) -> GraphStore:
     for i, definition in enumerate(map(definition_from_value, indexes["definitions"])):
         index = store.indexes[definition.name] = store.make_index(definition)
         if isinstance(index, RebuiltIndex | FulltextIndex):
-            index.fill_later(lambda definition=definition: store.indexed_values(definition))
+            index.fill_later(lambda definition=definition: store.indexed_values(definition), store.run_build)
         if not index.load(sections, _index_section(definition, i)) and index.is_settled:
             store.indexes[definition.name] = store.filled_index(definition, store.position)
     return store

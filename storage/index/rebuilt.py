@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Mapping, Sequence
+from operator import call
 from typing import TYPE_CHECKING, Any
 
 from memoradb.core.cancellation import uninterrupted
@@ -26,6 +27,9 @@ REMOVAL_BYTES = 150
 Fill = Callable[[], tuple[IntArray, Sequence[Column]]]
 """A function that returns the slots an index covers and one column of values per key."""
 
+RunBuild = Callable[[Callable[[], None]], None]
+"""A function that runs a deferred build and waits for it; see ``GraphStore.run_build``."""
+
 
 def differences(found: Mapping[Any, Any], expected: Mapping[Any, Any], name: str) -> list[str]:
     """Describe up to ``PROBLEMS_MAX`` differences between an index's actual and expected contents."""
@@ -46,6 +50,7 @@ class RebuiltIndex:
         self.definition = definition
         self.removals = Removals()
         self._fill: Fill | None = None
+        self._run_build: RunBuild = call
         self._filling = threading.Lock()
 
     @property
@@ -63,9 +68,9 @@ class RebuiltIndex:
         """Estimated bytes used by the removed entries. Subclasses add their own structures."""
         return REMOVAL_BYTES * len(self.removals)
 
-    def fill_later(self, fill: Fill) -> None:
+    def fill_later(self, fill: Fill, run: RunBuild = call) -> None:
         """Defer building the index until first use, when ``fill`` supplies the data."""
-        self._fill = fill
+        self._fill, self._run_build = fill, run
 
     @property
     def is_settled(self) -> bool:
@@ -74,8 +79,10 @@ class RebuiltIndex:
 
     def settle(self) -> None:
         """Run the deferred build, if any. The writer calls this before changing the indexed data."""
-        if self._fill is None:
-            return
+        if self._fill is not None:
+            self._run_build(self._build)
+
+    def _build(self) -> None:
         with uninterrupted(), self._filling:
             if self._fill is not None:
                 self.add(*self._fill(), 0)

@@ -45,9 +45,7 @@ def apply(store: GraphStore, changeset: Changeset, position: int, built: Mapping
     commits suspend it.
     """
     store.prune_if_due()
-    for index in store.indexes.values():
-        if not index.is_settled and upkeep.touches(changeset, index.definition):
-            index.settle()
+    settle_indexes(store, changeset)
     for name in changeset.drop_indexes:
         store.indexes = {n: i for n, i in store.indexes.items() if n != name}
         store.schema_version += 1
@@ -85,6 +83,13 @@ def apply(store: GraphStore, changeset: Changeset, position: int, built: Mapping
     for index in building:
         if index is not None and store.builder is not None:
             store.builder.start(index, store.head())
+
+
+def settle_indexes(store: GraphStore, changeset: Changeset) -> None:
+    """Finish the deferred builds of the indexes that ``changeset`` may affect."""
+    for index in store.indexes.values():
+        if not index.is_settled and upkeep.touches(changeset, index.definition):
+            index.settle()
 
 
 def _add_nodes(store: GraphStore, new: NewNodes, position: int) -> None:

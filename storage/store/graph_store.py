@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import weakref
 from collections import deque
+from collections.abc import Callable
 from functools import cache
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -19,6 +20,7 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
+from memoradb.core.cancellation import CURRENT
 from memoradb.core.columns import Column, ConstantColumn, IntArray
 from memoradb.core.errors import StorageError, TransactionError
 from memoradb.core.footprint import bitmap_bytes
@@ -313,8 +315,20 @@ class GraphStore:
         """
         index = self.make_index(definition)
         assert isinstance(index, RebuiltIndex)
-        index.fill_later(lambda: self.indexed_values(definition))
+        index.fill_later(lambda: self.indexed_values(definition), self.run_build)
         self.indexes = {**self.indexes, definition.name: index}
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether no index has a deferred build, for which even a point statement might wait long."""
+        return all(index.is_settled for index in self.indexes.values())
+
+    def run_build(self, build: Callable[[], None]) -> None:
+        """Run the deferred build of an index. With background threads, the wait for it can be cancelled."""
+        if self.builder is None or CURRENT.get() is None:
+            build()
+        else:
+            self.builder.await_build(build)
 
     def filled_index(self, definition: IndexDefinition, position: int, rows: Rows | None = None) -> Index:
         """Build a complete index. Failures are handled as in ``make_index``."""

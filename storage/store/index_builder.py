@@ -11,6 +11,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any, Final
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import SnapshotTooOld
 
 from ..index.index import Index
@@ -44,6 +45,7 @@ class IndexBuilder:
     def __init__(
         self, store: GraphStore, write_lock: AbstractContextManager[Any], rows_min: int = ONLINE_ROWS_MIN
     ) -> None:
+        self._deferred: dict[Callable[[], None], tuple[threading.Event, list[BaseException]]] = {}
         self._store = store
         self._write_lock = write_lock
         self._rows_min = rows_min
@@ -83,6 +85,31 @@ class IndexBuilder:
         self._stopping.set()
         for thread in self._threads:
             thread.join()
+
+    def await_build(self, build: Callable[[], None]) -> None:
+        """Run ``build`` in a thread, unless it is running already, and wait for it.
+
+        Cancellation ends only the wait. Otherwise statements with a short time limit would never get their index.
+        """
+        done, errors = found = self._deferred.setdefault(build, mine := (threading.Event(), []))
+
+        def run() -> None:
+            try:
+                build()
+            except BaseException as error:
+                errors.append(error)
+            del self._deferred[build]
+            done.set()
+
+        if found is mine:
+            try:
+                threading.Thread(target=run, name="memoradb-rebuild", daemon=True).start()
+            except RuntimeError:  # no thread can be started
+                run()
+        while not done.wait(0.002):
+            check_cancelled()
+        if errors:
+            raise errors[0]
 
     def wait(self, done: Callable[[], bool], seconds: float) -> bool:
         """Wait up to ``seconds`` for ``done``, checking it whenever a build ends. Return its last result."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Mapping, Sequence
+from operator import call
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -22,7 +23,7 @@ from memoradb.core.growth import grown
 from memoradb.core.values import Value
 
 from ..disk.section import Section
-from ..index.rebuilt import Fill, differences
+from ..index.rebuilt import Fill, RunBuild, differences
 from ..view import ONLINE, IndexDefinition, IndexState, Scored
 from .analyzer import analyzer, origin_of_words
 from .postings import FieldPostings
@@ -57,6 +58,7 @@ class FulltextIndex:
         """The checkpoint section, kept until the index changes so that the next checkpoint can reuse it."""
         self._fill: Fill | None = None
         """Supplies the data for a rebuild on first use, if no checkpoint matches the current analyzer."""
+        self._run_build: RunBuild = call
         self._settling = threading.Lock()
 
     @property
@@ -200,9 +202,9 @@ class FulltextIndex:
         self._pending = self._origin = sections.get(prefix)
         return self._pending is not None
 
-    def fill_later(self, fill: Fill) -> None:
+    def fill_later(self, fill: Fill, run: RunBuild = call) -> None:
         """Register ``fill`` to build the index on first use, unless a checkpoint matches the current analyzer."""
-        self._fill = fill
+        self._fill, self._run_build = fill, run
 
     @property
     def is_settled(self) -> bool:
@@ -211,8 +213,10 @@ class FulltextIndex:
 
     def settle(self) -> None:
         """Load the checkpoint section or rebuild the index. The writer calls this before changing indexed data."""
-        if self.is_settled:
-            return
+        if not self.is_settled:
+            self._run_build(self._build)
+
+    def _build(self) -> None:
         with uninterrupted(), self._settling:
             kept, fill = self._pending, self._fill
             if kept is not None and (fill is None or kept.metadata.get("words") == origin_of_words(self._analyzer)):

@@ -26,7 +26,6 @@ class PreemptibleTransaction(Transaction):
     def __init__(self, engine: Engine, snapshot: Snapshot) -> None:
         super().__init__(engine, snapshot)
         self.store, self.position = engine.store, snapshot.position
-        engine.writer_lock.offer()
 
     def record_reads(self) -> None:
         """Record reads, so that the transaction can commit after others have. Call this before the first read."""

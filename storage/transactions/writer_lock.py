@@ -19,6 +19,9 @@ SLICE_SECONDS: Final = 0.02
 PATIENCE_SLICES: Final = 3
 """Number of slices after which a waiter takes an offered lock."""
 
+FAVOURED_SLICES: Final = 250
+"""Number of slices after which a waiter takes the lock from a favoured holder."""
+
 
 class WriterLock:
     """A reentrant lock that knows its waiters."""
@@ -31,8 +34,8 @@ class WriterLock:
         """The holder's thread id; None while the lock is free or offered."""
         self._depth = 0
         """The recursion depth. Only the holder modifies it."""
-        self._offer: dict[int, object] = {}
-        """The offering thread and a mark unique to its offer. The thread that pops the entry owns the lock."""
+        self._offer: dict[int, tuple[int, object]] = {}
+        """The slices to wait and a unique mark, by offering thread. The thread that pops the entry owns the lock."""
 
     def present(self) -> int:
         """Return the number of threads that hold or are waiting for the lock."""
@@ -66,17 +69,17 @@ class WriterLock:
                 check()
                 slices += 1
                 offer = self._offer.copy()
-                if slices >= PATIENCE_SLICES and offer == seen and any(self._offer.pop(t, None) for t in offer):
+                if offer == seen and any(slices >= due and self._offer.pop(t, None) for t, (due, _) in offer.items()):
                     return
                 seen = offer
         finally:
             self.waiting.discard(get_ident())
 
-    def offer(self) -> None:
+    def offer(self, is_favoured: bool = False) -> None:
         """Let waiters take the lock, unless it is held recursively. Call ``keep`` before relying on it again."""
         if self._depth == 1:
             self._owner = None
-            self._offer[get_ident()] = object()
+            self._offer[get_ident()] = FAVOURED_SLICES if is_favoured else PATIENCE_SLICES, object()
 
     def surrender(self) -> None:
         """Release the lock if the calling thread has offered it."""

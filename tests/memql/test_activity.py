@@ -12,7 +12,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled, DeadlineExceeded, TypeMismatch
 from memoradb.core.origin import Origin
 from memoradb.database import Database, open_here
-from memoradb.memql.activity import PREEMPTIBLE_ATTEMPTS
+from memoradb.memql.activity import FAVOURED_EVERY
 from memoradb.memql.options import Options
 
 INCREMENT = "MATCH (c:Counter) SET c.n = c.n + 1"
@@ -125,11 +125,50 @@ def test_an_overtaken_statement_neither_fails_nor_starves(db: Database, other: s
     def overtake() -> None:
         statement = db.query_engine.activity.current()
         if statement is not None and statement.own is not None and statement.own not in overtaken:
+            if statement.attempt == FAVOURED_EVERY:
+                return
             overtaken.add(statement.own)
             elsewhere(db.execute, other)
 
     db.execute(INCREMENT, options=Options(cancellation=Hook(overtake)))
-    assert len(overtaken) == attempts <= PREEMPTIBLE_ATTEMPTS and counter(db) == total
+    assert len(overtaken) == attempts < FAVOURED_EVERY and counter(db) == total
+
+
+def test_writers_wait_longer_for_a_favoured_run_but_not_for_ever(db: Database) -> None:
+    waits: list[int] = []
+
+    def count_slice() -> None:
+        waits[-1] += len(db.storage.writer_lock.waiting)
+
+    def overtake() -> None:
+        if len(waits) < 5:
+            waits.append(0)
+            elsewhere(db.execute, INCREMENT, options=Options(cancellation=Hook(count_slice)))
+
+    db.register_procedure("t.overtake", [], [], overtake)
+    db.execute(f"{INCREMENT} WITH c CALL t.overtake() RETURN 1")
+    assert waits == [3, 3, 3, 250, 3] and counter(db) == 6
+
+
+@pytest.mark.parametrize("text", ["MATCH (a:A {i: 1}) RETURN a", "CREATE (:A {i: 1})"])
+def test_a_deferred_index_build_outlasts_a_time_limit_and_blocks_no_writer(db: Database, text: str) -> None:
+    db.execute("CREATE INDEX i FOR (a:A) ON (a.i)")
+    db.execute("UNWIND range(1, 1000) AS i CREATE (:A {i: i})")
+    store, ended, fills = db.storage.store, threading.Event(), []
+    store.refill_later(definition := store.indexes["i"].definition)
+    db.execute(INCREMENT)  # publishes the replaced index
+
+    def fill() -> Any:
+        db.execute(INCREMENT)
+        db.query_engine.clock.sleep(10**9)
+        fills.append(ended.wait(10))
+        return store.indexed_values(definition)
+
+    store.indexes["i"].fill_later(fill, store.run_build)
+    with pytest.raises(DeadlineExceeded):
+        db.execute(text, timeout_ms=5)
+    ended.set()
+    assert db.execute("MATCH (a:A {i: 1}) RETURN count(a)").value() == 1 and fills == [True]
 
 
 @pytest.mark.parametrize("mode", ["WRITE", "DEFAULT"])

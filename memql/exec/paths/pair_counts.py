@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
+from memoradb.core.limits import SPILL_SHARE
 from memoradb.storage.view import Direction
 
 from ..runtime.context import Context
@@ -55,7 +56,7 @@ class PairCounts:
     def __init__(self, types: tuple[str, ...], direction: Direction) -> None:
         self._types = types
         self._direction = direction
-        self._asked = 0
+        self._asked = self._bytes = 0
         self._fits = True
         self._rows, self._columns = _Numbers(), _Numbers()
         self._cells: NDArray[np.uint8] | None = None
@@ -70,6 +71,7 @@ class PairCounts:
                 rows = self._rows.of(starts)
             if not self._fits:
                 self._cells = None
+                context.release(self._bytes)
             elif self._cells is not None and rows.all():
                 return self._cells.take(rows * SIDE + self._columns.of(ends))
         counts = np.zeros(len(starts), np.int64)
@@ -78,12 +80,17 @@ class PairCounts:
         return counts
 
     def _fill(self, nodes: IntArray, context: Context) -> bool:
-        """Add rows for ``nodes``, unless too few requests justify that yet. Return False on overflow."""
+        """Add rows for ``nodes``, unless too few requests justify that yet. Return False if they do not fit."""
         degrees = context.view.degrees(nodes, self._types or None, self._direction)
         if int(degrees.sum()) > SCAN_DEGREE * self._asked:
             return len(nodes) < SIDE
         if int(degrees.max()) >= SIDE or not self._rows.add(nodes):
             return False
+        more = len(nodes) * SIDE
+        if (self._bytes + more) * SPILL_SHARE > context.memory_limit - context.held_bytes:
+            return False
+        self._bytes += more
+        context.hold(more)
         if self._cells is None:
             self._cells = np.zeros(SIDE * SIDE, np.uint8)
         for start, stop in degree_slices(degrees, context.expand_rows_max):

@@ -258,6 +258,8 @@ class Context:
                 value=limit,
                 hint="Return fewer rows, or aggregate or limit earlier.",
             )
+        if bytes > 0 and (ledger := LEDGER.get()) is not None and ledger.bytes:
+            ledger.require(0)
         if self._held_bytes % PROBE_BYTES < bytes:  # it has crossed a multiple
             probe()
 
@@ -275,6 +277,7 @@ class Context:
             ledger.sweep()
             for items in lists:
                 ledger.add(items, 8 * len(items))
+            ledger.share(lists, lists)
 
     def spill(self) -> Spill:
         """Create a spill file, for use in a ``with`` block. It is closed at the latest with the statement."""

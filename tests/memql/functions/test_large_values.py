@@ -44,6 +44,16 @@ def test_a_single_call_can_be_cancelled(run, expression):
         run(text, {"s": "ab " * 10_000_000}, cancellation=Countdown(200))
 
 
+def test_values_and_operators_share_one_memory_limit_and_nothing_counts_twice(run):
+    text = "WITH $s + 'a' AS s UNWIND range(1, $n) AS i UNWIND range(1, 50) AS j RETURN i + j + size(s), $t + j"
+    limit = {"memory_bytes_max": 10_000_000, "batch_rows": 500}
+    run(text, {"s": "a" * 7_000_000, "t": "t" * 900, "n": 1}, **limit)
+    run(text, {"s": "a", "t": "t" * 900, "n": 80}, **limit)
+    with pytest.raises(QueryMemoryExceeded):
+        run(text, {"s": "a" * 7_000_000, "t": "t" * 900, "n": 80}, **limit)
+    run("UNWIND range(1, 700) AS i WITH collect($s + i) AS l RETURN size(l)", {"s": "a" * 10_000}, **limit)
+
+
 def test_normalising_parameters_can_be_cancelled(run):
     with pytest.raises(Cancelled):
         run("RETURN size($l)", {"l": [1] * 1_000_000}, cancellation=Countdown(100))

@@ -1,5 +1,6 @@
 """Decoding in pieces equals decoding at once."""
 
+import asyncio
 import json
 import random
 
@@ -7,10 +8,13 @@ import msgspec
 import pytest
 
 from memoradb.core import garbage
+from memoradb.core.clock import ManualClock
 from memoradb.core.errors import QueryMemoryExceeded, RemoteProtocolError
 from memoradb.core.origin import Origin
 from memoradb.core.temporal import Date
+from memoradb.server.mcp import large
 from memoradb.server.transport import decoding
+from memoradb.server.transport.traffic import Payload
 from memoradb.server.wire.messages import Run, decode_value, from_frame, from_large_frame, to_frame, to_wire
 from tests.server.served import eventually
 
@@ -69,6 +73,19 @@ def test_every_shape_is_decoded_in_runs_with_checks_between(shape, monkeypatch):
         checks.clear()
     assert decode_value(msgspec.msgpack.encode(value), in_pieces=True) == value
     assert 4 < len(checks) < 500
+
+
+@pytest.mark.parametrize("limit_ms", [5, 10_000])
+def test_decoding_a_tool_call_ends_at_its_time_limit(monkeypatch, limit_ms):
+    clock, check = ManualClock(), decoding.check_cancelled
+    monkeypatch.setattr(large, "_clock", clock)
+    monkeypatch.setattr(decoding, "check_cancelled", lambda: (clock.sleep(10**6), check()))
+    sent = {"parameters": {"rows": [{"a": "}"}] * 50_000}, "timeout_ms": limit_ms}
+    message = {"method": "tools/call", "params": {"arguments": sent, "_meta": {}}, "id": 7}
+    text, _kept = asyncio.run(large.detach(Payload([json.dumps(message).encode()])))
+    arguments, spent_ns = large.attached(json.loads(text)["params"]["arguments"])
+    assert json.loads(text)["id"] == 7
+    assert spent_ns == 6 * 10**6 if limit_ms == 5 else arguments == sent
 
 
 def test_a_large_frame_keeps_its_types():
