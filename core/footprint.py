@@ -66,7 +66,8 @@ def value_bytes(value: Value, stored: bool = False) -> int:
             return getsizeof(value) + items_bytes(value)
         if value and type(value[0]) in _NUMBERS:
             return getsizeof(value) + NUMBER_BYTES * len(value)
-        return getsizeof(value) + sum(map(getsizeof, value))
+        # A generator lets other threads run, without a cancellation check that would break a running total.
+        return getsizeof(value) + sum(map(getsizeof, value if len(value) <= ITEMS else (item for item in value)))
     if kind is Vector:
         return getsizeof(value.elements) + NUMBER_BYTES * len(value.elements)
     if stored or kind is str or kind is bytes:

@@ -448,7 +448,7 @@ def check_storable(value: Value, key: str | None = None) -> None:
     if kind in _SCALARS or value is None:
         return
     if kind is list:
-        kinds = set(map(type, value if len(value) <= ITEMS else _walked(value)))
+        kinds = set(map(type, value if len(value) <= ITEMS else paced(value)))
         if kinds <= _SCALARS and (len(kinds) <= 1 or kinds <= _NUMBERS):
             return
         what = "a list of mixed types or with nulls, lists or maps inside"

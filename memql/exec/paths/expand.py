@@ -13,6 +13,7 @@ import numpy as np
 from memoradb.core.arrays import distinct, is_run
 from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, IntArray, TypedColumn, node_column, ragged_positions, relationship_column
+from memoradb.core.pieces import spend
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.storage.view import Direction, Neighbours
 
@@ -144,6 +145,7 @@ class Expand(Operator):
                 counts &= (slots < len(of_types)) & of_types.take(slots, mode="clip")
             for label in self.target_labels:
                 counts &= view.has_label(far, label)
+            spend(len(slots) * len(before) >> 8)
             for other in before:
                 counts &= other != slots
             before.append(slots)
