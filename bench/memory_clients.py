@@ -154,9 +154,9 @@ def takeovers(clients: int, kills: int) -> list[Row]:
 
 
 def _await_ready(assistants: list[Assistant]) -> None:
-    """Wait until all clients work and the joined processes have finished loading the engine."""
+    """Wait until all clients work and the joined processes have finished loading the engine and the SDK."""
     for one in assistants:
-        while len(one.calls) < 6:  # a joined process starts to load a second after its first answer
+        while not one.calls or "pydantic_core" not in Path(f"/proc/{one.client.process.pid}/maps").read_text():
             one.await_call_after(time.monotonic())
     while True:
         before = [processor_seconds(one.client.process.pid) for one in assistants]

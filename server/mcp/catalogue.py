@@ -7,11 +7,11 @@ not import the engine.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import cache
 from typing import Any, Final, NamedTuple
 
 from memoradb.core.limits import MCP_ROWS_MAX
 from memoradb.memory.memory import OPERATIONS
-from memoradb.memory.operation import Operation
 
 from .relay import Client
 
@@ -162,12 +162,14 @@ _MORE: Final[Mapping[str, _Named]] = {
 def tools_of(client: Client) -> list[Tool]:
     """Return the tools offered to a client."""
     names = _CORE if client.tools == "core" else {**_CORE, **_MORE}
-    found = [_tool(OPERATIONS[name], names[name]) for name in names]
+    found = [_tool(name, names[name]) for name in names]
     return [QUERY, *(tool for tool in found if not (client.read_only and tool.writes))]
 
 
-def _tool(operation: Operation[..., Any], named: _Named) -> Tool:
+@cache
+def _tool(name: str, named: _Named) -> Tool:
     """Build the tool for a memory operation, adding the pagination fields to its schemas."""
+    operation = OPERATIONS[name]
     inputs, outputs = operation.input_schema(), operation.output_schema()
     if operation.is_list and not operation.writes:
         inputs["properties"].setdefault(SKIP, {"type": "integer", "minimum": 0, "description": "Results to skip."})

@@ -25,6 +25,8 @@ async def serve(endpoint: Endpoint, connection: socket, address: str = "") -> No
     async def ready() -> Endpoint:
         return endpoint
 
+    if (checkpointer := endpoint.core.database.storage.checkpointer) is not None:
+        checkpointer.expect_takeover()
     with Lines(connection, is_joined=True) as lines:
         await _converse(ready, lines, address)
 

@@ -58,6 +58,10 @@ PAUSE_MAX_NS: Final = 5_000_000
 """Maximum pause in nanoseconds, equal to the interpreter's thread switch interval."""
 COMMIT_OVERHEAD_NS: Final = 30_000
 """The part of a commit's work that replay saves by merging changesets."""
+TAKEOVER_REPLAY_NS: Final = 50_000_000
+"""Estimated replay time that triggers an early checkpoint if another process expects to take over."""
+TAKEOVER_SPACING_US: Final = 8_000_000
+"""Minimum time between early checkpoints. Bounds their cost, and keeps one older than the log that a retry searches."""
 SPACING_BYTES: Final = 64 << 20
 """Bytes of log between old checkpoints that are retained. Bounds the replay needed to read a past state."""
 SPACING_TRANSACTIONS: Final = 50_000
@@ -120,6 +124,8 @@ class Checkpointer:
         """Estimated time to replay the commits since the latest checkpoint began."""
         self._lacks_index = False
         """Whether an index was built since the latest checkpoint began."""
+        self._expects_takeover = False
+        self._time_at_last_us = 0
         self.count = 0
         self.failures = 0
 
@@ -140,7 +146,19 @@ class Checkpointer:
             or self._store.position - self._position_at_last > limits.CHECKPOINT_LOG_RECORDS
             or self._replay_ns > limits.CHECKPOINT_REPLAY_MS * 1_000_000
             or self._lacks_index
+            or (
+                self._expects_takeover
+                and self._replay_ns > TAKEOVER_REPLAY_NS
+                and self._clock.now_ns() // 1_000 - self._time_at_last_us > TAKEOVER_SPACING_US
+            )
         )
+
+    def expect_takeover(self) -> None:
+        """Keep recovery short from now on, because clients would wait for it: checkpoint early, without state hash."""
+        if not self._expects_takeover:
+            newest = next(newest_manifests(self._vfs, self._path), None)
+            self._time_at_last_us = 0 if newest is None else newest.time_us
+            self._expects_takeover = True
 
     def add_replay(self, work_ns: int) -> None:
         """Count the time spent encoding and applying a commit, which recovery would spend again. Writer only."""
@@ -264,6 +282,7 @@ class Checkpointer:
             self._bytes_at_last = self._bytes_counted = bytes_then
             self._position_at_last = self._checkpointed
             self._log_bytes_known = written.manifest.log_bytes
+            self._time_at_last_us = written.manifest.time_us
             self.count += 1
             self._writer.mark()
             self._forget()
@@ -281,7 +300,7 @@ class Checkpointer:
 
         def state_hash() -> str:
             small = snapshot.nodes_top + snapshot.relationships_top <= STATE_HASH_ELEMENTS
-            return snapshot.state_hash().hex() if small else ""
+            return snapshot.state_hash().hex() if small and not self._expects_takeover else ""
 
         return write_checkpoint(
             self._vfs,

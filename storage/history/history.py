@@ -28,6 +28,9 @@ WAIT_SECONDS: Final = 0.02
 REPLAYS_MAX: Final = 4
 """Maximum number of states rebuilt at once. Each may be as large as the graph."""
 
+RECENT_RECORDS_MAX: Final = 8_192
+"""Maximum log records whose request ids are kept in memory, and read without a cancellation check."""
+
 
 class History:
     """The history of one graph. Thread-safe.
@@ -67,6 +70,10 @@ class History:
         self._change_index = ChangeIndex(records, vfs, directory)
         self._committed = threading.Condition()
         self._waiting = 0
+        self._searching = threading.Lock()
+        self._requests: set[str] = set()
+        self._searched = (0, 0)
+        """``_requests`` holds the request ids after the first of these positions, up to the second."""
         self.replayed = 0
         """Total number of changesets replayed to rebuild past states."""
 
@@ -218,6 +225,21 @@ class History:
 
     def answered(self, request: str, since_us: int) -> Answered | None:
         """Find the commit of a request id; see ``Engine.answered``."""
+        mark, newest = self._records.mark_of_time(since_us - 1), self._present().position
+        if mark.time_us >= since_us or newest - mark.position > RECENT_RECORDS_MAX:
+            return self._search(request, since_us)
+        # After a takeover all clients ask at once, mostly in vain. They share one pass over the log.
+        with uninterrupted(), self._searching:
+            after, upto = self._searched
+            if not after <= mark.position <= upto or newest - after > RECENT_RECORDS_MAX:
+                after = upto = mark.position
+                self._requests, self._searched = set(), (after, upto)
+            origins = (entry.origin() for entry in self._records.entries(upto, newest))
+            self._requests.update(origin.request for origin in origins if origin and origin.request is not None)
+            self._searched = after, max(upto, newest)
+            return self._search(request, since_us) if request in self._requests else None
+
+    def _search(self, request: str, since_us: int) -> Answered | None:
         after = self.position_at(since_us - 1)
         for entry in self._records.entries(after, self._present().position):
             origin = entry.origin()

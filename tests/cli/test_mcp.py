@@ -7,13 +7,16 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 import memoradb
+from memoradb.cli import mcp_standby
+from memoradb.sharing.call import call
+from memoradb.sharing.holder import holder_of
 
 GREETING = {"protocolVersion": "2025-11-25", "capabilities": {}, "clientInfo": {"name": "a test", "version": "1"}}
 
@@ -21,9 +24,9 @@ GREETING = {"protocolVersion": "2025-11-25", "capabilities": {}, "clientInfo": {
 class Assistant:
     """A client that starts a server and speaks to it line by line."""
 
-    def __init__(self, data: Path, *options: str) -> None:
+    def __init__(self, data: Path, *options: str, program: tuple[str, str] = ("-m", "memoradb")) -> None:
         environment = {**os.environ, "PYTHONPATH": str(Path(memoradb.__file__).parents[1])}
-        command = [sys.executable, "-m", "memoradb", "mcp", "--data", str(data), *options]
+        command = [sys.executable, *program, "mcp", "--data", str(data), *options]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment)
         self.asked = 0
         self._heard: dict[int, Any] = {}
@@ -113,3 +116,44 @@ def test_a_directory_of_something_else_is_refused(tmp_path: Path) -> None:
     out, _ = assistant.process.communicate(timeout=60)
     assert (out, assistant.process.returncode) == (b"", 1)
     assert [path.name for path in tmp_path.iterdir()] == ["letter.txt"]
+
+
+def test_a_successor_opens_the_store_although_its_own_client_is_silent(tmp_path: Path) -> None:
+    patient = "from memoradb.cli import main, mcp_holder; mcp_holder.OPENING_SECONDS = None; main.main()"
+    with memoradb.open(tmp_path) as first, closing(Assistant(tmp_path, program=("-c", patient))) as successor:
+        successor.greet()
+        first.close()
+        successor.hear(successor.say("tools/list"))  # needs a holder, but no database
+        with memoradb.open(tmp_path) as joined:
+            assert joined.execute("RETURN 1").value() == 1
+
+
+def test_joiners_prepare_one_at_a_time_and_the_prepared_go_first(tmp_path: Path, monkeypatch: Any) -> None:
+    standby = mcp_standby.Standby(str(tmp_path))
+    delays = [standby.delay]
+    with memoradb.open(tmp_path):
+        holder = holder_of(str(tmp_path))
+        monkeypatch.setattr(mcp_standby, "PAUSE_SECONDS", 0)
+        monkeypatch.setattr(mcp_standby, "holder_of", lambda _: holder._replace(pid=0))
+        monkeypatch.setattr(mcp_standby, "rehearse", lambda: delays.append(standby.delay))
+        with call(holder, "turn") as earlier:
+            assert earlier.recv(1)
+            call(holder, "turn").close()  # one that exits while it waits
+            standby.start()
+            standby.join(0.2)
+            assert len(delays) == 1
+        standby.join()
+    assert delays[0] > delays[1] > standby.delay == 0
+
+
+def test_a_rehearsal_loads_all_that_storing_and_recalling_need(tmp_path: Path) -> None:
+    program = """if True:
+        import sys, memoradb.cli.mcp
+        memoradb.cli.mcp_holder.rehearse()
+        loaded = set(sys.modules)
+        with memoradb.open(sys.argv[1]) as db:
+            db.memory.store("Bo likes coffee.")
+            db.memory.recall("coffee")
+            print([name for name in set(sys.modules) - loaded if name.startswith("memoradb")])
+    """
+    assert subprocess.check_output([sys.executable, "-c", program, tmp_path], text=True) == "[]\n"

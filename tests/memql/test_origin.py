@@ -9,6 +9,7 @@ from memoradb.core.errors import ConstraintError, HistoryUnavailable, LimitError
 from memoradb.core.limits import ANSWER_BYTES_MAX, ORIGIN_TEXT_MAX
 from memoradb.memql.procedures.registry import make_procedure
 from memoradb.memql.session import Options
+from memoradb.storage.history.records import Entry
 
 WHO = Origin("claude", "store", "because")
 SHOWN = ("claude", "store", "because")
@@ -125,6 +126,16 @@ def test_a_request_is_found_with_its_answer_from_the_time_on(db):
     assert storage.answered("3", began + 4_000) == found, "its own microsecond counts"
     assert storage.answered("3", began + 4_001) is None
     assert storage.answered("9", 0) is None
+
+
+def test_many_retries_share_one_pass_over_the_log(db, monkeypatch):
+    began, read, origin = db.query_engine.clock.now_ns() // 1_000, [], Entry.origin
+    monkeypatch.setattr(Entry, "origin", lambda entry: read.append(entry) or origin(entry))
+    for request in "abcdef":
+        assert db.storage.answered(request, began) is None
+        db.execute("CREATE ()", options=Options(origin=Origin(request=request)))
+    assert len(read) == 5
+    assert [db.storage.answered(request, began).transaction for request in "fa"] == [6, 1]
 
 
 def test_a_request_that_failed_was_not_answered(db):

@@ -164,6 +164,19 @@ def test_a_checkpoint_is_due_by_the_cost_of_replay(tmp_path: Path, monkeypatch: 
     engine.close()
 
 
+def test_checkpoints_come_early_but_spaced_if_a_takeover_is_expected(tmp_path: Path) -> None:
+    clock = ManualClock(10**18)
+    engine = Engine.open(str(tmp_path), clock=clock, background=False)
+    assert engine.checkpointer is not None
+    engine.checkpointer.expect_takeover()
+    for seconds in range(20):
+        engine.checkpointer.add_replay(60_000_000)
+        write(engine)
+        assert engine.metrics()["checkpoints"] == 1 + seconds // 9
+        clock.advance(10**9)
+    engine.close()
+
+
 def test_recovery_reports_its_progress(db: Database, tmp_path: Path) -> None:
     copy = str(shutil.copytree(tmp_path / "db", tmp_path / "copy", ignore=shutil.ignore_patterns("lock", "*.tmp")))
     reports: list[float] = []

@@ -139,12 +139,9 @@ def sample(name: str, data: str, tests: bool) -> None:
     `python` is this interpreter's standard library: its packages, modules, classes, functions and parameters, linked by
     containment, imports, inheritance, calls and raised exceptions.
     """
-    from memoradb.sharing.open import hold
-
     from .progress import load_sample
 
-    with hold(data) as database:
-        load_sample(database, tests)
+    load_sample(data, tests)
 
 
 @commands.command()

@@ -23,13 +23,11 @@ from memoradb.sharing.attach import attach
 from memoradb.sharing.claim import Claim
 
 from .ending import ended_from_outside
-from .mcp_holder import McpHolder, fail, get_ready
+from .mcp_holder import McpHolder, fail
+from .mcp_standby import Standby
 
 ANSWERING_SECONDS: Final = 30.0
 """How long to wait for pending responses after the end of input."""
-
-WARMING_SECONDS: Final = 1.0
-"""Delay after the first response before preloading the modules needed for a takeover."""
 
 
 def run(directory: str, client: Client) -> None:
@@ -57,8 +55,7 @@ class Conversation:
         """The local server, if this process is the holder."""
         self._heard = threading.Event()
         """Set whenever a response is forwarded."""
-        self._successor = threading.Timer(WARMING_SECONDS, get_ready)
-        self._successor.daemon = True
+        self._standby = Standby(directory)
         self._is_over = False
 
     def run(self) -> None:
@@ -111,12 +108,15 @@ class Conversation:
                 self._server = None
                 self._answer(self._relay.server_ended())
             server.close()
+            time.sleep(self._standby.delay)
             if self._is_over:
                 return
             try:
                 server = self._attach()
             except MemoraDBError as error:
                 fail(error)
+            if self._holder is not None:
+                self._holder.open_now()
 
     def _hear(self, server: socket) -> None:
         """Forward one server's messages until it disconnects."""
@@ -124,8 +124,8 @@ class Conversation:
             for line in lines:
                 if line.endswith(b"\n") and self._relay.from_server(line):
                     self._answer([line])
-                if self._successor.ident is None:
-                    self._successor.start()
+                if self._standby.ident is None:
+                    self._standby.start()
 
     def _answer(self, lines: list[bytes]) -> None:
         with suppress(OSError):  # the client stopped reading, and will close our input too

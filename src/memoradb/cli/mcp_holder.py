@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import os
 import sys
 import threading
 from concurrent.futures import Future
+from contextlib import closing
 from socket import SHUT_RDWR, socketpair
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from memoradb.core.errors import MemoraDBError
+from memoradb.server.mcp.relay import Client
 
 if TYPE_CHECKING:
     from memoradb.server.endpoint import Endpoint
@@ -18,6 +21,13 @@ if TYPE_CHECKING:
 
 OPENING_SECONDS: Final = 0.5
 """Delay after which the database is opened even if no request needs it yet, since joiners may be waiting."""
+
+_REHEARSAL: Final = (
+    ("initialize", {"protocolVersion": "2025-11-25", "capabilities": {}, "clientInfo": {"name": "", "version": ""}}),
+    ("tools/call", {"name": "store_memory", "arguments": {"content": "Ada likes tea."}}),
+    ("tools/call", {"name": "store_memory", "arguments": {"content": "Ada likes green tea."}}),
+    ("tools/call", {"name": "recall_memories", "arguments": {"question": "tea"}}),
+)
 
 
 class McpHolder:
@@ -50,8 +60,12 @@ class McpHolder:
         with self._server_side, short_collections(SystemClock()):
             asyncio.run(converse(self._ready, self._server_side))
 
-    async def _ready(self) -> Endpoint:
+    def open_now(self) -> None:
+        """Start opening the database without waiting for ``OPENING_SECONDS``."""
         self._is_needed.set()
+
+    async def _ready(self) -> Endpoint:
+        self.open_now()
         return await asyncio.shield(asyncio.wrap_future(self._endpoint))  # the future is shared by all requests
 
     def _open_soon(self) -> None:
@@ -83,12 +97,22 @@ class McpHolder:
         endpoint.core.database.close()
 
 
-def get_ready() -> None:
-    """Preload the modules that a holder needs, so that a takeover is fast."""
-    import memoradb.server.mcp.stream  # noqa: F401
+def rehearse() -> None:
+    """Serve a short conversation from a database in memory, to load all that a new holder's first answers need."""
+    import memoradb.sharing.open  # noqa: F401
+    from memoradb.database import open_here
+    from memoradb.sharing.host import Host
     from memoradb.sharing.ready import get_ready
 
     get_ready()
+    client, server = socketpair()
+    with open_here(None) as database, closing(Host(database)) as host, client, client.makefile("rb") as answers:
+        host.serve(server, {"protocol": "mcp"})
+        client.sendall(Client(session="rehearsal").line)
+        for number, (method, params) in enumerate(_REHEARSAL):
+            request = {"jsonrpc": "2.0", "id": number, "method": method, "params": params}
+            client.sendall(json.dumps(request).encode() + b"\n")
+            answers.readline()
 
 
 def fail(error: MemoraDBError) -> NoReturn:

@@ -60,16 +60,16 @@ def finished() -> Iterator[Callable[[str], None]]:
     yield lambda what: click.echo(f"{what} in {time.monotonic() - started:.1f} s.", err=True)
 
 
-def load_sample(database: Database, tests: bool = False) -> None:
-    """Load the sample graph, reporting progress and a final summary."""
-    from memoradb.sample.python_library import load
+def load_sample(place: str | Database, tests: bool = False) -> None:
+    """Load the sample graph into a directory or an open database, reporting progress and a final summary."""
+    from memoradb.sharing import bulk
 
     started = time.monotonic()
     with progress("Loading the sample") as report:
-        loaded = load(database, tests, report)
+        loaded = bulk.run(place, "sample", {"tests": tests}, report)
     seconds = time.monotonic() - started
     click.echo(
-        f"Loaded {loaded.nodes:,} nodes and {loaded.relationships:,} relationships in {seconds:.1f} s "
-        f"({loaded.skipped} files are not Python that this interpreter reads).",
+        f"Loaded {loaded['nodes']:,} nodes and {loaded['relationships']:,} relationships in {seconds:.1f} s "
+        f"({loaded['skipped']} files are not Python that this interpreter reads).",
         err=True,
     )

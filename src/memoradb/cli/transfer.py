@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import click
-
-if TYPE_CHECKING:
-    from memoradb.bulk.graph_export import Exported
-    from memoradb.bulk.graph_import import Imported
 
 FORMATS = ("csv", "parquet", "arrow", "jsonl", "graphml")
 _ENDINGS = {
@@ -105,7 +102,7 @@ def import_command(
       memoradb import --data d --nodes "Person=header.csv,part-1.csv.gz,part-2.csv.gz" --bad-rows bad.csv
       memoradb import --data d graph.jsonl
     """  # noqa: D301
-    from memoradb.sharing.open import hold
+    from memoradb.sharing import bulk
 
     from .progress import finished, progress
 
@@ -114,7 +111,7 @@ def import_command(
     found = form or _format_of(list(sources) or [f for group in (*nodes, *relationships) for f in _split(group)[1]])
     if label and found != "jsonl":
         raise click.UsageError("--label is for JSON lines; for tables write --nodes LABEL=FILE.")
-    common: dict[str, Any] = {"bad_rows": bad_rows, "bad_tolerance": bad_tolerance, "resume": resume}
+    common: dict[str, Any] = {"bad_rows": bad_rows and Path(bad_rows), "bad_tolerance": bad_tolerance, "resume": resume}
     if id_property is not None:
         common["id_property"] = id_property
     if found in ("csv", *_TABLES):
@@ -122,10 +119,14 @@ def import_command(
             directories = [source for source in sources if os.path.isdir(source)]
             if len(sources) != 1 or not directories:
                 raise click.UsageError("Files of tables are given by --nodes and --relationships.")
-            common["directory"] = directories[0]
+            common["directory"] = Path(directories[0])
         else:
             common |= {"nodes": _groups(nodes), "relationships": _groups(relationships)}
         common["match"] = dict(map(_match, match))
+    else:
+        common["path"] = [Path(source) for source in sources]
+    if label:
+        common["label"] = label
     if found == "csv":
         common |= {
             "delimiter": {"TAB": "\t", "\\t": "\t"}.get(delimiter, delimiter),
@@ -135,19 +136,11 @@ def import_command(
             "encoding": encoding,
             "id_type": id_type,
         }
-    with hold(data) as database, finished() as done:
+    with finished() as done:
         with progress("Importing") as report:
-            match found:
-                case "csv":
-                    loaded = database.import_csv(**common, progress=report)
-                case "jsonl":
-                    loaded = database.import_jsonl(list(sources), label=label or None, **common, progress=report)
-                case "graphml":
-                    loaded = database.import_graphml(list(sources), **common, progress=report)
-                case _:
-                    loaded = database.import_tables(**common, progress=report)
-        left_out = f"; {_counted(loaded.bad_rows, 'bad row')} left out" if loaded.bad_rows else ""
-        where = f" (see {bad_rows})" if loaded.bad_rows and bad_rows else ""
+            loaded = bulk.run(data, "import_tables" if found in _TABLES else f"import_{found}", common, report)
+        left_out = f"; {_counted(loaded['bad_rows'], 'bad row')} left out" if loaded["bad_rows"] else ""
+        where = f" (see {bad_rows})" if left_out and bad_rows else ""
         done(f"Imported {_elements(loaded)}{left_out}{where}")
 
 
@@ -180,7 +173,7 @@ def export_command(
       memoradb export --data d --format parquet tables
       memoradb export --data d --query "MATCH p = (:Person)-[:KNOWS]->() RETURN p" friends.graphml
     """  # noqa: D301
-    from memoradb.sharing.open import hold
+    from memoradb.sharing import bulk
 
     from .progress import finished, progress
     from .target import parse_parameters
@@ -193,16 +186,10 @@ def export_command(
     if is_one_file:
         options["replace"] = replace
     replaces = is_one_file and os.path.lexists(target)
-    with hold(data, create=False) as database, finished() as done:
-        write = {
-            "csv": database.export_csv,
-            "parquet": database.export_parquet,
-            "arrow": database.export_arrow,
-            "jsonl": database.export_jsonl,
-            "graphml": database.export_graphml,
-        }[found]
+    options["path" if is_one_file else "directory"] = target and Path(target)
+    with finished() as done:
         with progress("Exporting") as report:
-            written = write(target, **options, progress=report)
+            written = bulk.run(data, f"export_{found}", options, report)
         if replaces:
             click.echo(f"Replaced the existing {target}; --no-replace prevents that.", err=True)
         done(f"Exported {_elements(written)} to {target}")
@@ -212,8 +199,8 @@ def _counted(number: int, noun: str) -> str:
     return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
-def _elements(done: Imported | Exported) -> str:
-    return f"{_counted(done.nodes, 'node')} and {_counted(done.relationships, 'relationship')}"
+def _elements(done: dict[str, Any]) -> str:
+    return f"{_counted(done['nodes'], 'node')} and {_counted(done['relationships'], 'relationship')}"
 
 
 def _format_of(paths: list[str]) -> str:
@@ -242,7 +229,7 @@ def _groups(options: tuple[str, ...]) -> list[Any]:
         names, files = _split(option)
         if not files:
             raise click.UsageError(f"{option!r} names no file; write [LABELS=]FILE[,FILE...].")
-        groups.append({names: files})
+        groups.append({names: [Path(file) for file in files]})
     return groups
 
 

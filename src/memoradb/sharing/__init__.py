@@ -9,6 +9,7 @@ Start with ``open``, which implements ``memoradb.open``. It builds on ``attach``
 - Holder side: ``claim`` takes the lock, ``door`` accepts connections, ``host`` serves them, ``ready`` preloads modules.
 - Joiner side: ``call`` connects, and ``joined`` forwards a ``Database``'s methods.
 - Both: ``holder`` is the lock file format, ``greeting`` the handshake, ``store`` the default directory.
+- Small protocols: ``bulk`` forwards imports and exports, ``turns`` lets joiners prepare for a takeover one at a time.
 
 Modules that a joiner needs before its first response avoid heavy imports.
 """

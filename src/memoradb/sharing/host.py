@@ -18,6 +18,8 @@ PROTOCOLS: Final[Mapping[str, str]] = {
     "wire": "memoradb.server.wire.listener",
     "server": "memoradb.server.proxy",
     "mcp": "memoradb.server.mcp.stream",
+    "bulk": "memoradb.sharing.bulk",
+    "turn": "memoradb.sharing.turns",
 }
 """The module for each protocol that a joiner may request, imported on first use.
 

@@ -1,0 +1,67 @@
+"""The commands that move whole graphs, while the directory is open elsewhere."""
+
+import os
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+import pytest
+
+import memoradb as package
+from memoradb.core.errors import ArgumentError, ForeignDirectory, OutcomeUnknown
+from memoradb.sample import python_library
+from memoradb.sharing import bulk
+from tests.cli.command import memoradb
+
+
+@pytest.fixture
+def held(tmp_path):
+    with package.open(tmp_path / "db") as database:
+        database.execute("CREATE (:P {k: 'a'})-[:R]->(:P {k: 'b'})")
+        yield database
+
+
+@pytest.mark.parametrize("form", ["csv", "parquet", "arrow", "jsonl", "graphml"])
+def test_the_holder_exports_and_imports(held, tmp_path, form):
+    for command in ("export", "import"):
+        found = memoradb(command, "--data", held.path, "--format", form, tmp_path / "out")
+        assert "ported 2 nodes and 1 relationship" in found.output and "100 %" in found.output
+    assert held.execute("MATCH (a)-->(b) RETURN a.k, b.k").rows == [("a", "b")] * 2
+
+
+def test_paths_are_relative_to_the_command(held, tmp_path):
+    (tmp_path / "r.csv").write_text(":START_ID(P),:END_ID(P)\nb,a\nb,x\n")
+    options = ["--data", "db", "--relationships", "S=r.csv", "--match", "P=P.k", "--bad-rows", "bad.csv"]
+    environment = {**os.environ, "PYTHONPATH": str(Path(package.__file__).parents[1])}
+    subprocess.run([sys.executable, "-m", "memoradb", "import", *options], cwd=tmp_path, env=environment, check=True)
+    assert held.execute("MATCH (a)-[:S]->() RETURN a.k").rows == [("b",)]
+    assert (tmp_path / "bad.csv").exists()
+
+
+def test_errors_keep_their_class(held, tmp_path):
+    assert isinstance(memoradb("export", "--data", held.path, tmp_path / "db/a.jsonl").exception, ForeignDirectory)
+    with pytest.raises(ArgumentError, match="does not know"):
+        bulk.run(held.path, "close", {}, print)
+
+
+@pytest.mark.parametrize("error", [KeyboardInterrupt, OutcomeUnknown])
+def test_the_work_stops_when_either_side_leaves(held, monkeypatch, error):
+    stopped = threading.Event()
+
+    def endless(database, progress):
+        try:
+            while not stopped.wait(0.01):
+                progress("reading", 0.0)
+        finally:
+            stopped.set()
+
+    def leave(*_):
+        if error is KeyboardInterrupt:
+            raise error
+        held.close()
+
+    monkeypatch.setattr(python_library, "load", endless)
+    with pytest.raises(error):
+        bulk.run(held.path, "sample", {}, leave)
+    assert stopped.wait(30)
