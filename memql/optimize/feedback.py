@@ -81,8 +81,8 @@ def _wrong_by(operator: Operator, profile: Profile) -> float:
     if estimate is None or not estimate.parts or measured is None or not measured.arguments:
         return 1.0
     came, given = float(measured.arguments), 1.0
-    if operator.children:
-        below = operator.children[0]
+    if children := operator.children:
+        below = children[0]
         seen = profile.measured(below)
         if below.estimate is None or seen is None or not seen.rows:
             return 1.0

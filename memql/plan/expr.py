@@ -325,7 +325,7 @@ def subqueries_in(value: object) -> list[Subquery]:
     if type(value) in _EXPRESSIONS:
         return [s for child in checked(children(value)) for s in subqueries_in(child)]  # pyright: ignore[reportArgumentType]
     if isinstance(value, tuple):
-        return [s for item in checked(value) for s in subqueries_in(item)]
+        return [s for item in checked(value) if type(item) is not str for s in subqueries_in(item)]
     if isinstance(value, Struct) and type(value).__module__ == __name__.replace(".expr", ".nodes"):
         return [s for name in field_names(type(value)) for s in subqueries_in(getattr(value, name))]
     return []

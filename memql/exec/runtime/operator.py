@@ -159,7 +159,7 @@ class Operator(Struct, eq=False, kw_only=True):
             if isinstance(value, Operator):
                 found.append(value)
             elif isinstance(value, tuple):
-                found.extend(v for v in value if isinstance(v, Operator))
+                found.extend(v for v in value if type(v) is not str and isinstance(v, Operator))
         return tuple(found)
 
     @property
