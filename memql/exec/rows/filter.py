@@ -28,7 +28,9 @@ _COMPARISONS: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "CONTAINS", "S
 
 def _compares_property(test: Expr) -> bool:
     match test:
-        case Call(name, (Property(Variable()), Literal() | Parameter())):
+        case Call(name, (Property(Variable() | Call("properties", (Variable(),))), Literal() | Parameter())):
+            return name in _COMPARISONS
+        case Call(name, (Call("index", (Variable(), Literal() | Parameter())), Literal() | Parameter())):
             return name in _COMPARISONS
         case _:
             return False
