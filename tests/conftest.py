@@ -1,7 +1,9 @@
-"""Hypothesis profiles, and the flag that rewrites golden files."""
+"""Settings for all tests: Hypothesis profiles, garbage collection, the order of files, and ``--rewrite-golden``."""
 
+import gc
 import os
 import signal
+from collections import Counter
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -16,6 +18,27 @@ os.environ["MEMORADB_DATA"] = os.path.join(os.devnull, "none")
 # A shell starts background jobs with SIGINT ignored, and the processes that tests interrupt would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
+# At Python's default threshold, the collector takes a fifth of the time rescanning modules and collected tests.
+gc.set_threshold(20_000)
+
+LONG_FILES = (
+    "tests/kit/test_kit.py",
+    "tests/fuzz/test_campaign.py",
+    "tests/fuzz/simulator/test_planted_bugs.py",
+    "tests/end_to_end/test_make_run.py",
+    "tests/memql/rewrite/test_each_rule.py",
+    "tests/memql/rewrite/test_each_kernel.py",
+    "tests/fuzz/simulator/test_campaign.py",
+    "tests/memql/test_campaign.py",
+    "tests/memql/optimize/test_scrambled.py",
+    "tests/fuzz/oracles/reference/test_kit.py",
+    "tests/storage/test_state_machine.py",
+)
+"""Files that a parallel run starts with, so that the workers finish together.
+
+Those with a time budget are not at the top, where they would share the processors with the type checker.
+"""
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--rewrite-golden", action="store_true", help="regenerate the golden files; review the diff")
@@ -24,3 +47,17 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     if config.getoption("--rewrite-golden"):
         os.environ["MEMORADB_REWRITE_GOLDEN"] = "1"
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """In a parallel run, put ``LONG_FILES`` first, and then the files with the most tests."""
+    if hasattr(config, "workerinput"):
+        rank = {config.rootpath / name: number for number, name in enumerate(LONG_FILES)}
+        tests = Counter(item.path for item in items)
+        items.sort(key=lambda item: (rank.get(item.path, len(rank)), -tests[item.path]))
+
+
+def pytest_collection_finish() -> None:
+    """Hide the modules and collected tests from the garbage collector, since they live until the end."""
+    gc.collect()
+    gc.freeze()
