@@ -50,8 +50,9 @@ run: $(VENV)/.run
 demo-memory: $(VENV)/.run
 	@$(BIN)/python examples/three_sessions.py
 
-test: $(VENV)/.test
-	@$(MAKE) --no-print-directory lint types unit
+# The type checker uses one processor for over a minute, so it runs beside the tests.
+test: lint
+	@$(MAKE) --no-print-directory -j2 types unit
 
 lint: $(VENV)/.test
 	$(BIN)/ruff check .
@@ -61,8 +62,9 @@ lint: $(VENV)/.test
 types: $(VENV)/.test
 	PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/basedpyright
 
+# tests/conftest.py orders the files. The workers use all processors, so more BLAS threads would only spin.
 unit: $(VENV)/.test
-	$(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile
+	OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --durations=25
 
 # KIT is where github.com/neo4j-labs/agent-memory-tck is checked out.
 test-memory-kit: $(VENV)/.test

@@ -24,7 +24,7 @@ def copy_checkout(target: Path) -> Path:
 
 def clean_environment(**more: str) -> dict[str, str]:
     """Return environment variables under which only installed packages can be imported."""
-    found = environment(**more)
+    found = environment(PIP_COMPILE="0", **more)  # pip would compile thousands of modules that no test imports
     del found["PYTHONPATH"]
     return found
 
