@@ -12,11 +12,12 @@ from memoradb.memql.rewrite.driver import RULES
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax import ast_pattern as p
+from memoradb.memql.syntax.walk import walk
 
 CLAUSES: Final = (
     *("MATCH", "OPTIONAL MATCH", "WHERE", "UNWIND", "WITH", "RETURN", "DISTINCT", "*", "ORDER BY", "SKIP", "LIMIT"),
     *("UNION", "UNION ALL", "CALL procedure", "CALL { }", "CREATE", "MERGE", "ON CREATE", "ON MATCH", "SET", "REMOVE"),
-    *("DELETE", "DETACH DELETE", "FOREACH"),
+    *("DELETE", "DETACH DELETE", "FOREACH", "LOAD CSV", "IN TRANSACTIONS"),
 )
 OPERATORS: Final = (
     *("OR", "XOR", "AND", "NOT", "=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "^", "||", "IN", "=~"),
@@ -27,6 +28,7 @@ FORMS: Final = (
     *("list comprehension", "pattern comprehension", "all()", "any()", "none()", "single()", "reduce()"),
     *("pattern predicate", "EXISTS { }", "COUNT { }", "COLLECT { }", "->", "<-", "--", "variable length"),
     *("named path", "shortestPath()", "allShortestPaths()", "property map", "inline WHERE", "&", "|", "!", "%"),
+    *("dynamic label", "quantified path"),
 )
 _NO_FUNCTIONS: Final = frozenset(("index", "slice", "in", "not", "xor", "contains", "starts with", "ends with"))
 
@@ -83,16 +85,9 @@ class Coverage:
 
 def _names(node: Any) -> Iterator[tuple[str, str]]:
     """Yield (category, feature) for every feature in a syntax tree."""
-    stack = [node]
-    while stack:
-        at = stack.pop()
-        if isinstance(at, tuple):
-            stack.extend(at)
-            continue
-        if not isinstance(at, e.Syntax):
-            continue
-        yield from _of(at)
-        stack.extend(getattr(at, name) for name in at.__struct_fields__ if name != "span")
+    for part in walk(node):
+        if type(part) not in (e.Variable, e.Literal):
+            yield from _of(part)
 
 
 _PLAIN_FORMS: Final[dict[type, tuple[str, str]]] = {
@@ -107,11 +102,15 @@ _PLAIN_FORMS: Final[dict[type, tuple[str, str]]] = {
     e.ListComprehension: ("form", "list comprehension"),
     e.PatternComprehension: ("form", "pattern comprehension"),
     e.Reduce: ("form", "reduce()"),
+    p.DynamicLabel: ("form", "dynamic label"),
+    p.QuantifiedPath: ("form", "quantified path"),
     p.LabelAnd: ("form", "&"),
     p.LabelOr: ("form", "|"),
     p.LabelNot: ("form", "!"),
     p.LabelWildcard: ("form", "%"),
     a.Unwind: ("clause", "UNWIND"),
+    a.LoadCsv: ("clause", "LOAD CSV"),
+    a.InTransactions: ("clause", "IN TRANSACTIONS"),
     a.With: ("clause", "WITH"),
     a.Return: ("clause", "RETURN"),
     a.Call: ("clause", "CALL procedure"),

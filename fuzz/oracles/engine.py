@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -12,6 +13,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemoraDBError, TransactionError
 from memoradb.core.rng import SeededRandom
 from memoradb.core.values import Node, Path, Relationship
+from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax.parser import parse
@@ -20,6 +22,7 @@ from ..strategies.queries import Query
 from .outcomes import Known, Outcome
 from .reference.graph import NodeRecord, PlainGraph, RelationshipRecord
 from .reference.interpreter import Reference
+from .reference.loading import IMPORT_DIRECTORY
 from .reference.run import Exhausted
 
 
@@ -78,7 +81,13 @@ class Bench:
         self.graph = graph
         self.fired: set[str] = set()
         self._changed: tuple[Bench, int] | None = None
-        self.database = memoradb.open(path, durability="relaxed", clock=ManualClock(NOW_NS), random=SeededRandom(0))
+        self.database = memoradb.open(
+            path,
+            durability="relaxed",
+            clock=ManualClock(NOW_NS),
+            random=SeededRandom(0),
+            import_directory=IMPORT_DIRECTORY,
+        )
         if graph and not self.database.snapshot().node_count():
             self.database.execute(graph)
         for procedure in PROCEDURES:
@@ -127,6 +136,12 @@ class Bench:
         options.timeout_ms = TIMEOUT_MS
         if not query.writes:
             return self._outcome(lambda: self.database.execute(query.text, query.parameters, options=options))
+        if "IN TRANSACTIONS" in query.text:  # its commits cannot be rolled back, so it gets a database of its own
+            with closing(Bench(self.graph)) as own:
+                outcome = own.engine(Query(query.text, query.parameters), options)
+                if outcome.error is None:
+                    outcome.graph = own.known.graph(*map(own._rows, _WHOLE))
+                return outcome
         storage = self.database.storage.begin(exclusive=True)
         try:
             run = self.database.query_engine.execute
@@ -160,7 +175,8 @@ class Bench:
     def fired_rules(self, query: Query) -> tuple[str, ...]:
         """Return the rewrite rules applied to a query (none if it fails to compile), and add them to ``fired``."""
         try:
-            rules = self.database.query_engine.prepare(query.text, self.database.snapshot()).plan.rules
+            given = normalise_parameters(query.parameters)
+            rules = self.database.query_engine.prepare(query.text, self.database.snapshot(), given=given).plan.rules
         except MemoraDBError:
             return ()
         self.fired.update(rules)

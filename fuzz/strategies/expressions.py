@@ -50,6 +50,8 @@ class Expressions:
         self.draw = draw
         self._wild = wild
         self._fresh = 0
+        self.keyword_names = False
+        """Whether reserved words name some variables, which takes the parser a second attempt."""
         self.reading = True
         """Whether expressions may traverse the graph. False inside updates, which could see their own effects."""
         self._makers: dict[Kind, tuple[tuple[int, Callable[[Kind, Env, int], str]], ...]] = {
@@ -69,7 +71,7 @@ class Expressions:
     def name(self, stem: str) -> str:
         """Return a variable name that is unique within the query."""
         self._fresh += 1
-        return _KEYWORD_NAMES.get(self._fresh) or f"{stem}{self._fresh}"
+        return (self.keyword_names and _KEYWORD_NAMES.get(self._fresh)) or f"{stem}{self._fresh}"
 
     # --- entry points
 
@@ -373,10 +375,12 @@ class Expressions:
         forms = [f"'{draw.choice(('x', 's', 'm'))}' IN keys({x})"]
         if env[x] == "rel":
             forms += [f"type({x}) = '{a}'", f"'{a}' <> type({x})", f"type({x}) IN {names}", f"{x}:{a}|{b}"]
+            forms.append(f"type({x}) = $type")
         else:
             word, item = draw.choice(("any", "all", "none", "single")), self.name("v")
             forms += [
                 f"'{a}' IN labels({x})",
+                f"$label IN labels({x})",
                 f"labels({x}) = ['{a}']",
                 f"size(labels({x})) = 1 AND labels({x})[0] = '{a}'",
                 f"{word}({item} IN labels({x}) WHERE {item} IN {names})",

@@ -149,7 +149,7 @@ class Patterns:
             f":!{one}",
             f":{one}:{other}",
             f":{one}&{other}",
-            f":$any(['{one}', '{other}'])",
+            draw.choice((f":$any(['{one}', '{other}'])", ":$($label)", ":$any($label)")),
         )
         return draw.choice(forms)
 
@@ -183,7 +183,13 @@ class Patterns:
             return ""
         one, other = draw.choice(TYPES), draw.choice(TYPES)
         return draw.weighted(
-            ((5, f":{one}"), (1, f":$('{one}')"), (2, f":{one}|{other}"), (1, f":{one}|:{other}"), (1, f":!{one}"))
+            (
+                (5, f":{one}"),
+                (1, draw.choice((f":$('{one}')", ":$($type)"))),
+                (2, f":{one}|{other}"),
+                (1, f":{one}|:{other}"),
+                (1, f":!{one}"),
+            )
         )
 
     def _map(self, scope: Env) -> str:

@@ -10,9 +10,10 @@ from .drawing import Draw
 from .expressions import SCALARS, Expressions
 from .patterns import Patterns
 from .projections import Projections
+from .searched_paths import searched_match
 from .updates import Updates
 from .values import Kind, generate_value
-from .vocabulary import ID_KEY, PARAMETERS, VECTOR_KEY, WORDS
+from .vocabulary import ID_KEY, LABELS, PARAMETERS, TYPES, VECTOR_KEY, WORDS
 
 ROWS_MAX = 400.0
 """Approximate limit on the intermediate rows of a query, since the reference interpreter matches by brute force."""
@@ -39,6 +40,7 @@ def generate_query(draw: Draw) -> Query:
     """Generate a query of a random form, with values for its parameters."""
     wild = draw.chance(3)
     expressions = Expressions(draw, wild)
+    expressions.keyword_names = draw.chance(25)
     generator = _Queries(draw, expressions)
     form: Callable[[], Query] = draw.weighted(
         (
@@ -48,13 +50,25 @@ def generate_query(draw: Draw) -> Query:
             (6, generator.union),
             (3, generator.nearest),
             (2, generator.grouped),
+            (2, generator.searched),
+            (2, generator.batched),
+            (2, generator.loading),
         )
     )
     query = form()
-    named = {name: generate_value(draw, kind) for name, kind in PARAMETERS.items() if f"${name}" in query.text}
+    named = generate_parameters(draw, query.text)
     if "p" in named:
         named["p"] = draw.integer(0, 5)
     return Query(query.text, named, query.writes)
+
+
+def generate_parameters(draw: Draw, text: str) -> dict[str, Any]:
+    """Generate values for the parameters of a generated statement."""
+    named = {name: generate_value(draw, kind) for name, kind in PARAMETERS.items() if f"${name}" in text}
+    for name, options in (("label", (*LABELS, list(LABELS[:2]))), ("type", TYPES)):
+        if f"${name}" in text:
+            named[name] = draw.choice(options)
+    return named
 
 
 class _Queries:
@@ -135,7 +149,44 @@ class _Queries:
             clauses.append(self.projections.returning(state.env))
         return Query("\n".join(clauses), writes=True)
 
+    def searched(self) -> Query:
+        """Generate a MATCH with a path selector, a path mode or a quantified path."""
+        clause, items = searched_match(self.draw, self.expressions.name)
+        return Query(f"{clause}\nRETURN {', '.join(f'{item} AS c{i}' for i, item in enumerate(items))}")
+
+    def loading(self) -> Query:
+        """Generate a reading query around LOAD CSV."""
+        state = State()
+        clauses = [*self._clauses(state, self.draw.integer(0, 1)), self._load(state)]
+        clauses += self._clauses(state, self.draw.integer(0, 1))
+        return Query("\n".join([*clauses, self.projections.returning(state.env)]))
+
+    def batched(self) -> Query:
+        """Generate an update in CALL { } IN TRANSACTIONS."""
+        draw, state = self.draw, State()
+        source = draw.choice((self._unwind, self._match, self._load))(state)
+        self.projections.cutting = False
+        inner = dict(state.env)
+        body = self.updates.clause(inner)
+        if (new := [name for name in inner if name not in state.env]) and draw.chance(50):
+            body += f" RETURN {', '.join(new)}"
+        else:
+            inner = {name: kind for name, kind in inner.items() if name not in new}
+        size = draw.choice(("", " OF 1 ROW", " OF 2 ROWS", " OF 3 ROWS ON ERROR FAIL"))
+        call = f"CALL ({', '.join(state.env)}) {{ {body} }} IN TRANSACTIONS{size}"
+        return Query(f"{source}\n{call}\n{self.projections.returning(inner)}", writes=True)
+
     # --- clauses
+
+    def _load(self, state: State) -> str:
+        """Generate LOAD CSV from a file of the reference interpreter, and a WITH that names its fields."""
+        row, number, text = map(self.expressions.name, "lxs")
+        file, terminator = self.draw.choice((("commas", ""), ("semicolons", " FIELDTERMINATOR ';'")))
+        headers, first, second = self.draw.choice((("", "[0]", "[1]"), (" WITH HEADERS", ".x", "['s']")))
+        items = ", ".join([*state.env, f"toInteger({row}{first}) AS {number}", f"{row}{second} AS {text}"])
+        state.env.update({number: "int", text: "str"})
+        state.rows *= 4
+        return f"LOAD CSV{headers} FROM 'file:///{file}.csv' AS {row}{terminator}\nWITH {items}"
 
     def _clauses(self, state: State, count: int) -> list[str]:
         """Generate ``count`` reading clauses, updating ``state``."""
@@ -174,6 +225,9 @@ class _Queries:
             state.rows *= 2
             return f"MATCH {joined.text}"
         text = f"MATCH {self._matched(state)}"
+        if self.draw.chance(3) and (nodes := [name for name, of in state.env.items() if of == "node"]):
+            hint = self.draw.choice(("INDEX {}:A(x)", "SCAN {}:A", "JOIN ON {}"))
+            text += f" USING {hint.format(nodes[-1])}"
         if self.draw.chance(22):
             text += f" WHERE {self.expressions.where(state.env)}"
             state.rows /= 2

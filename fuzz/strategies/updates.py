@@ -135,7 +135,7 @@ class Updates:
             case _:
                 if kind != "node":
                     return f"{name}.x = {draw.integer(0, 3)}"
-                return f"{name}:" + draw.choice(("A", "B", "A:C", "New", "$('B')"))
+                return f"{name}:" + draw.choice(("A", "B", "A:C", "New", "$('B')", "$($label)"))
 
     def _remove(self, env: dict[str, Kind]) -> str:
         draw = self.draw

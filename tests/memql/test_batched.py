@@ -108,7 +108,7 @@ def test_generated_updates_do_the_same_in_batches():
         with memoradb.open(None, clock=ManualClock()) as db:
             db.execute(graph)
             try:
-                counters = db.execute(text).summary.counters
+                counters = db.execute(text, {"label": "B", "type": "R"}).summary.counters
             except errors.MemoraDBError:
                 return None
             whole = "MATCH (n) OPTIONAL MATCH (n)-[r]->(m) RETURN n.x, n.y, n.s, type(r), r.x, m.x"

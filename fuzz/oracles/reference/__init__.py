@@ -5,6 +5,6 @@ the engine: grammar, syntax tree, expression and pattern binders, scalar semanti
 plan, rewrite rule, optimizer, operator, kernel or storage code, so a bug in those shows up as a mismatch.
 
 Start with ``interpreter``. ``checks`` and ``check_*`` raise compile-time errors. ``clauses``, ``projection``,
-``matching``, ``updates`` and ``calls`` execute clauses; ``expressions``, ``elements`` and ``aggregates`` evaluate
-expressions. ``graph`` holds the data and ``run`` the state of a statement.
+``matching``, ``updates``, ``calls`` and ``loading`` execute clauses; ``expressions``, ``elements`` and ``aggregates``
+evaluate expressions. ``graph`` holds the data and ``run`` the state of a statement.
 """

@@ -100,6 +100,9 @@ class Checks:
                     self._match(clause, scope)
                 case a.Unwind():
                     self._unwind(clause, scope)
+                case a.LoadCsv():
+                    self.expressions.bind(clause.source, scope)
+                    self.declare_new(scope, clause.variable, Type.MAP if clause.headers else Type.LIST)
                 case a.With():
                     scope = self._projections.passing(clause, scope)
                 case a.Return():
@@ -178,8 +181,8 @@ class Checks:
         return self.query(query, scope)
 
     def _call_subquery(self, clause: a.CallSubquery, scope: Scope) -> None:
-        if clause.in_transactions is not None:
-            raise UnsupportedFeature("CALL { } IN TRANSACTIONS is not supported yet.", span=clause.span)
+        if clause.in_transactions is not None and clause.in_transactions.on_error not in (None, "FAIL"):
+            raise UnsupportedFeature("ON ERROR CONTINUE and BREAK are not interpreted.", span=clause.span)
         if clause.imports is not None or clause.import_star:
             wanted = scope.names() if clause.import_star else [v.name for v in clause.imports or ()]
             inner = Scope()

@@ -11,12 +11,13 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
-from memoradb.core.errors import UnsupportedFeature
+from memoradb.core.errors import ArgumentError, UnsupportedFeature
 from memoradb.core.semantics import equivalence_key
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 
 from .calls import call_procedure
+from .loading import csv_rows
 from .matching import variables_of
 from .projection import project
 from .run import Row, Run, read, settled
@@ -74,6 +75,8 @@ class Clauses:
                         rows = self._run.in_some_order(list(rows))
                 case a.Unwind():
                     rows = self._unwind(clause, rows)
+                case a.LoadCsv():
+                    rows = self._load(clause, rows)
                 case a.Call():
                     rows = call_procedure(self._run, clause, rows)[1]
                 case a.CallSubquery():
@@ -104,13 +107,32 @@ class Clauses:
             for item in source if type(source) is list else [source]:
                 yield {**row, clause.variable.name: item}
 
+    def _load(self, clause: a.LoadCsv, rows: Iterable[Row]) -> Iterator[Row]:
+        for row in rows:
+            for record in csv_rows(clause, self._run.expressions.evaluate(clause.source, row)):
+                yield {**row, clause.variable.name: record}
+
     # --- CALL { }
 
     def _call(self, clause: a.CallSubquery, rows: Iterable[Row]) -> Iterable[Row]:
         """Run a subquery for each row. A writing subquery runs eagerly, before the next clause starts."""
+        if clause.in_transactions is not None:
+            return self._in_batches(clause, clause.in_transactions.rows, settled(rows))
         if updates_in(clause.query):
             return [made for row in settled(rows) for made in self._called(clause, row)]
         return (made for row in rows for made in self._called(clause, row))
+
+    def _in_batches(self, clause: a.CallSubquery, size: e.Expression | None, rows: list[Row]) -> list[Row]:
+        """Run a subquery IN TRANSACTIONS. Without other writers, a commit shows only in its check of deletions."""
+        count = 1_000 if size is None else self._run.expressions.evaluate(size, {})
+        if type(count) is not int or count < 1:
+            raise ArgumentError("OF n ROWS takes a positive integer.")
+        found: list[Row] = []
+        for start in range(0, len(rows), count):
+            for row in rows[start : start + count]:
+                found += settled(self._called(clause, row))
+            self._run.graph.check_deletes()
+        return found
 
     def _called(self, clause: a.CallSubquery, row: Row) -> Iterator[Row]:
         if clause.import_star:

@@ -129,14 +129,14 @@ class PlainGraph:
                 else:
                     self.undetached.add(ref.slot)
 
-    def end_statement(self) -> None:
-        """Discard the elements that the statement deleted.
-
-        Raises:
-            DeleteConnectedNode: a deleted node still has relationships.
-        """
+    def check_deletes(self) -> None:
+        """Raise DeleteConnectedNode if a deleted node still has relationships."""
         if any(self.incident(n) for n in self.undetached):
             raise DeleteConnectedNode("Cannot delete a node that still has relationships.")
+
+    def end_statement(self) -> None:
+        """Check the statement's deletions, and discard the deleted elements."""
+        self.check_deletes()
         self.dead_nodes.clear()
         self.dead_relationships.clear()
         self.undetached.clear()

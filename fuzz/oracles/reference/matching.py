@@ -8,7 +8,9 @@ its pattern, groups them by their ends and sorts each group by length.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.semantics import equals, type_name
@@ -20,8 +22,7 @@ from .expressions import labels_hold
 from .run import Row, Run, read
 
 
-@dataclass(frozen=True, slots=True)
-class _State:
+class _State(Struct, frozen=True):
     """A partial match: the bindings, the relationships used, and the elements with deferred predicates."""
 
     row: Row
@@ -35,8 +36,7 @@ class _State:
         return replace(self, row={**self.row, name: value})
 
 
-@dataclass(frozen=True, slots=True)
-class _Trail:
+class _Trail(Struct, frozen=True):
     """The ids of the nodes and relationships matched so far by one path pattern."""
 
     nodes: tuple[int, ...]
@@ -259,7 +259,8 @@ class Matcher:
         for relationship in self._run.in_some_order(graph.incident(node)):
             self._run.step()
             record = graph.relationships[relationship]
-            if not trail.longer(relationship, record.end if record.start == node else record.start).suits(state.mode):
+            other = record.end if record.start == node else record.start
+            if state.mode is not None and not trail.longer(relationship, other).suits(state.mode):
                 continue
             if (relationship in state.used and not state.repeatable) or (
                 step.types is not None and not labels_hold(step.types, {record.type}, self._run, state.row)

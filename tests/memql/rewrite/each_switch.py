@@ -21,9 +21,7 @@ from memoradb.fuzz.oracles.engine import Bench, Prepared
 from memoradb.fuzz.oracles.reference.run import Exhausted
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_graph
-from memoradb.fuzz.strategies.queries import Query
-from memoradb.fuzz.strategies.values import generate_value
-from memoradb.fuzz.strategies.vocabulary import PARAMETERS
+from memoradb.fuzz.strategies.queries import Query, generate_parameters
 from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels.repeated import REPEATED
@@ -61,8 +59,7 @@ def generated(name: str) -> Iterator[tuple[Bench, Prepared]]:
                         bench.database.execute(statement)
             draw = RandomDraw(f"query {name} {number}")
             text = BIASED[name](Pieces(draw))
-            given = {p: generate_value(draw, kind) for p, kind in PARAMETERS.items() if f"${p}" in text}
-            yield bench, Prepared.of(Query(text, given))
+            yield bench, Prepared.of(Query(text, generate_parameters(draw, text)))
     finally:
         if bench is not None:
             bench.close()
