@@ -74,7 +74,7 @@ class BatchedRun:
     ) -> None:
         self._engine, self._statement, self._prepared = engine, statement, prepared
         self._parameters, self._options = parameters, options
-        self._plan = prepared.plan.for_parameters(parameters, engine.storage.snapshot())
+        self._plan = prepared.plan
         self._schema_version = schema_version
         self._stages = _stages(self._plan.root)
         self._profile = Profile(perf_counter_ns) if self._plan.logical.mode is StatementMode.PROFILE else None

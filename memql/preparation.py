@@ -2,12 +2,16 @@
 
 The first level is keyed by the exact text. The second is keyed by fingerprint, so statements that differ only in
 literals share a plan. A miss parses, binds, rewrites and plans. AS OF statements have separate caches.
+
+A plan may *pin* parameters that supply labels, types or keys: it is correct only for their values. Other values get
+plans of their own, cached under the same keys with the values appended.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
+from typing import Final
 
 from msgspec import Struct, field
 from msgspec.structs import replace
@@ -25,6 +29,7 @@ from .cost.corrections import Applied
 from .depth import SHALLOW_CHARACTERS, SHALLOW_DEPTH, STACK_ROOM, too_complex
 from .functions.registry import FunctionRegistry
 from .notifications import Notification, NotificationKind, Remark
+from .optimize.catalog import names_in
 from .optimize.feedback import Feedback
 from .optimize.plan_cache import PlanCache
 from .optimize.planner import PhysicalPlan, plan
@@ -33,9 +38,14 @@ from .plan.memo import remembering
 from .procedures.registry import ProcedureRegistry
 from .syntax.ast import StatementMode
 from .syntax.fingerprint import fingerprint, places_in_text
-from .syntax.label_parameters import LabelParameters, label_parameters
 from .syntax.text import statement_text
 from .types import Type
+
+VARIANTS_MAX: Final = 32
+"""The number of plans for one statement at which further values of its pinned parameters share a general plan.
+
+Dynamic labels are exempt, because their general plan cannot use an index.
+"""
 
 
 class Prepared(Struct, frozen=True):
@@ -93,7 +103,7 @@ class Preparation(Struct):
         """Return the plan for ``text``, compiling it on a cache miss.
 
         ``past`` marks ``view`` as historical; such plans are cached per schema version and approximate graph size.
-        ``given`` supplies parameter values for the estimates of a new plan.
+        ``given`` holds the parameter values that the plan will run with.
 
         Raises:
             MemQLError: the statement is invalid; the error includes its position.
@@ -106,23 +116,49 @@ class Preparation(Struct):
         plans = self.past if past else self.present
         version = (view.schema_version, _size(view) if past else view.generation)
         prepared = plans.by_text.get(text, version)
-        if prepared is not None and not prepared.plan.runs.stale:
-            return prepared
-        labels = label_parameters(checked_text := statement_text(text), given)
-        variant = f"\ud800{labels}" if labels else ""  # no statement contains a lone surrogate
-        key = checked_text + variant if variant else text
-        if variant and (prepared := plans.by_text.get(key, version)) is not None and not prepared.plan.runs.stale:
-            return prepared
-        lifted = fingerprint(checked_text)
+        if prepared is None or prepared.plan.runs.stale:
+            prepared = self._by_fingerprint(text, view, past, version, given)
+        variant, unpinned = "", ()
+        while pinned := prepared.plan.pinned:  # a variant may pin further parameters
+            values = {**given, **prepared.literals}
+            wanted = {name: None if name in unpinned else names_in(values.get(name)) for name in pinned}
+            if wanted == pinned:
+                break
+            key, others = repr(wanted), prepared.plan.other_values
+            if len(others) < VARIANTS_MAX:
+                others.add(key)
+            elif key not in others:
+                unpinned += tuple(name for name in pinned if name not in prepared.plan.dynamic_labels)
+                key = repr(wanted | dict.fromkeys(unpinned))
+            variant += "\ud800" + key  # no statement contains a lone surrogate
+            prepared = plans.by_text.get(text + variant, version)
+            if prepared is None or prepared.plan.runs.stale:
+                prepared = self._by_fingerprint(text, view, past, version, given, variant, unpinned)
+        return prepared
+
+    def _by_fingerprint(
+        self,
+        text: str,
+        view: GraphView,
+        past: bool,
+        version: tuple[int, int],
+        given: Mapping[str, Value],
+        variant: str = "",
+        unpinned: Collection[str] = (),
+    ) -> Prepared:
+        """Handle a miss in the first level. ``variant`` extends both keys; a new plan does not see ``unpinned``."""
+        plans, key = self.past if past else self.present, text + variant
+        lifted = fingerprint(statement_text(text))
         compiled = plans.by_fingerprint.get(lifted.key + variant, version)
         if compiled is None or compiled.runs.stale:
             types = {name: type_of(value) for name, value in lifted.parameters.items()}
             corrections = None if past else self.feedback.corrections.for_plan(version[1])
             revision = 0 if compiled is None else compiled.revision + 1
+            values = {**given, **lifted.parameters}
+            for name in unpinned:
+                values.pop(name, None)
             try:
-                compiled = self._compile(
-                    lifted.key, view, types, {**given, **lifted.parameters}, corrections, labels=labels
-                )
+                compiled = self._compile(lifted.key, view, types, values, corrections)
             except (Cancelled, DeadlineExceeded):
                 raise
             except MemoraDBError as error:
@@ -130,7 +166,7 @@ class Preparation(Struct):
                     error.span = error.span and places_in_text(text)(error.span)
                     raise error.relocated(lifted.key, text) from None
                 # Lifting may have caused the error or changed its wording, so compile the original text.
-                prepared = _prepared(text, self._compile(text, view, {}, given, labels=labels), {}, False)
+                prepared = _prepared(text, self._compile(text, view, {}, values), {}, False)
                 plans.by_text.put(key, version, prepared)
                 return prepared
             compiled = replace(compiled, revision=revision)
@@ -163,7 +199,6 @@ class Preparation(Struct):
         parameters: Mapping[str, Value],
         corrections: Applied | None = None,
         disabled_rules: Collection[str] = (),
-        labels: LabelParameters | None = None,
     ) -> PhysicalPlan:
         # Imported here: a database whose statements are all cached never loads the parser.
         from .bind.catalog import GraphCatalog
@@ -172,14 +207,16 @@ class Preparation(Struct):
         from .syntax.walk import deepest
 
         catalog = GraphCatalog(view, self.functions, self.procedures)
-        statement = parse(text, labels)
+        labels: dict[str, str | list[str] | None] = {}
+        statement = parse(text, lambda name: labels.setdefault(name, names_in(parameters.get(name))))
 
         def planned() -> PhysicalPlan:
             with remembering():
                 logical = plan_statement(statement, text, catalog, parameter_types)
-                return plan(
+                made = plan(
                     logical, view, disabled_rules, parameters=parameters, corrections=corrections, costs=self.costs
                 )
+            return replace(made, pinned={**made.pinned, **labels}, dynamic_labels=frozenset(labels))
 
         try:
             if len(text) < SHALLOW_CHARACTERS:

@@ -376,10 +376,7 @@ class QueryEngine:
             with STACK_ROOM:
                 prepared = structs.replace(prepared, plan=structs.replace(prepared.plan, deep=False))
                 return self.run(text, prepared, given, view, options, overlay, caller)
-        physical = prepared.plan
-        if physical.pinned:
-            physical = physical.for_parameters({**given, **prepared.literals}, overlay or view)
-        physical = physical.for_view(view, overlay)
+        physical = prepared.plan.for_view(view, overlay)
         if overlay is not None and physical.logical.may_write and not options.read_only:
             physical = physical.for_writer(overlay)
         logical = physical.logical

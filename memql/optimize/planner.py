@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from typing import Final
 
 from msgspec import Struct, field
 from msgspec.structs import replace
@@ -19,13 +18,10 @@ from ..plan.logical import LogicalPlan
 from ..plan.nodes import LogicalNode
 from ..plan.properties import as_writer
 from ..rewrite.driver import Firing, rewrite
-from .catalog import PlanningCatalog, names_in
+from .catalog import PlanningCatalog
 from .eager import place_barriers
 from .physical import plan_physical
 from .statistics_trace import Asked, AskedStatistics
-
-VARIANTS_MAX: Final = 32
-"""The number of variants of a plan at which further values of its pinned parameters share a general one."""
 
 
 class Reasons(Struct, frozen=True):
@@ -72,20 +68,12 @@ class PhysicalPlan(Struct, frozen=True):
     """Running the plan needs ``depth.STACK_ROOM``."""
     pinned: Mapping[str, Value] = field(default_factory=dict)
     """The parameters that supply labels, types or keys, with the values built in (None: correct for any)."""
+    dynamic_labels: frozenset[str] = frozenset()
+    """The pinned parameters that are written as ``$($name)``."""
+    other_values: set[str] = field(default_factory=set)
+    """The other values of the pinned parameters for which the statement has been planned."""
     _variants: dict[str, PhysicalPlan] = field(default_factory=dict)
-    """The cached results of ``for_parameters``, ``for_view`` and ``for_writer``."""
-
-    def for_parameters(self, parameters: Mapping[str, Value], view: GraphView) -> PhysicalPlan:
-        """Return this plan if ``parameters`` have its pinned values, or else a variant that is correct for them."""
-        wanted = {name: names_in(parameters.get(name)) for name in self.pinned}
-        if wanted == self.pinned:
-            return self
-        key = repr(wanted)
-        if key not in self._variants and len(self._variants) >= VARIANTS_MAX:
-            key, parameters = "general", {}
-        if key not in self._variants:
-            self._variants[key] = plan(self.logical, view, self.disabled_rules, parameters=parameters, costs=self.costs)
-        return self._variants[key].for_parameters(parameters, view)  # it may have pinned others
+    """The cached results of ``for_view`` and ``for_writer``."""
 
     def for_view(self, view: GraphView, planning: GraphView | None = None) -> PhysicalPlan:
         """Return this plan if its facts hold in ``view``, or else a variant that uses no facts.
@@ -131,7 +119,7 @@ def plan(
         view: any version of the graph. On other versions, ``for_view`` gives a correct but possibly slower plan.
         disabled_rules: the rewrite rules and physical alternatives to skip, for tests.
         use_facts: whether to omit checks that facts about the view make redundant.
-        parameters: values to use for estimates; ``for_parameters`` gives a correct plan for other values.
+        parameters: values to use for estimates; the plan is correct for others too, unless it pins them.
         corrections: the factors learned from earlier runs.
         costs: the cost table of the database.
     """

@@ -22,7 +22,7 @@ class Lower(LowerExpressions):
 
     def __init__(self) -> None:
         self.text = ""
-        self.label_parameters = {}
+        self.pin = None
 
     # --- statements
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import itertools
 import math
 import re
+from collections.abc import Callable
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -20,7 +21,6 @@ from memoradb.core.spans import Span
 
 from . import ast_expr as e
 from . import ast_pattern as p
-from .label_parameters import LabelParameters
 from .precedence import Labeled, Typed, climb
 from .retag import name_of
 from .tokens import Token
@@ -37,13 +37,16 @@ _ESCAPES: Final = {
     "`": "`",
     "/": "/",
 }
-_ESCAPE: Final = re.compile(
-    r"\\(u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}|u[0-9a-fA-F]{4}|U[0-9a-fA-F]{8}|.)", re.DOTALL
-)
+_ESCAPE: Final = r"(?s)\\(u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}|u[0-9a-fA-F]{4}|U[0-9a-fA-F]{8}|.)"
+
+Pin = Callable[[str], str | list[str] | None]
+"""Returns the name or names that a parameter holds, if any, and records that the plan depends on them."""
 
 
 def span_of(children: list[Any]) -> Span:
     """Return the span from the start of the first child to the end of the last."""
+    if children and type(children[0]) is type(children[-1]) is Token:
+        return Span(children[0].start_pos, children[-1].end_pos)
     for child in children:
         if (first := _span(child)) is not None:
             for other in reversed(children):
@@ -97,7 +100,7 @@ def unescape(token: Token) -> str:
         return _ESCAPES[code]
 
     raw = token.value[1:-1]
-    return _ESCAPE.sub(character, raw) if "\\" in raw else raw
+    return re.sub(_ESCAPE, character, raw) if "\\" in raw else raw
 
 
 def _bad_escape(token: Token, found: re.Match[str]) -> MemQLSyntaxError:
@@ -121,7 +124,7 @@ def _bad_escape(token: Token, found: re.Match[str]) -> MemQLSyntaxError:
 class LowerExpressions:
     """The parser actions for expressions and patterns."""
 
-    label_parameters: LabelParameters
+    pin: Pin | None
 
     # --- literals and names
 
@@ -395,8 +398,10 @@ class LowerExpressions:
 
     def label_dynamic(self, c: list[Any]) -> p.LabelExpression:
         any_of = c[0].value.upper() == "$ANY"
-        if isinstance(c[2], e.Parameter) and (known := self.label_parameters.get(c[2].name)):
-            names = tuple(p.LabelName(name, span=span_of(c)) for name in known)
+        known = self.pin(c[2].name) if self.pin and isinstance(c[2], e.Parameter) else None
+        known = [known] if isinstance(known, str) else known
+        if known and all(known):
+            names = tuple(p.LabelName(name, span=span_of(c)) for name in dict.fromkeys(known))
             if len(names) == 1 and not any_of:
                 return names[0]
             return (p.LabelOr if any_of else p.LabelAnd)(names, span=span_of(c))

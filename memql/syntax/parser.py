@@ -16,9 +16,8 @@ from memoradb.core.limits import NESTING_DEPTH_MAX
 from memoradb.core.pieces import checked
 
 from . import ast
-from .diagnosis import accepted, unexpected
-from .label_parameters import LabelParameters
 from .lower import Lower
+from .lower_expressions import Pin
 from .retag import retag
 from .tables import END, Numbered, Rule, load
 from .tokens import Token, tokenize
@@ -39,13 +38,19 @@ class Automaton:
         rule = self._tables.rules[number]
         return rule.length, rule.origin, _build(rule, self._lower)
 
-    def run(self, tokens: list[Token], text: str, labels: LabelParameters | None = None) -> ast.Statement:
+    def run(self, tokens: list[Token], text: str, pin: Pin | None = None) -> ast.Statement:
         """Parse ``tokens``, which were lexed from ``text``, into a statement.
 
         Raises:
             MemQLSyntaxError: at the first unexpected token.
         """
-        self._lower.text, self._lower.label_parameters = text, labels or {}
+        self._lower.text, self._lower.pin = text, pin
+        try:
+            return self._statement(tokens, text)
+        finally:
+            self._lower.pin = None  # it refers to the parameters, which may be large
+
+    def _statement(self, tokens: list[Token], text: str) -> ast.Statement:
         tables, reductions = self._tables, self._reductions
         actions, gotos, end = tables.actions, tables.gotos, tables.end
         states = [tables.start]
@@ -56,6 +61,8 @@ class Automaton:
             while True:
                 action = actions[state].get(kind)
                 if action is None:
+                    from .diagnosis import accepted, unexpected
+
                     raise unexpected(text, tokens, token, accepted(states, tables))
                 if action >= 0:
                     state = action
@@ -63,15 +70,15 @@ class Automaton:
                     values.append(token)
                     break
                 length, origin, build = reductions[-1 - action]
-                if length:
-                    children = values[-length:]
-                    del values[-length:]
-                    del states[-length:]
+                if length == 1:
+                    if build is not _only:
+                        values[-1] = build([values[-1]])
+                    state = states[-1] = gotos[states[-2]][origin]
                 else:
-                    children = []
-                values.append(build(children))
-                state = gotos[states[-1]][origin]
-                states.append(state)
+                    kept = len(values) - length
+                    values[kept:] = (build(values[kept:]),)
+                    state = gotos[states[kept]][origin]
+                    states[kept + 1 :] = (state,)
                 if state == end and token is None:
                     return values[-1]
         raise AssertionError("the end is always accepted or refused")
@@ -86,7 +93,11 @@ def _build(rule: Rule, lower: Lower) -> Build:
         return _append
     if rule.inline or (rule.missing is not None and any(rule.missing)):
         return _arranged(make, frozenset(rule.inline), rule.missing or [0] * (rule.length + 1))
-    return make
+    return _only if rule.single and rule.length == 1 else make
+
+
+def _only(children: list[Any]) -> Any:
+    return children[0]
 
 
 def _hand_on(children: list[Any]) -> list[Any]:
@@ -133,20 +144,20 @@ class _OfThread(threading.local):
 _of_thread = _OfThread()
 
 
-def _run(tokens: list[Token], text: str, labels: LabelParameters | None) -> ast.Statement:
+def _run(tokens: list[Token], text: str, pin: Pin | None) -> ast.Statement:
     automaton = _of_thread.automaton
     if automaton is None:
         automaton = _of_thread.automaton = Automaton()
     try:
-        return automaton.run(tokens, text, labels)
+        return automaton.run(tokens, text, pin)
     except RecursionError:
         raise QueryTooComplex(
             "The statement nests too deep.", limit="NESTING_DEPTH_MAX", value=NESTING_DEPTH_MAX
         ) from None
 
 
-def parse(text: str, labels: LabelParameters | None = None) -> ast.Statement:
-    """Parse one statement into its syntax tree. The dynamic labels that ``labels`` determines become plain ones.
+def parse(text: str, pin: Pin | None = None) -> ast.Statement:
+    """Parse one statement into its syntax tree. The dynamic labels that ``pin`` determines become plain ones.
 
     Raises:
         MemQLSyntaxError: the text is not a valid statement; the error carries the position.
@@ -155,23 +166,21 @@ def parse(text: str, labels: LabelParameters | None = None) -> ast.Statement:
     try:
         tokens = retag(tokenize(text))
         try:
-            return _run(tokens, text, labels)
+            return _run(tokens, text, pin)
         except MemQLSyntaxError as error:
-            return _with_keyword_variables(text, labels, tokens, error)
+            return _with_keyword_variables(text, pin, tokens, error)
     except (MemQLSyntaxError, QueryTooComplex) as error:
         raise error.located(text) from None
 
 
-def _with_keyword_variables(
-    text: str, labels: LabelParameters | None, failed: list[Token], error: MemQLSyntaxError
-) -> ast.Statement:
+def _with_keyword_variables(text: str, pin: Pin | None, failed: list[Token], error: MemQLSyntaxError) -> ast.Statement:
     """Parse again with reserved words as variables, after the tokens ``failed`` caused ``error``."""
     names = {token.start_pos for token in checked(failed) if token.type == "IDENT"}
     tokens = retag(tokenize(text), keyword_variables=True)
     variables = [token.value for token in checked(tokens) if token.type == "IDENT" and token.start_pos not in names]
     if variables:
         try:
-            return _run(tokens, text, labels)
+            return _run(tokens, text, pin)
         except MemQLSyntaxError:
             if not all(map(str.isupper, variables)):  # upper case suggests a keyword with an operand missing before it
                 raise

@@ -106,6 +106,24 @@ def test_a_label_in_a_parameter_uses_its_index(db: Database) -> None:
     assert plans[0] == plans[1]
 
 
+def test_only_dynamic_labels_stay_pinned_beyond_the_limit(db: Database, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.memql.preparation.VARIANTS_MAX", 2)
+    db.execute("UNWIND range(0, 4) AS k CREATE (:$('L' + k) {k: k})-[:$('T' + k)]->()")
+    text = "MATCH (n:$($x))-[r]->() WHERE type(r) = $t RETURN n.k"
+    for label, kind in [(0, 0), (1, 1), (0, 1), (2, 2), (2, 3), (3, 3), (4, 4)] * 2:
+        assert column(db, text, x=f"L{label}", t=f"T{kind}") == [label] * (label == kind)
+    plans = [db.query_engine.prepare(text, db.snapshot(), given={"x": "L4", "t": t}).plan for t in "UV"]
+    assert plans[0] is plans[1]
+    assert plans[0].pinned == {"x": "L4", "t": None}
+
+
+def test_one_instant_in_two_zones_is_ordered_by_zone_until_converted(db: Database) -> None:
+    pair = "WITH datetime('2026-01-11T00:00Z') AS a, datetime('2026-01-11T00:00Z[UTC]') AS b "
+    assert column(db, pair + "RETURN [a = b, a < b, a = datetime({datetime: b, timezone: 'Z'})]") == [
+        [False, True, True]
+    ]
+
+
 @pytest.mark.parametrize(("verb", "made"), [("CREATE", 20), ("MERGE", 1)])
 def test_each_row_writes_its_own_labels_and_type(db: Database, verb: str, made: int) -> None:
     text = f"MATCH (a {{k: 1}}) UNWIND $xs AS x {verb} (n:N:$(x) {{k: 0}}) {verb} (a)-[:$(x)]->(n) SET n:$([x + '2'])"

@@ -9,7 +9,6 @@ from memoradb.core.errors import EntityNotFound, WriteConflict
 from memoradb.core.lazy_columns import ElementIds
 from memoradb.memql.exec.runtime import context
 from memoradb.memql.kernels import compile as compiler
-from memoradb.memql.optimize import planner
 from memoradb.memql.rewrite.switches import switches
 from memoradb.memql.session import Options
 
@@ -108,7 +107,7 @@ def test_hundreds_of_labels_are_told_apart():
 
 
 def test_a_cached_plan_follows_the_names_in_its_parameters(db, monkeypatch):
-    monkeypatch.setattr(planner, "VARIANTS_MAX", 4)
+    monkeypatch.setattr("memoradb.memql.preparation.VARIANTS_MAX", 4)
     text = "MATCH (n)-[r]->() WHERE type(r) IN $types OR $label IN labels(n) RETURN count(*)"
     for label in (None, "A", 1, "", ["A"]):
         for types in (["R"], ["S"], [], ["S", None], None, ["R"]):
