@@ -8,6 +8,8 @@ expression is rejected when its type and the expected type are disjoint.
 from __future__ import annotations
 
 from enum import Flag, auto
+from functools import cache
+from typing import TYPE_CHECKING
 
 from memoradb.core.errors import SemanticError
 from memoradb.core.spans import Span
@@ -41,6 +43,10 @@ class Type(Flag):
     ELEMENT = NODE | RELATIONSHIP
     TEMPORAL = DATE | LOCAL_TIME | TIME | LOCAL_DATETIME | DATETIME
     ANY = NULL | BOOLEAN | NUMBER | STRING | BYTES | LIST | MAP | ELEMENT | PATH | TEMPORAL | DURATION | POINT | VECTOR
+
+    if not TYPE_CHECKING:  # Flag's own operators make several Python calls each
+        __hash__ = object.__hash__
+        __or__, __and__ = cache(Flag.__or__), cache(Flag.__and__)
 
 
 _LITERALS = {bool: Type.BOOLEAN, int: Type.INTEGER, float: Type.FLOAT, str: Type.STRING}

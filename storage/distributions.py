@@ -248,9 +248,7 @@ class _Counted(Struct):
         for kind, items in sorted(by_kind.items()):
             items.sort(key=_first)
             share = self.rest_rows * scale * len(items) / len(self.rest)
-            places = np.linspace(0, len(items) - 1, min(BUCKETS, max(1, len(items) - 1)) + 1).astype(np.int64)
-            kept = [items[i] for i in places.tolist()]
-            histograms.append((kind, Histogram(share, *zip(*kept, strict=True))))
+            histograms.append((kind, Histogram(share, *zip(*_bucket_bounds(items), strict=True))))
         return ValueSummary(
             rows,
             null_share,
@@ -261,6 +259,12 @@ class _Counted(Struct):
             tuple(key for key, _, _ in keyed),
             (0.0, *accumulate(share for _, _, share in keyed)),
         )
+
+
+def _bucket_bounds(items: list[Any]) -> list[Any]:
+    """Return the items that divide a sorted list into equal buckets."""
+    buckets = min(BUCKETS, max(1, len(items) - 1))
+    return [items[i * (len(items) - 1) // buckets] for i in range(buckets + 1)]
 
 
 def _first(item: tuple[Any, ...]) -> Any:
@@ -329,7 +333,7 @@ def _of_codes(codes: NDArray[np.int32], column: StringColumn) -> _Counted:
         others = others.compress(by_code.take(others) > 0)
         if not len(others):  # the sample missed all non-frequent values
             others = np.flatnonzero(by_code)[: BUCKETS + 1]
-        rest = [string(code) for code in others.tolist()]
+        rest = _bucket_bounds(sorted(map(string, others.tolist())))
     return _Counted(len(codes), len(values), int((counts == 1).sum()), frequent, rest, rest_rows)
 
 

@@ -189,7 +189,8 @@ class _Reader:
     # --- patterns that are likely slow
 
     def _match(self, clause: a.Match, bound: set[str]) -> None:
-        self._cartesian(clause, bound)
+        if len(clause.patterns) > 1:
+            self._cartesian(clause, bound)
         for pattern in clause.patterns:
             shortest = pattern.selector is not None
             for element in pattern.elements:

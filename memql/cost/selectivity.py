@@ -11,6 +11,7 @@ counts fully, the next by its square root, and so on.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any, Final
 
 from memoradb.core import semantics
@@ -413,36 +414,44 @@ class Selectivity:
         if found is None or not (found.frequent or found.histograms):
             return guess
         try:
-            return found.matching_share(lambda value: self._value(predicate, subject, value) is True)
+            evaluate = self._evaluator(predicate, subject)
         except _Unknown:
             return guess
+        return found.matching_share(lambda value: evaluate(value) is True)
 
-    def _value(self, expr: Expr, subject: Property | None = None, value: Value = None) -> Value:
-        """Evaluate ``expr`` with ``subject`` set to ``value``; raise _Unknown if it is not supported."""
-        if type(expr) is Literal:  # this runs for each sampled value, and type tests are faster than patterns
-            return expr.value
-        if expr is subject:
-            return value
+    def _value(self, expr: Expr) -> Value:
+        """Evaluate a constant expression; raise _Unknown if it is not supported."""
+        return self._evaluator(expr, None)(None)
+
+    def _evaluator(self, expr: Expr, subject: Property | None) -> Callable[[Value], Value]:
+        """Return ``expr`` as a function of the value of ``subject``; raise _Unknown if it is not supported."""
         check_cancelled()
         match expr:
-            case Call(name, arguments) if name in _TESTS:
-                given = [self._value(argument, subject, value) for argument in arguments]
-                if None in given:
-                    return None
-                try:
-                    return _TESTS[name](*given)
-                except (Cancelled, DeadlineExceeded):
-                    raise
-                except (MemoraDBError, ArithmeticError, TypeError, ValueError, IndexError):
-                    return None
+            case Literal(constant):
+                return lambda _: constant
             case Parameter(name) if name in self._parameters:
-                return self._parameters[name]
+                return lambda _: self._parameters[name]
             case Property() if expr == subject:
-                return value
+                return lambda value: value
+            case Call(name, arguments) if name in _TESTS:
+                return partial(_called, _TESTS[name], [self._evaluator(argument, subject) for argument in arguments])
             case ListOf(items):
-                return [self._value(item, subject, value) for item in checked(items)]
+                parts = [self._evaluator(item, subject) for item in items]
+                return lambda value: [part(value) for part in checked(parts)]
             case _:
                 raise _Unknown
+
+
+def _called(function: Callable[..., Value], arguments: list[Callable[[Value], Value]], value: Value) -> Value:
+    """Call ``function`` with ``arguments`` evaluated on a sampled value. Nulls and errors give null."""
+    check_cancelled()
+    given = [argument(value) for argument in arguments]
+    try:
+        return None if None in given else function(*given)
+    except (Cancelled, DeadlineExceeded):
+        raise
+    except (MemoraDBError, ArithmeticError, TypeError, ValueError, IndexError):
+        return None
 
 
 def _properties(expr: Expr) -> set[Property]:

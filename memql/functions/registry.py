@@ -1,13 +1,14 @@
 """The function registry: signatures for the binder, and implementations for the kernels.
 
 Operators are functions with names like ``+`` and ``STARTS WITH``. Each definition has static parameter and result
-types, so impossible calls are rejected at compile time. The function modules are imported on the first lookup.
+types, so impossible calls are rejected at compile time. The function modules are imported as lookups need them.
 """
 
 from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
+from importlib import import_module
 from typing import Any
 
 from msgspec import Struct
@@ -57,7 +58,8 @@ def _type_text(type: Type) -> str:
 
 
 _FUNCTIONS: dict[str, FunctionDefinition] = {}
-_loaded = False
+_unloaded = "operators aggregate graph lists text conversion numeric labels vector temporal".split()
+"""The modules that have yet to register their functions, most used first."""
 _loading = threading.RLock()
 
 
@@ -122,22 +124,20 @@ def declare_operator(name: str, evaluate: Callable[..., Value], operands: tuple[
     )
 
 
-def _load() -> None:
-    global _loaded
-    if _loaded:
-        return
+def _load(name: str | None = None) -> None:
+    """Import function modules until ``name`` is registered, or all of them."""
     with _loading:  # wait for a concurrent load, or lookups could miss functions
-        if not _loaded:
-            from . import aggregate, conversion, graph, labels, lists, numeric, operators, temporal, text, vector
-
-            del aggregate, conversion, graph, labels, lists, numeric, operators, temporal, text, vector
-            _loaded = True
+        while _unloaded and name not in _FUNCTIONS:
+            import_module(f".{_unloaded[0]}", __package__)
+            del _unloaded[0]
 
 
 def lookup(name: str) -> FunctionDefinition | None:
     """Look up a built-in function or operator by case-insensitive name."""
-    _load()
-    return _FUNCTIONS.get(name.lower())
+    name = name.lower()
+    if _unloaded and name not in _FUNCTIONS:
+        _load(name)
+    return _FUNCTIONS.get(name)
 
 
 def all_functions() -> Iterator[FunctionDefinition]:

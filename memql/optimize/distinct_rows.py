@@ -10,6 +10,7 @@ from typing import Final
 
 from ..plan import expr as e
 from ..plan import nodes
+from ..plan.memo import remembered
 from ..plan.nodes import ApplyKind, LogicalNode
 from ..plan.properties import expressions_of, is_volatile, plan_is_volatile, writes
 from ..plan.transform import children
@@ -19,6 +20,7 @@ _ONCE: Final = frozenset(("min", "max"))
 """The aggregates that are insensitive to duplicates."""
 
 
+@remembered
 def matches_as_sets(root: LogicalNode) -> frozenset[int]:
     """Return the ``id`` of each Match in ``root`` whose output is consumed as a set."""
     sets: set[int] = set()

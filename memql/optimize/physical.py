@@ -98,8 +98,6 @@ class PhysicalPlanner:
         self._catalog = catalog
         self._costs = catalog.costs
         self._read_only = not writes(root)
-        self._sets = matches_as_sets(root)
-        """The ``id`` of each Match whose duplicate rows cannot affect the result."""
         self._root = root
         self._stable: frozenset[int] | None = None
         self._subqueries: dict[str, Subquery] = {}
@@ -116,6 +114,10 @@ class PhysicalPlanner:
 
     # --- reading
 
+    def _is_set(self, node: nodes.Match) -> bool:
+        """Return whether ``node`` has a variable-length relationship whose duplicate rows cannot affect the result."""
+        return any(r.length is not None for r in node.graph.relationships) and id(node) in matches_as_sets(self._root)
+
     def _argument(self, node: nodes.Argument, required: frozenset[str], context: PlanContext) -> Operator:
         return ArgumentScan(node.variables, estimate=Estimate(1.0))
 
@@ -126,7 +128,7 @@ class PhysicalPlanner:
         source = self.plan(node.input, below & available, context)
         catalog = self._catalog.scoped(scope_of(node.input, context.outer))
         expression = partial(self._expression, context=PlanContext(scope_of(node, context.outer)))
-        fold, as_set, joins = not context.existential, id(node) in self._sets, not context.limited
+        fold, as_set, joins = not context.existential, self._is_set(node), not context.limited
         is_stable = partial(self._is_stable, node)
         matched = plan_match(graph, source, catalog, required, available, expression, fold, as_set, joins, is_stable)
         if context.optional is None or context.optional[0] is not node or not isinstance(node.input, nodes.Argument):

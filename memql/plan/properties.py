@@ -323,16 +323,15 @@ def is_volatile(expr: e.Expr) -> bool:
 
     A volatile expression must be evaluated once per row, so row weights must be expanded first.
     """
+    while type(expr) is e.Property:
+        expr = expr.subject
     check_cancelled()
-    match expr:
-        case e.Call(name, _):
-            definition = lookup(name)
-            if definition is None or definition.volatile:
-                return True
-        case e.Subquery(_, plan, _, _):
-            return plan_is_volatile(plan)  # pyright: ignore[reportArgumentType]
-        case _:
-            pass
+    if type(expr) is e.Variable:
+        return False
+    if type(expr) is e.Subquery:
+        return plan_is_volatile(expr.plan)  # pyright: ignore[reportArgumentType]
+    if type(expr) is e.Call and ((definition := lookup(expr.function)) is None or definition.volatile):
+        return True
     return any(map(is_volatile, e.children(expr)))
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -10,7 +11,6 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 
 from . import nodes
-from .expr import field_names
 from .nodes import LogicalNode
 
 _LOGICAL: tuple[type, ...] = (
@@ -54,11 +54,17 @@ def is_logical(value: object) -> bool:
     return type(value) in _CLASSES
 
 
+@cache
+def _inputs(kind: type) -> tuple[str, ...]:
+    """Return the fields of a node class that are declared to hold plans."""
+    return tuple(name for name, declared in kind.__annotations__.items() if "LogicalNode" in declared)
+
+
 def children(node: LogicalNode) -> list[LogicalNode]:
     """Return the inputs of ``node``; the inner plan of an Apply, Foreach or Merge comes last."""
     check_cancelled()
     found: list[LogicalNode] = []
-    for name in field_names(type(node)):
+    for name in _inputs(type(node)):
         value = getattr(node, name)
         if type(value) in _CLASSES:
             found.append(value)
@@ -71,7 +77,7 @@ def map_children(node: LogicalNode, rule: Callable[[LogicalNode], LogicalNode]) 
     """Apply ``rule`` to each child; return ``node`` itself if none changes."""
     check_cancelled()
     changes: dict[str, Any] = {}
-    for name in field_names(type(node)):
+    for name in _inputs(type(node)):
         value = getattr(node, name)
         if type(value) in _CLASSES:
             mapped: Any = rule(value)

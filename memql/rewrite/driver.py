@@ -157,16 +157,18 @@ class _Rewriting:
         return expr if plan is expr.plan else replace(expr, plan=plan)
 
 
-def _kinds(node: LogicalNode) -> set[type]:
-    """Return the class of ``node`` and the classes of all its expressions and subexpressions."""
-    kinds: set[type] = {type(node)}
-    for expr in checked(expressions_of(node)):
-        _note_kinds(expr, kinds)
+def _kinds(node: LogicalNode) -> set[type | str]:
+    """Return the class of ``node``, and the classes and call names of all its expressions and subexpressions."""
+    kinds: set[type | str] = {type(node)}
+    level = expressions_of(node)
+    while level:
+        below: list[e.Expr] = []
+        for expr in checked(level):
+            kinds.add(type(expr))
+            if type(expr) is e.Call:
+                kinds.add(expr.function)
+                below += expr.arguments
+            elif type(expr) is not e.Variable:
+                below += e.children(expr)
+        level = below
     return kinds
-
-
-def _note_kinds(expr: e.Expr, found: set[type]) -> None:
-    """Add the classes of ``expr`` and all its subexpressions to ``found``."""
-    found.add(type(expr))
-    for child in e.children(expr):
-        _note_kinds(child, found)

@@ -16,7 +16,7 @@ from .expressions import map_expressions
 from .rule import RuleCatalog, rule
 
 
-@rule(on=Call)
+@rule(on=("startnode", "endnode"))
 def endpoints_to_pattern(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
     """Replace ``startNode`` and ``endNode`` by the nodes of the pattern."""
     source = node.input if isinstance(node, (Projection, Aggregation)) else node

@@ -23,7 +23,7 @@ from .rule import RuleCatalog, rule
 FOLDED: Final = frozenset(("+", "-", "*", "/", "%", "^", "=", "<>", "<", "<=", ">", ">=", "NOT", "unary -", "unary +"))
 
 
-@rule(on=Call)
+@rule(on=Literal)
 def fold_constants(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
     """Evaluate constant expressions at planning time."""
     return map_expressions(node, lambda expr: rewrite_up(expr, _fold))

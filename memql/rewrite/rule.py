@@ -47,15 +47,15 @@ Rewrite: TypeAlias = Callable[[LogicalNode, RuleCatalog], LogicalNode]
 class Rule:
     """A rewrite function and the classes that it matches. Takes its name and module from the function."""
 
-    def __init__(self, apply: Rewrite, on: frozenset[type]) -> None:
+    def __init__(self, apply: Rewrite, on: frozenset[type | str]) -> None:
         self.apply = apply
         self.on = on
         self.__name__ = apply.__name__
         self.__module__ = apply.__module__
 
 
-def rule(*, on: type | tuple[type, ...]) -> Callable[[Rewrite], Rule]:
-    """Declare a rewrite rule that matches the given classes of logical nodes or expressions.
+def rule(*, on: type | tuple[type | str, ...]) -> Callable[[Rewrite], Rule]:
+    """Declare a rewrite rule that matches the given classes of logical nodes or expressions, or names of calls.
 
     To keep planning fast, the driver tries the rule only on nodes of such a class, or that contain such an expression.
     """

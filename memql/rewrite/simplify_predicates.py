@@ -17,7 +17,7 @@ from .expressions import map_expressions
 from .rule import RuleCatalog, rule
 
 
-@rule(on=(Selection, And, Or, Call))
+@rule(on=(Selection, And, Or))
 def simplify_predicates(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
     """Flatten boolean expressions and remove redundant operands."""
     node = map_expressions(node, lambda expr: rewrite_up(expr, _simplify))

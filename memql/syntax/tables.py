@@ -19,7 +19,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
-FORMAT: Final = 4
+FORMAT: Final = 5
 """Version of the file format, included in the file name. Increment it when the format changes."""
 
 END: Final = "$END"
@@ -85,6 +85,7 @@ def build(grammar: str) -> str:
     renumbered = {state: i for i, state in enumerate(states)}
     actions: list[str] = []
     gotos: list[str] = []
+    groups: dict[str, int] = {}
     for state in states:
         acts: dict[str, int] = {}
         nexts: dict[str, int] = {}
@@ -95,11 +96,11 @@ def build(grammar: str) -> str:
                 acts[symbol] = renumbered[argument]
             else:
                 nexts[symbol] = renumbered[argument]
-        actions.append(_line_of_pairs(acts))
-        gotos.append(_line_of_pairs(nexts))
+        actions.append(_line_of_pairs(acts, groups))
+        gotos.append(_line_of_pairs(nexts, groups))
     start, end = renumbered[table.start_states["start"]], renumbered[table.end_states["start"]]
     head = f"{start} {end} {len(states)} {len(lark.rules)}"
-    return "\n".join([head, *actions, *gotos, *(_line_of_rule(_rule(rule)) for rule in lark.rules)])
+    return "\n".join([head, *actions, *gotos, *(_line_of_rule(_rule(rule)) for rule in lark.rules), *groups])
 
 
 def _reached(table: Any) -> list[Any]:
@@ -134,13 +135,17 @@ def _rule(rule: Any) -> Rule:
 # --- file format
 
 
-def _line_of_pairs(numbers: dict[str, int]) -> str:
-    return " ".join(f"{symbol} {number}" for symbol, number in numbers.items())
+def _line_of_pairs(numbers: dict[str, int], groups: dict[str, int]) -> str:
+    """Encode a table row as pairs of a group of symbols and their number. Rows share the numbered ``groups``."""
+    symbols: dict[int, list[str]] = {}
+    for symbol, number in numbers.items():
+        symbols.setdefault(number, []).append(symbol)
+    return " ".join(f"{groups.setdefault(' '.join(group), len(groups))} {number}" for number, group in symbols.items())
 
 
-def _pairs_of_line(line: str) -> dict[str, int]:
-    words = line.split()
-    return dict(zip(words[::2], map(int, words[1::2]), strict=True))
+def _pairs_of_line(line: str, groups: Numbered[list[str]]) -> dict[str, int]:
+    words = map(int, line.split())
+    return {symbol: number for group, number in zip(words, words, strict=True) for symbol in groups[group]}
 
 
 def _line_of_rule(rule: Rule) -> str:
@@ -158,11 +163,12 @@ def parse_tables(text: str) -> Tables:
     """Return lazily decoded tables for the output of ``build``."""
     head, *lines = text.split("\n")
     start, end, states, productions = map(int, head.split())
+    groups = Numbered(lambda group: lines[2 * states + productions + group].split())
     return Tables(
         start,
         end,
-        Numbered(lambda state: _pairs_of_line(lines[state])),
-        Numbered(lambda state: _pairs_of_line(lines[states + state])),
+        Numbered(lambda state: _pairs_of_line(lines[state], groups)),
+        Numbered(lambda state: _pairs_of_line(lines[states + state], groups)),
         Numbered(lambda rule: _rule_of_line(lines[2 * states + rule])),
         states,
         productions,

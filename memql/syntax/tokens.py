@@ -154,7 +154,7 @@ def tokenize(text: str) -> list[Token]:
         elif kind != "SKIP":
             assert kind is not None
             append(Token(kind, found.group(), position, stop))
-        position = stop
+        position = stop + 1 if stop < end and text[stop] == " " else stop  # saves a match for most gaps
     if len(tokens) > TOKENS_MAX:
         raise QueryTooComplex(
             f"A statement has at most {TOKENS_MAX} tokens; this one has more.",
@@ -165,14 +165,14 @@ def tokenize(text: str) -> list[Token]:
     return tokens
 
 
-_INTEGER: Final = re.compile(r"(?!.*?__)(?:0[xX](?!_)[0-9a-fA-F_]++|0[oO](?!_)[0-7_]++|\d[\d_]*+)(?<!_)")
-_FLOAT: Final = re.compile(r"(?:\d[\d_]*+)?\.\d[\d_]*+(?:[eE][+-]?\d++)?|\d[\d_]*+[eE][+-]?\d++")
+_INTEGER: Final = r"(?!.*?__)(?:0[xX](?!_)[0-9a-fA-F_]++|0[oO](?!_)[0-7_]++|\d[\d_]*+)(?<!_)"
+_FLOAT: Final = r"(?:\d[\d_]*+)?\.\d[\d_]*+(?:[eE][+-]?\d++)?|\d[\d_]*+[eE][+-]?\d++"
 
 
 def _number(value: str, start: int, stop: int) -> Token:
-    if _INTEGER.fullmatch(value):
+    if value.isdecimal() or re.fullmatch(_INTEGER, value):
         return Token("INT", value, start, stop)
-    if _FLOAT.fullmatch(value):
+    if re.fullmatch(_FLOAT, value):
         return Token("FLOAT", value, start, stop)
     hint = None
     if value[0].isdigit() and not value[1:2].isdigit() and value.isalnum() and value[:2].lower() not in ("0x", "0o"):

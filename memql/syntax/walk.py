@@ -31,14 +31,17 @@ def parts(node: e.Syntax) -> list[Any]:
 
 def walk(node: e.Syntax, stop: tuple[type, ...] = ()) -> Iterator[Any]:
     """Yield ``node`` and its descendants. Nodes of the classes in ``stop`` are yielded but not entered."""
-    waiting = [node]
+    waiting: list[Any] = [node]
     while waiting:
-        check_cancelled()
         at = waiting.pop()
-        yield at
         kind = type(at)
-        if kind not in _LEAVES and kind not in stop:
-            waiting.extend(parts(at))
+        if kind in _NODES:
+            check_cancelled()
+            yield at
+            if kind not in _LEAVES and kind not in stop:
+                waiting += astuple(at)[::-1]
+        elif kind is tuple:
+            waiting += at[::-1]
 
 
 def deepest(node: e.Syntax) -> tuple[e.Syntax, int]:
