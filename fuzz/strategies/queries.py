@@ -50,8 +50,8 @@ def generate_query(draw: Draw) -> Query:
             (6, generator.union),
             (3, generator.nearest),
             (2, generator.grouped),
-            (2, generator.searched),
-            (2, generator.batched),
+            (1, generator.searched),
+            (1, generator.batched),
             (2, generator.loading),
         )
     )
