@@ -23,7 +23,18 @@ QUERIES = int(os.environ.get("MEMORADB_SCRAMBLED_QUERIES", "60"))
 SCHEMA = ("CREATE INDEX FOR (n:A) ON (n.x)", "CREATE INDEX FOR (n:B) ON (n.y)", "CREATE INDEX FOR ()-[r:R]-() ON (r.x)")
 
 
-@pytest.mark.timeout(max(300, QUERIES))  # one deliberately bad plan runs for about a minute
+def batch_rows(bench: Bench, prepared: Prepared, number: int) -> int | None:
+    """Choose tiny batches, but larger ones for a query with so many matches that it would need tens of thousands."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("memoradb.fuzz.oracles.engine.STEPS_MAX", 10_000)
+        try:
+            bench.reference(prepared)
+        except Exhausted:
+            return 1_024
+    return (None, 1, 3)[number % 3]
+
+
+@pytest.mark.timeout(max(60, QUERIES))
 def test_plans_made_with_scrambled_statistics_give_the_same_rows(monkeypatch):
     compared = 0
     bench: Bench | None = None
@@ -42,10 +53,11 @@ def test_plans_made_with_scrambled_statistics_give_the_same_rows(monkeypatch):
             comparison = Comparison(bench, prepared)
         except Exhausted:
             continue
+        options = Options(batch_rows=batch_rows(bench, prepared, number))
         for seed in (number, -number - 1):
             scramble(seed, monkeypatch.setattr)
             bench.database.query_engine.forget_plans()
-            found = bench.engine(prepared.query, Options(batch_rows=(None, 1, 3)[number % 3]))
+            found = bench.engine(prepared.query, options)
             assert comparison.judge(found) is not Verdict.WRONG, (
                 f"seed {seed}\n{bench.graph}\n\n{prepared.query.text}\n{prepared.query.parameters}\n"
                 f"expected: {comparison.expected.text()}\nfound: {found.text()}"
