@@ -71,7 +71,21 @@ def pairs(people: int) -> list[Pair]:
     )
     unwind, listed = "UNWIND $ids AS x ", where("n.id IN $ids")
     hop = "(n:Person)-[:KNOWS]->(m:Person)"
+    hops = "(n:Person)-[:KNOWS]->()-[:KNOWS]->()-[:KNOWS]->(m:Person)"
+    lists["pairs"] = [[i, i % 90] for i in ids]
     shared = {
+        "UNWIND after an indexed MATCH": (
+            f"MATCH (n:Person) {unwind}WITH n, x WHERE n.id = x RETURN n.name",
+            unwind + where("n.id = x"),
+        ),
+        "[a, b] IN pairs": (
+            where("[n.id, n.age] IN $pairs"),
+            "UNWIND $pairs AS p " + where("n.id = p[0] AND n.age = p[1]"),
+        ),
+        "OR several hops apart": (
+            where("n.id = 1 OR m.id = 2", pattern=hops),
+            where("n.id = 1", "m.id = 2", pattern=hops),
+        ),
         "(n:A|B {key})": ("MATCH (n:Person|Company {id: 7}) RETURN n.name", each_label.format("", 7)),
         "n:A OR n:B": (where("(n:Person OR n:Company) AND n.id = 7", pattern="(n)"), each_label.format("", 7)),
         "(n:A|B {key}) per row": (

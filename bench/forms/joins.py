@@ -11,6 +11,7 @@ _COUNT = " RETURN count(*)"
 _NEXT = _EACH + "WITH p.number + 1 AS next MATCH (c:Company {number: next})" + _COUNT
 _UPPER = _EACH + "WITH toUpper(p.name) AS name MATCH (c:Company {name: name})" + _COUNT
 _JOINED = _BOTH + "WHERE c.number = p.number" + _COUNT
+_COLLECTED = "MATCH (c:Company) WITH collect(c.number) AS xs "
 _OPTIONAL = f"{_EACH}OPTIONAL MATCH {_SAME} "
 _MISSING = _OPTIONAL + "WITH p, c WHERE c IS NULL"
 _COUNTS = _OPTIONAL + "WITH p, count(c) AS n RETURN n, count(*)"
@@ -52,6 +53,11 @@ def pairs(people: int) -> list[Pair]:
             "COUNT by a key with few values",
             _EACH + "RETURN sum(p.id * COUNT { (:Admin {age: p.age}) })",
             "MATCH (a:Admin) WITH a.age AS age, count(*) AS n MATCH (p:Person {age: age}) RETURN sum(p.id * n)",
+        ),
+        Pair(
+            "UNWIND of a collected list",
+            f"{_COLLECTED}{_EACH}UNWIND xs AS x WITH p, x WHERE p.number = x{_COUNT}",
+            f"{_COLLECTED}UNWIND xs AS x MATCH (p:Person {{number: x}}){_COUNT}",
         ),
         Pair("EXISTS", f"{_EACH}WHERE EXISTS {{ {_SAME} }}{_COUNT}", _JOINED),
         Pair("NOT EXISTS", f"{_EACH}WHERE NOT EXISTS {{ {_SAME} }}{_COUNT}", _MISSING + _COUNT),

@@ -94,6 +94,10 @@ def _compiled(expr: e.Expr) -> Evaluator:
             return _at(expr.span, _property(_property_owner(compile_expression(subject)), key))
         case e.Property(subject, key):
             return _at(expr.span, _property(compile_expression(subject), key))
+        case e.Call("IN", (item, e.ListOf(items) as listed)) if len(items) <= lists.SHORT_LIST and e.free_variables(
+            listed
+        ):
+            return _at(expr.span, _among(tuple(map(compile_expression, (item, *items)))))
         case e.Call(name, arguments):
             return _at(expr.span, _call(name, tuple(map(compile_expression, arguments))))
         case e.And(operands):
@@ -182,6 +186,19 @@ def _hashed(expr: e.Quantifier, each: Evaluator) -> Evaluator:
             if isinstance(items := source(batch, context), ConstantColumn) and items.value:
                 return hashed(batch, context)
         return each(batch, context)
+
+    return evaluate
+
+
+def _among(operands: tuple[Evaluator, ...]) -> Evaluator:
+    """Evaluate ``x IN [a, b]`` as ``x = a OR x = b``, without a list per row. Each operand is evaluated once."""
+    names = [f" operand {number}" for number in range(len(operands))]
+    item, *items = map(e.Variable, names)
+    any_equal = boolean.disjunction(tuple(_operand(e.Call("=", (item, other))) for other in items))
+
+    def evaluate(batch: Batch, context: Context) -> Column:
+        columns = {name: operand(batch, context) for name, operand in zip(names, operands, strict=True)}
+        return any_equal(Batch(columns, batch.length), context)
 
     return evaluate
 

@@ -10,6 +10,8 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``eager`` places barriers between conflicting reads and writes; ``merging`` and ``update_bodies`` batch MERGE,
   FOREACH and updating CALL.
 - ``value_joins`` joins UNWIND and CALL by value, and finds the hash tables that survive a statement's writes.
+- ``join_errors`` keeps a join from hiding the errors of earlier predicates.
+- ``split_or`` matches a pattern once per indexed arm of an OR.
 - ``catalog`` provides statistics, indexes, facts and costs; ``statistics_trace`` records lookups for EXPLAIN.
 - ``plan_cache`` stores plans, ``feedback`` triggers replanning, and ``calibration`` measures costs.
 """

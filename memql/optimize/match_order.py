@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from ..exec.runtime.operator import Alternative
-from ..plan.expr import subqueries_in
+from ..plan.expr import free_variables, subqueries_in
 from ..plan.failure import cannot_fail
 from ..plan.pattern import PatternGraph
 from ..plan.printer import show_variable
@@ -63,7 +63,14 @@ def _failing_last(steps: Sequence[Costed]) -> Sequence[Costed]:
 
     A lenient copy stays behind, which spares the tree the rows that the predicate rejects.
     """
-    last = [s for s in steps if isinstance(s.step, Test) and not s.step.lenient and not cannot_fail(s.step.predicate)]
+    last: list[Costed] = []
+    joining = False  # the terms after a join condition that can fail move with it, or they would hide its errors
+    for item in steps:
+        if not isinstance(test := item.step, Test) or test.lenient:
+            joining = False
+        elif joining or not cannot_fail(test.predicate):
+            last.append(item)
+            joining = len(free_variables(test.predicate)) > 1
     early: list[Costed] = []
     tried = {id(s.step.predicate) for s in steps if isinstance(s.step, Test) and s.step.lenient}
     for item in steps:

@@ -182,7 +182,7 @@ class PhysicalPlanner:
         cost = _cost(source) + _rows(source) * self._costs.filter_row_ns
         estimate = Estimate(_rows(source) * selectivity.of(resolved), cost, parts=(selectivity.part(resolved),))
         expression = partial(self._expression, context=context)
-        joined = joined_by_value(source, predicate, self._catalog, self._read_only, expression)
+        joined = joined_by_value(source, node, self._catalog, self._read_only, expression)
         if joined is not source:
             estimate = Estimate(estimate.rows, _cost(source))
             source = joined.with_fields(estimate=estimate)

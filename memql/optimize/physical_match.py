@@ -17,6 +17,7 @@ from ..exec.paths.shortest_path import ShortestPath
 from ..exec.paths.var_expand import VarLengthExpand
 from ..exec.rows.filter import Attempt, BoundNodes, Filter, Untried
 from ..exec.rows.hash_join import HashJoin
+from ..exec.rows.union import Union
 from ..exec.rows.value_join import ValueJoin
 from ..exec.rows.weights import ExpandWeights
 from ..exec.runtime.operator import Estimate, Operator
@@ -39,9 +40,10 @@ from ..plan.expr import (
 )
 from ..plan.nodes import ApplyKind
 from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
-from ..plan.properties import is_volatile
+from ..plan.properties import expressions_of, graph_variables, is_volatile
 from .catalog import PlanningCatalog
 from .exclusions import with_exclusions
+from .join_errors import with_error_checks
 from .match_order import ordered
 from .patterns.bitsets import FEW
 from .patterns.parts import name_of, parts_of
@@ -58,6 +60,7 @@ from .patterns.steps import (
     Test,
     relationships_of,
 )
+from .split_or import split_patterns
 from .uniqueness import Uniqueness
 
 
@@ -110,7 +113,29 @@ def plan_match(
     base = 0.0 if input.estimate is None else input.estimate.cost
     # A build side is evaluated eagerly: wasteful if the consumer stops early, and wrong if the input writes.
     joins = joins and fold and not _writes(input)
-    graph, costed = ordered(graph, catalog, rows, available, required, fold, joins)
+    planned, costed = ordered(graph, catalog, rows, available, required, fold, joins)
+
+    def variant(pattern: PatternGraph, outputs: frozenset[str], inputs: frozenset[str]) -> Operator:
+        """Plan the pattern with other predicates or arguments, as an inner plan."""
+        reads = (_reads(pattern) | outputs) & inputs
+        pattern, steps = ordered(pattern, catalog, 1.0, inputs, outputs, fold, False)
+        start = _tested_arguments(pattern, ArgumentScan(tuple(sorted(reads)), estimate=Estimate(1.0)), Estimate(1.0))
+        return _Match(pattern, catalog, inputs, physical_expression, False, is_stable).whole(steps, start, outputs, 0.0)
+
+    input = with_error_checks(input, graph, costed, catalog, available, is_stable, variant)
+    for patterns in split_patterns(graph, catalog):
+        made = tuple(sorted((required - available) & graph_variables(graph)))
+        arms = tuple(variant(pattern, frozenset(made), available) for pattern in patterns)
+        estimates = [arm.estimate for arm in arms if arm.estimate is not None]
+        each = Estimate(sum(x.rows for x in estimates), sum(x.cost for x in estimates))
+        if max(rows, 1.0) * each.cost < costed[-1].cost:
+            catalog.use("index_union")
+            arguments = tuple(sorted(_reads(graph) & available))
+            estimate = Estimate(rows * each.rows, base + rows * each.cost)
+            return Apply(
+                input, Union(arms, made, True, estimate=each), ApplyKind.CROSS, made, arguments, estimate=estimate
+            )
+    graph = planned
     match = _Match(graph, catalog, available, physical_expression, as_set, is_stable)
     if not isinstance(input, ArgumentScan) and _is_correlated(costed):
         # Both join sides start from the input rows, so an Apply passes them in as the argument.
@@ -122,6 +147,10 @@ def plan_match(
         estimate = Estimate(costed[-1].rows, base + costed[-1].cost)
         return Apply(outer, inner, ApplyKind.CROSS, made, arguments, estimate=estimate)
     return match.whole(costed, _tested_arguments(graph, input, Estimate(rows, base)), required, base)
+
+
+def _reads(graph: PatternGraph) -> frozenset[str]:
+    return graph.arguments.union(*map(free_variables, expressions_of(graph)))
 
 
 def _writes(operator: Operator) -> bool:

@@ -17,7 +17,16 @@ from ..plan import nodes
 from ..plan.expr import Call, Expr, conjuncts, free_variables, subqueries_in
 from ..plan.failure import cannot_fail
 from ..plan.nodes import ApplyKind, LogicalNode
-from ..plan.properties import Effects, expressions_of, is_volatile, own_effects
+from ..plan.properties import (
+    Effects,
+    argument_variables,
+    expressions_of,
+    is_volatile,
+    output_columns,
+    own_effects,
+    plan_is_volatile,
+    writes,
+)
 from ..plan.transform import children
 from .catalog import PlanningCatalog
 
@@ -36,12 +45,18 @@ def join_sides(predicate: Expr, right: frozenset[str]) -> tuple[Expr, Expr] | No
 
 
 def joined_by_value(
-    source: Operator, predicate: Expr, catalog: PlanningCatalog, kept: bool, physical_expression: Callable[[Expr], Expr]
+    source: Operator,
+    selection: nodes.Selection,
+    catalog: PlanningCatalog,
+    kept: bool,
+    physical_expression: Callable[[Expr], Expr],
 ) -> Operator:
-    """Turn an uncorrelated UNWIND or CALL into a join on the equalities of the filter ``predicate`` above it."""
+    """Turn an uncorrelated UNWIND or CALL into a join on the equalities of the ``selection`` above it."""
+    constants: tuple[str, ...] = ()
     match source:
-        case Unwind(left, items, variable) if not (free_variables(items) or subqueries_in(items) or is_volatile(items)):
-            right, made = source.with_fields(input=ArgumentScan(estimate=Estimate(1.0))), (variable,)
+        case Unwind(left, items, variable) if not (subqueries_in(items) or is_volatile(items)):
+            constants = tuple(sorted(free_variables(items)))
+            right, made = source.with_fields(input=ArgumentScan(constants, estimate=Estimate(1.0))), (variable,)
             assert source.estimate is not None and left.estimate is not None
             right = right.with_fields(estimate=Estimate(source.estimate.rows / max(left.estimate.rows, 1e-9)))
         case Apply(left, Once(right), ApplyKind.CROSS, made):
@@ -49,15 +64,37 @@ def joined_by_value(
         case _:
             return source
     values: list[tuple[Expr, Expr]] = []
-    for term in conjuncts(predicate):
+    for term in conjuncts(selection.predicate):
         if (sides := join_sides(term, frozenset(made))) is not None:
             values.append((physical_expression(sides[0]), physical_expression(sides[1])))
         elif not cannot_fail(term):
             break  # later equalities would hide its errors
     if not values or not catalog.enabled("hash_join"):
         return source
+    if constants and not _constant_columns(selection.input).issuperset(constants):
+        return source
     catalog.use("hash_join")
-    return ValueJoin(left, right, (), made, values=tuple(values), kept=kept, ordered=True)
+    return ValueJoin(left, right, (), made, values=tuple(values), kept=kept, ordered=True, constants=constants)
+
+
+def _constant_columns(node: LogicalNode) -> frozenset[str]:
+    """Return columns that have one value in all rows, such as a list that was collected without a grouping key."""
+    if argument_variables(node) or plan_is_volatile(node) or writes(node):
+        return frozenset()
+    chain = [node]
+    while not isinstance(chain[-1], nodes.Union) and (below := children(chain[-1])):
+        chain.append(below[0])
+    found = frozenset[str]()
+    for step in reversed(chain):
+        match step:
+            case nodes.Aggregation(_, keys) if all(free_variables(key) <= found for _, key in keys):
+                found = output_columns(step)
+            case nodes.Aggregation(_, items) | nodes.Projection(_, items):
+                fixed = {name for name, item in items if free_variables(item) <= found}
+                found = (found - {name for name, _ in items} | fixed) & output_columns(step)
+            case _:
+                found &= output_columns(step)
+    return found
 
 
 def stable_matches(root: LogicalNode) -> frozenset[int]:

@@ -63,6 +63,22 @@ def is_safe(value: e.Expr) -> bool:
             return cannot_fail(value)
 
 
+def failing_parts(predicate: e.Expr) -> list[e.Expr]:
+    """Return small expressions of which at least one fails on any row on which ``predicate`` does."""
+    match predicate:
+        case e.Call("NOT" | "XOR", operands) | e.And(operands) | e.Or(operands):
+            return [part for operand in operands for part in failing_parts(operand)]
+        case e.Call(operator, arguments) if operator in _COMPARISONS:
+            parts = arguments
+        case e.Call("IN", (item, e.ListOf(items))):
+            parts = (item, *items)
+        case e.Call("IN", (item, items)):
+            parts = (item, e.Call("IN", (e.Literal(None), items)))
+        case _:
+            parts = (e.Call("NOT", (predicate,)),)  # also fails if it is no boolean
+    return [part for part in parts if not is_safe(part)]
+
+
 def plan_is_safe(plan: nodes.LogicalNode) -> bool:
     """Return whether ``plan`` only reads and none of its expressions can fail."""
     match plan:

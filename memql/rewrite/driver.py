@@ -52,6 +52,7 @@ from .simplify_predicates import simplify_predicates
 from .size_to_count import size_to_count
 from .transitive_equalities import transitive_equalities
 from .unnest_apply import unnest_apply
+from .unwind_before_match import unwind_before_match
 
 RULES: Final[tuple[Rule, ...]] = (
     fold_constants,
@@ -63,6 +64,7 @@ RULES: Final[tuple[Rule, ...]] = (
     simplify_exists,
     push_filter_below_grouping,
     push_filter_below_rows,
+    unwind_before_match,
     push_filter_into_union,
     optional_to_match,
     push_filter_past_apply,

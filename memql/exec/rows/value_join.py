@@ -39,11 +39,12 @@ _FAILURES: Final = (MemQLError, LimitError)
 
 
 class _Progress:
-    """The scans so far, and the outcome of building the table."""
+    """The frame of the right side, its scans so far, and the outcome of building the table."""
 
-    __slots__ = ("failed", "half", "scans", "too_large")
+    __slots__ = ("failed", "frame", "half", "scans", "too_large")
 
     def __init__(self) -> None:
+        self.frame = Frame.top()
         self.scans = 0.0
         self.half: Half | None = None
         self.failed = self.too_large = False
@@ -58,12 +59,14 @@ class ValueJoin(HashJoin):
         ordered: the rows must come in nested-loop order, which rules out partitioning.
         keys_only: later operators read the right columns only to recheck the keys, so rows with equal keys may merge.
         listed: the condition is a single IN, whose list is on this side (0 for left).
+        constants: the left columns that the right side reads; each has the same value in all rows.
     """
 
     scans_max: float = 1.0
     ordered: bool = False
     keys_only: bool = False
     listed: int | None = None
+    constants: tuple[str, ...] = ()
     _equal: Callable[[Batch, Context], IntArray] | None = None
 
     def __post_init__(self) -> None:
@@ -87,6 +90,8 @@ class ValueJoin(HashJoin):
         left = context.batches(self.left, frame)
         with context.held() as memory:
             for batch in left:
+                if self.constants:
+                    progress.frame = Frame(Batch(batch.slice(0, 1).only(self.constants).columns, 1), 1)
                 if not progress.scans and (few := self._few(batch, progress, context)) is not None:
                     yield from few
                     continue
@@ -114,7 +119,7 @@ class ValueJoin(HashJoin):
             return None
         progress.scans += 1.0
         try:
-            found = list(islice(context.batches(self.right, Frame.top()), 2))
+            found = list(islice(context.batches(self.right, progress.frame), 2))
             if len(found) != 1 or found[0].length > rows_max:
                 return None
             positions, rows = np.divmod(np.arange(batch.length * found[0].length), found[0].length)
@@ -145,7 +150,7 @@ class ValueJoin(HashJoin):
         held: list[Batch] = []
         try:
             # Read to the end even if the rows do not fit, to learn whether any of them fails.
-            for batch in self._right_hashed(context):
+            for batch in self._right_hashed(progress, context):
                 if not progress.too_large:
                     held.append(batch)
                     memory.add(batch_bytes(batch))
@@ -203,8 +208,8 @@ class ValueJoin(HashJoin):
                 if len(items):
                     yield batch.take(rows.take(items)).with_columns({self._hash_names[0]: hashes.take(items)})
 
-    def _right_hashed(self, context: Context) -> Iterator[Batch]:
-        return self._hashed(context.batches(self.right, Frame.top()), 1, context)
+    def _right_hashed(self, progress: _Progress, context: Context) -> Iterator[Batch]:
+        return self._hashed(context.batches(self.right, progress.frame), 1, context)
 
     def _probes(self, batch: Batch, context: Context) -> Iterator[tuple[Batch, bool]]:
         """Split ``batch``, in order, into hashed pieces (True) and single rows whose key fails (False)."""
@@ -244,7 +249,9 @@ class ValueJoin(HashJoin):
         if demand is not None and demand.satisfied[owner]:
             return
         progress.scans += self._share(START_ROWS)
-        frame = Frame.top() if demand is None else Frame.top().asked(max(demand.rows, START_ROWS // DEMAND_GROWTH))
+        frame = (
+            progress.frame if demand is None else progress.frame.asked(max(demand.rows, START_ROWS // DEMAND_GROWTH))
+        )
         for right in context.batches(self.right, frame):
             progress.scans = min(whole, progress.scans + self._share(right.length))
             rows = self._candidates(row, right, context)
@@ -282,7 +289,7 @@ class ValueJoin(HashJoin):
                 except MemQLError as error:
                     errors.append(error)
 
-            yield from self._matched(hashed_rows(), self._right_hashed(context), False, context, spill, 0)
+            yield from self._matched(hashed_rows(), self._right_hashed(progress, context), False, context, spill, 0)
             for row in spill.read_all(failing):
                 yield from self._scanned(row, None, progress, context)
         if errors:

@@ -5,4 +5,5 @@
 - ``index_search``: every other lookup, and unions of lookups; ``index_lookup`` describes and runs them.
 - ``search``: ranked vector and full-text search.
 - ``load_csv``: LOAD CSV, which opens files through ``import_directory`` and parses them with ``csv_rows``.
+- ``error_check``: finds the elements on which a predicate fails although a join skips them.
 """

@@ -197,6 +197,28 @@ class Lookup(Search, frozen=True):
         return f"{self.index} {' and '.join(parts)}"
 
 
+class Tuples(Search, frozen=True):
+    """The candidates for ``[n.a, n.b] IN list``. ``positions`` tells where in each item the keys of ``lookup`` are."""
+
+    lookup: Lookup
+    positions: tuple[int, ...]
+
+    @property
+    def name(self) -> str:
+        return self.lookup.name
+
+    def slots(self, values: Sequence[Value], view: GraphView) -> IntArray:
+        last = max(self.positions)
+        items = [item for item in paced(list_items(values[0])) if type(item) is list and len(item) > last]
+        if not items:
+            return np.zeros(0, np.int64)
+        columns = [[item[position] for item in paced(items)] for position in self.positions]
+        return distinct(self.lookup.pairs(columns, len(items), view)[1])
+
+    def describe(self, values: Sequence[Expr]) -> str:
+        return f"{self.name} {', '.join(self.lookup.keys[: len(self.positions)])} from {show(values[0])}"
+
+
 class ById(Search, frozen=True):
     """A lookup by ``id`` or, with ``text``, by ``elementId``. With ``many``, the operand is a list."""
 

@@ -12,7 +12,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from ...exec.runtime.operator import Operator
-from ...exec.scans.index_lookup import AnyOf, ById, Incident, Lookup, Search
+from ...exec.scans.index_lookup import AnyOf, ById, Incident, Lookup, Search, Tuples
 from ...exec.scans.index_scan import NodeById, NodeIndexPrefix, NodeIndexRange, NodeIndexSeek
 from ...exec.scans.index_search import NodeIndexSearch
 from ...exec.scans.node_scan import NodeScan
@@ -75,7 +75,7 @@ def list_operands(search: Search | None, values: tuple[Expr, ...]) -> list[Expr]
     match search:
         case Lookup():
             return [value for many, value in zip(search.equal, values, strict=False) if many]
-        case ById(many=True):
+        case ById(many=True) | Tuples():
             return list(values)
         case Incident(nodes):
             return list_operands(nodes, values)

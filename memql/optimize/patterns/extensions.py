@@ -25,6 +25,7 @@ from .steps import (
     BindRelationship,
     Follow,
     Intersection,
+    Join,
     Project,
     Test,
 )
@@ -257,9 +258,11 @@ class Extensions:
         narrowed = set(map(id, step.path.narrows)) if isinstance(step, (BindNode, BindRelationship)) else ()
         # Cheap terms first; a subquery only on the rows that the others keep.
         ready.sort(key=self._pattern.rank.__getitem__)
+        joining = False  # after a comparison of unconnected rows that can fail, later terms must keep the failing ones
         for number in checked(ready):
             predicate, bit = self._pattern.graph.predicates[number], 1 << number
-            lenient = not whole and not cannot_fail(predicate)
+            lenient = joining or (not whole and not cannot_fail(predicate))
+            joining = lenient and isinstance(step, (BindNode, Join)) and self._pattern.reads[number].bit_count() > 1
             work = self._costs.operator_ns + state.rows * self._costs.filter_row_ns
             counted = bit & state.tested or id(predicate) in narrowed
             rows = state.rows if counted else state.rows * self._estimates.share_kept(number, state)

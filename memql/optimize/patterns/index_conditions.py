@@ -12,8 +12,9 @@ from memoradb.core.pieces import checked
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from ...cost.selectivity import MIRRORED, RANGE_OPERATORS
-from ...exec.scans.index_lookup import ById, Lookup
-from ...plan.expr import Call, Expr, Property, Variable, free_variables
+from ...exec.scans.index_lookup import ById, Lookup, Tuples
+from ...plan.expr import Call, Expr, ListOf, Property, Variable, free_variables
+from ...plan.failure import is_safe
 from ...plan.membership import as_membership
 
 VARIANTS_MAX: Final = 4
@@ -27,7 +28,7 @@ _DISTANCE = ("point.distance", "distance")
 class Question(Struct, frozen=True):
     """A lookup with its values. It fully enforces the predicates ``answers``, and ``narrows`` only in part."""
 
-    lookup: Lookup | ById
+    lookup: Lookup | ById | Tuples
     values: tuple[Expr, ...]
     answers: tuple[Expr, ...]
     narrows: tuple[Expr, ...] = ()
@@ -49,6 +50,7 @@ class Conditions:
         self._variable, self._predicates = variable, predicates
         self._keys: dict[str, list[_Test]] = {}
         self._ids: list[tuple[str, _Test]] = []
+        self._tuples: list[tuple[list[str | None], _Test]] = []
         for predicate in checked(predicates):
             match as_membership(predicate, variable):
                 case Call(operator, (left, right)) if operator in _OPERATORS:
@@ -65,6 +67,9 @@ class Conditions:
         match subject:
             case Property(Variable(self._variable), key):
                 self._keys.setdefault(key, []).append(_Test(predicate, operator, value, needs))
+            case ListOf(items) if operator in _EQUAL and is_safe(subject):
+                test = _Test(predicate, "IN", value if operator == "IN" else ListOf((value,)), needs)
+                self._tuples.append(([_key(item, self._variable) for item in items], test))
             case Call("id" | "elementid" as function, (Variable(self._variable),)) if operator in _EQUAL:
                 self._ids.append((function, _Test(predicate, operator, value, needs)))
             case _:
@@ -83,9 +88,16 @@ class Conditions:
             return _of_text(index, self._variable, self._predicates)
         if index.kind is IndexKind.POINT:
             return _of_points(index, self._variable, self._predicates)
-        if not index.kind.is_ordered or index.keys[0] not in self._keys:
+        if not index.kind.is_ordered:
             return []
-        found = self._following(index, [])
+        found: list[Question] = []
+        for keys, test in self._tuples:
+            if positions := tuple(map(keys.index, takewhile(keys.__contains__, index.keys))):
+                lookup = Lookup(index.name, index.keys, (False,) * len(positions))
+                found.append(Question(Tuples(lookup, positions), (test.value,), (), (test.predicate,)))
+        if index.keys[0] not in self._keys:
+            return found
+        found += self._following(index, [])
         later = [self._equalities(key)[:1] for key in index.keys[1:]]
         for number, first in enumerate(checked(self._equalities(index.keys[0]))):
             leading = [first]

@@ -13,7 +13,7 @@ from memoradb.core.pieces import checked
 
 from ...exec.rows.value_join import START_ROWS
 from ...plan.expr import Call, Expr, Variable, free_variables
-from ...plan.failure import cannot_fail, is_safe
+from ...plan.failure import cannot_fail, failing_parts, is_safe
 from ...plan.pattern import PatternRelationship
 from .bitsets import PatternIndex
 from .estimates import Estimates
@@ -51,16 +51,21 @@ class Joins:
         """Maps the ``id`` of each Join step to the step and the plan of its build side."""
         self._sides: list[tuple[int, int, int, tuple[Expr, Expr]]] = []
         """Each equality or IN in both directions: its number, the bitset that each side reads, and the sides."""
+        paired = 0  # the variables of earlier operands that only a pair of rows can make fail, which a join would hide
         for number, predicate in enumerate(pattern.graph.predicates):
             match predicate:
                 case Call("IN", (_, Variable())):
                     pass  # usually one long list for all rows, which the IN kernel hashes
                 case Call("=" | "IN", (one, other)) if pattern.reads[number].bit_count() > 1:
                     mine, its = (pattern.mask_of(free_variables(side)) for side in (one, other))
-                    if mine and its and not mine & its and pattern.catalog.enabled("hash_join"):
+                    hides = mine & paired and its & paired
+                    if mine and its and not mine & its and not hides and pattern.catalog.enabled("hash_join"):
                         self._sides += [(number, mine, its, (one, other)), (number, its, mine, (other, one))]
                 case _:
                     pass
+            for part in failing_parts(predicate) if pattern.reads[number].bit_count() > 1 else ():
+                if (reads := pattern.mask_of(free_variables(part))).bit_count() > 1:
+                    paired |= reads
         self._compared = {its for _, _, its, _ in self._sides}
         self._indexed = 0
         """The bitset of the predicates that an index can answer."""

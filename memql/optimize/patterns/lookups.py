@@ -19,8 +19,20 @@ from memoradb.storage.view import Element, IndexDefinition
 
 from ...cost.cardinality import degree, label_rows
 from ...cost.selectivity import Selectivity
-from ...exec.scans.index_lookup import AnyOf, Incident, Lookup, Scan
-from ...plan.expr import And, Expr, HasLabels, LabelOperator, LabelTest, Or, Quantifier, Variable, free_variables
+from ...exec.scans.index_lookup import AnyOf, Incident, Lookup, Scan, Tuples
+from ...plan.expr import (
+    And,
+    Call,
+    Expr,
+    HasLabels,
+    LabelOperator,
+    LabelTest,
+    Or,
+    Property,
+    Quantifier,
+    Variable,
+    free_variables,
+)
 from ...plan.failure import cannot_fail, is_safe
 from ...plan.pattern import PatternNode, PatternRelationship
 from ...syntax.ast_expr import QuantifierKind
@@ -144,7 +156,12 @@ class _Finder:
         costs, lookup, values = self._catalog.costs, question.lookup, question.values
         lists = list_operands(lookup, values)
         keys = max(1.0, prod(map(self._selectivity.length, lists)))
-        if index is None or not isinstance(lookup, Lookup):
+        if isinstance(lookup, Tuples):
+            own, used = Variable(self._variable), lookup.lookup.keys[: len(lookup.positions)]
+            share = self._selectivity.together([Call("=", (Property(own, key), Variable(" item"))) for key in used])
+            labels, rows = self._labels, keys * self._total * share
+            cost = costs.seek_ns * (1.0 if lookup.lookup.is_seek else keys) + rows * costs.range_row_ns
+        elif index is None or not isinstance(lookup, Lookup):
             labels, rows = self._labels, min(keys, max(self._total, 1.0))
             cost = costs.seek_ns + (rows * costs.range_row_ns if lists else 0.0)
         else:

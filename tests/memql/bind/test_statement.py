@@ -33,7 +33,6 @@ def test_dropping_a_constraint_leaves_an_index_of_that_name(db):
     assert "texts" in db.execute("SHOW INDEXES").column("name")
 
 
-@pytest.mark.xfail(reason="a value join skips rows that a null condition excludes, and with them their errors")
 def test_a_join_raises_where_the_scalar_semantics_does():
     with memoradb.open() as database:
         database.execute("CREATE (:A {x: 0}), (:B)")

@@ -310,6 +310,16 @@ def quantifier_to_in(p: Pieces) -> str:
     return f"MATCH {p.chain('n', 'm')} RETURN n.id AS i, {word}(u IN {items} WHERE u {operator} {value}) AS v"
 
 
+def unwind_before_match(p: Pieces) -> str:
+    items = p.one(("[1, 2.0, null, 'a', 1]", "$list", "xs", "xs", "n.l", "null", "3"))
+    test = p.one(("n.x = u", "u = n.id", f"n.x = u AND {p.simple('n')}", "n.y = u"))
+    rows = p.one(("MATCH (n:A)", "MATCH (n:A)--()", "UNWIND ns AS n"))
+    return (
+        f"MATCH (o) WITH {p.one(('', 'o.b AS b, '))}collect(o.x) AS xs, collect(o) AS ns\n"
+        f"{rows} UNWIND {items} AS u WITH n, u WHERE {test} RETURN n.id AS i, u"
+    )
+
+
 def transitive_equalities(p: Pieces) -> str:
     key, other = p.one(("x", "y", "m", "s")), p.one(("x", "m", "f"))
     value = p.one(("1", "2", "1.0", "$p", "'a'", "[1]", "null"))
@@ -416,9 +426,7 @@ def _value_join(p: Pieces) -> str:
     key = p.one(keys)
     mine, its = key.format("n"), (key if p.chance(60) else p.one(keys)).format("m")
     test = p.one((*[f"{mine} = {its}"] * 3, f"{mine} IN [m.x, m.y, m.f]", f"{its} IN [n.x, n.m]"))
-    more = p.one(("", "", " AND n.y = m.y", " AND n.id < m.id", f" AND {p.simple('m')}"))
-    if "/" not in test:  # a failing key beside a null condition is an expected failure in bind/test_statement.py
-        test += more
+    test += p.one(("", "", " AND n.y = m.y", " AND n.id < m.id", f" AND {p.simple('m')}"))
     part = p.one((f"(m{p.label()})", p.chain("m", "o")))
     inner = f"MATCH {part} WHERE {test}"
     tails = (
@@ -654,6 +662,7 @@ BIASED: Final[dict[str, Biased]] = {
         name_tests_to_pattern,
         endpoints_to_pattern,
         quantifier_to_in,
+        unwind_before_match,
         transitive_equalities,
         count_distinct_element,
         count_optional_hits,
