@@ -109,9 +109,11 @@ class Task(Cancellation):
             super().check()
 
     def check(self) -> None:
-        self.check_stopped()
-        if self.thread == threading.get_ident():
-            self._scheduler.pace(self)
+        now, deadline = self._clock.monotonic_ns(), self._deadline_ns
+        if self._cancelled or (deadline is not None and now > deadline):
+            self.check_stopped()
+        if now - self.looked_ns >= STEP_NS and self.thread == threading.get_ident():
+            self._scheduler.pace(self, now)
 
     def for_commit(self) -> Cancellation | None:
         return _Commit(self._scheduler) if self.is_contended else None
@@ -232,12 +234,9 @@ class Scheduler:
                 self._leave(task)
                 QUICK_SWITCHES.release()
 
-    def pace(self, task: Task) -> None:
+    def pace(self, task: Task, now: int) -> None:
         """Account for the calling thread's work, and pause it if other work comes first."""
-        now = self._clock.monotonic_ns()
         elapsed = now - task.looked_ns
-        if elapsed < STEP_NS:
-            return
         used = self._cpu_ns() - task.looked_cpu_ns
         if used < STEP_NS and elapsed > 10 * STEP_NS:  # it polls while it waits for something else
             if self._holder is task:
