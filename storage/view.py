@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from enum import Enum, IntEnum
-from typing import TYPE_CHECKING, Any, Final, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Literal, Protocol, TypeAlias, TypeVar
 
 import numpy as np
 from msgspec import Struct
@@ -216,6 +216,36 @@ class Scored(Struct, frozen=True):
 
     slots: IntArray
     scores: FloatArray
+
+
+class TextQuery(Struct, frozen=True):
+    """A full-text query. A string stands for one with the defaults."""
+
+    text: str
+    mode: Literal["auto", "plain", "syntax"] = "auto"
+    """Whether operators are read; see ``text.query_syntax``."""
+    partition: tuple[Value] | None = None
+    """The value of the only partition to search; ``(None,)`` is that of elements without one. Scores do not change."""
+    explained: bool = False
+    """Whether the hits need their ``parts`` and ``passages``."""
+
+
+class TextHits(Scored, frozen=True):
+    """Full-text hits. The further fields have an item per hit if the query is ``explained``."""
+
+    parts: Sequence[dict[str, float]] = ()
+    """What each term or phrase adds to the score."""
+    passages: Sequence[tuple[str, int, int] | None] = ()
+    """Property key, start and stop of the best passage; None if the index has no passages."""
+
+
+class TextTerm(Struct, frozen=True):
+    """A term of a full-text index."""
+
+    term: str
+    documents: int
+    """The number of elements, or passages, that contain it."""
+    occurrences: int
 
 
 class RangeBound(Struct, frozen=True):
@@ -517,8 +547,17 @@ class GraphView(Protocol):
         """Find the ``k`` most similar elements. Scores follow Neo4j: cosine (1+cos)/2, euclidean 1/(1+d^2)."""
         ...
 
-    def text_search(self, name: str, query: str, k: int | None = None, candidates: BitMap | None = None) -> Scored:
+    def text_search(
+        self, name: str, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None
+    ) -> TextHits:
         """Return BM25-ranked hits for a query in the Lucene-like syntax of ``text.query_syntax``."""
+        ...
+
+    def text_terms(self, name: str, slot: int | None = None) -> list[TextTerm]:
+        """Return the sorted terms of a full-text index, or those of one element.
+
+        For an element, ``occurrences`` counts within it and ``documents`` within its partition.
+        """
         ...
 
 

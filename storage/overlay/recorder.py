@@ -35,6 +35,8 @@ from ..view import (
     RangeBound,
     Scored,
     Statistics,
+    TextHits,
+    TextQuery,
 )
 from .overlay import Overlay
 from .read_set import ReadSet
@@ -323,7 +325,9 @@ class Recorder:
             self._index_scan(name)
         return found
 
-    def text_search(self, name: str, query: str, k: int | None = None, candidates: BitMap | None = None) -> Scored:
+    def text_search(
+        self, name: str, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None
+    ) -> TextHits:
         self._index_scan(name)
         return self._overlay.text_search(name, query, k, candidates)
 

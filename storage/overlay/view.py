@@ -34,6 +34,8 @@ from ..view import (
     RangeBound,
     Scored,
     Statistics,
+    TextHits,
+    TextQuery,
     part_of,
     schema_number,
     sums_of,
@@ -450,8 +452,11 @@ class OverlayView:
     def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
         return self._indexes.vector_search(self, name, query, k, candidates)
 
-    def text_search(self, name: str, query: str, k: int | None = None, candidates: BitMap | None = None) -> Scored:
-        return self._indexes.text_search(self, name, query, k, candidates)
+    def text_search(
+        self, name: str, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None
+    ) -> TextHits:
+        found = self._indexes.text_search(self, name, query if isinstance(query, str) else query.text, k, candidates)
+        return TextHits(found.slots, found.scores)
 
 
 _NONE = BitMap()

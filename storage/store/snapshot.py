@@ -27,6 +27,8 @@ from ..view import (
     RangeBound,
     Scored,
     Statistics,
+    TextHits,
+    TextQuery,
 )
 from .elements import Elements
 from .state_hash import state_hash
@@ -160,10 +162,12 @@ class Snapshot(Elements):
         self.check_undo()
         return found
 
-    def text_search(self, name: str, query: str, k: int | None = None, candidates: BitMap | None = None) -> Scored:
+    def text_search(
+        self, name: str, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None
+    ) -> TextHits:
         index = self._index(name)
         if not isinstance(index, FulltextIndex):
             raise EntityNotFound(f"`{name}` is no full-text index.", detail="IndexNotFound")
-        found = index.search(query, k, self.position, candidates)
+        found = index.search(query if isinstance(query, str) else query.text, k, self.position, candidates)
         self.check_undo()
-        return found
+        return TextHits(found.slots, found.scores)
