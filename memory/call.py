@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.rng import Random
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
 
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
 """Base-32 alphabet of ids, in byte order and without letters that resemble digits."""
+_PAIRS: Final = [first + second for first in _DIGITS for second in _DIGITS]
 
 
 class Call:
@@ -28,7 +30,7 @@ class Call:
         """Run a statement in the caller's transaction and return its rows."""
         return list(self.context.execute(text, parameters).rows())
 
-    @property
+    @cached_property
     def now(self) -> DateTime:
         """The time of the calling statement, in UTC."""
         return at_instant(self.context.now_ns, 0)
@@ -55,4 +57,4 @@ class Ids:
         """Return an id greater than all that this generator returned before."""
         fresh = now_ns // 1_000_000 << 32 | int.from_bytes(random.bytes(4), "big") >> 1
         self._newest = number = max(fresh, self._newest + 1)
-        return "".join(_DIGITS[number >> shift & 31] for shift in range(75, -1, -5))
+        return "".join([_PAIRS[number >> shift & 1023] for shift in range(70, -1, -10)])

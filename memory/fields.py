@@ -168,6 +168,7 @@ def _list_reader(kind: Any) -> Callable[[Any], Any]:
 
 def _record_reader(kind: Any, record: Record) -> Callable[[Any], Any]:
     """Build the converter for a record. Null in a non-nullable field counts as omitted."""
+    reader_of = cache(lambda name: _reader(record.fields[name]))  # hashing an annotated type is slow
 
     def read_fields(given: Any) -> Any:
         if not isinstance(given, Mapping):
@@ -180,7 +181,7 @@ def _record_reader(kind: Any, record: Record) -> Callable[[Any], Any]:
             if value is None and name not in record.nullable:
                 continue
             try:
-                found[name] = _reader(record.fields[name])(value)
+                found[name] = reader_of(name)(value)
             except MemQLError as error:
                 error.message = f"`{name}`: {error.message}"
                 raise
@@ -208,6 +209,8 @@ def _moment(value: Value) -> DateTime:
 
 def to_value(item: Any) -> Any:
     """Convert a validated input or a result to a MemQL value; the inverse of ``read``."""
+    if item is None or type(item) is float:
+        return item
     if isinstance(item, str):
         return str(item)
     if isinstance(item, int) and not isinstance(item, bool):

@@ -15,6 +15,7 @@ from msgspec import field
 
 from memoradb.core.errors import ArgumentError
 from memoradb.core.limits import ORIGIN_TEXT_MAX
+from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value
 
@@ -28,7 +29,9 @@ from .telling import Item
 from .texts import fold
 from .writes import Node, Writes, no_memory
 
-_KNOWN: Final = "MATCH (m:Memory {key: $key}) RETURN m.id, m.status, m.space, m.content, m.ended_by"
+_KNOWN: Final = """\
+UNWIND $keys AS key MATCH (m:Memory {key: key})
+RETURN key, m.space, m.id, m.status, m.content, m.ended_by"""
 _TRUST: Final = "MATCH (m:Memory {id: $id}) RETURN m.trust"
 _TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN m.content, m.source, m.trust"
 _SESSION: Final = "MATCH (s:Session {id: $id}) RETURN s.last"
@@ -55,10 +58,12 @@ def store_items(call: Call, items: Sequence[Item], *, with_similar: bool) -> lis
     if reasons := dict.fromkeys(filter(None, (item.get("reason") for item in items))):
         call.context.origin(reason="; ".join(reasons)[:ORIGIN_TEXT_MAX])
     make_schema(call)
-    storing = _Storing(call)
-    all_stored = [storing.store(item) for item in items]
+    folded = [fold(item["content"]) for item in checked(items)]
+    keys = [item.get("key") or key_of(item, text) for item, text in zip(checked(items), folded, strict=True)]
+    storing = _Storing(call, keys)
+    all_stored = list(map(storing.store, checked(items), folded, keys))
     if with_similar:  # search before writing: it is faster, and excludes the new memories
-        for item, stored in zip(items, all_stored, strict=True):
+        for item, stored in zip(checked(items), all_stored, strict=True):
             if stored.status != "reinforced":
                 known = {*stored.ended, *(similar.id for similar in stored.similar)}
                 found = similar_to(call, item["content"], item.get("space"), SIMILAR_MAX + len(known))
@@ -70,8 +75,13 @@ def store_items(call: Call, items: Sequence[Item], *, with_similar: bool) -> lis
 class _Storing:
     """Plans the writes of one call item by item, then applies them together."""
 
-    def __init__(self, call: Call) -> None:
+    def __init__(self, call: Call, keys: list[str]) -> None:
         self._call = call
+        self._existing: dict[tuple[str, str | None], list[list[Value]]] = {}
+        """The stored memories that have one of ``keys``, by key and space."""
+        for key, space, *memory in call.rows(_KNOWN, keys=list(dict.fromkeys(keys))):
+            if isinstance(space, str | None):
+                self._existing.setdefault((key, space), []).append(memory)
         self._writes = Writes(call)
         self._facts = Told(call)
         self._new: dict[str, dict[str, Any]] = {}
@@ -86,10 +96,8 @@ class _Storing:
         hold(self._call, self._changed)
         self._writes.write()
 
-    def store(self, item: Item) -> Stored:
-        """Plan the writes for one item and return its result."""
-        folded = fold(item["content"])
-        key = item.get("key") or key_of(item, folded)
+    def store(self, item: Item, folded: str, key: str) -> Stored:
+        """Plan the writes for one item, given its normalised text and its key, and return its result."""
         superseded = dict.fromkeys(item.get("supersedes") or ())
         for id in superseded:
             self._check_exists(id)
@@ -115,10 +123,9 @@ class _Storing:
             new = self._new[self._keys[key, space]]
             return [(new["id"], new["status"], new["content"])]
         found: list[tuple[str, str, str]] = []
-        for id, status, other, text, ended_by in self._call.rows(_KNOWN, key=key):
+        for id, status, text, ended_by in self._existing.get((key, space), ()):
             status = str(self._changed.get(id, {}).get("status", status))
-            if other == space:
-                found.append((id, "ended" if status == "archived" and ended_by else status, text))
+            found.append((id, "ended" if status == "archived" and ended_by else status, text))
         return found
 
     def _similar(self, id: str, why: str) -> Similar:

@@ -45,7 +45,9 @@ _CASED_UNITS: Final = frozenset("mw mb gb kb tb pb mbps gbps kbps mv mg mj ma mm
 """Units that are case-sensitive after a number: 5 mW is not 5 MW."""
 
 _TOKEN: Final = re.compile(
-    r"(?:https?://|www\.)[^\s\"'<>]*[\w/]"
+    r" ?("  # skipping a space is faster than trying every alternative on it
+    r"[A-Za-z]+(?= )"  # plain words, first because they are the most frequent
+    r"|(?:https?://|www\.)[^\s\"'<>]*[\w/]"
     r"|[A-Za-z]-(?<!\w\w-)(?![\w-])"  # grades and blood groups: A- is not A
     r"|[^\W\d]\w*(?:['.&-]\w+)*(?:\+\+|\+|\#)?"  # words: don't, e.g, re-sign, C++, C#
     r"|[+-]?(?<!\w)\d[\d.,:/]*\d|[+-]?(?<!\w)\d|\d+(?:[.,:/]\d+)*"  # numbers with their sign, times, dates, versions
@@ -53,6 +55,7 @@ _TOKEN: Final = re.compile(
     r"|[:;=](?<!\S.)['-]?[()DPp3|]+(?!\w)"  # :) is not :(
     r"|[%$€£¥°²³½¼¾<>=*/+^~&@#?]"
     r"|[^\w\s.,;:!\"'()\[\]{}-]"  # emoji, and the signs of all other scripts
+    r")"
 )
 
 _FOOT_OR_INCH: Final = re.compile(r"(?<=\d)['\"](?!\w)")
@@ -76,7 +79,7 @@ def _tokens(text: str) -> Iterator[str]:
     for token in _TOKEN.findall(text):
         if token == "?" == before:
             continue
-        before = token if _is_cased(token, before) else token.lower()
+        before = token if token.islower() or _is_cased(token, before) else token.lower()
         yield before
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import textwrap
 from collections import defaultdict
-from functools import cache
+from functools import lru_cache
 from typing import Final, TypeAlias
 
 from memoradb.core.errors import EntityNotFound
@@ -86,9 +86,9 @@ class Writes:
         for (label, type), nodes in self._nodes.items():
             if nodes:
                 self._create(label, type, nodes)
-        links: dict[str, list[list[int | None]]] = defaultdict(list)
+        links: dict[str, list[dict[str, int | None]]] = defaultdict(list)
         for type, source, target in self._links:
-            links[type].append([self._ids[source], self._ids[target]])
+            links[type].append({"source": self._ids[source], "target": self._ids[target]})
         for type, rows in links.items():
             self._call.rows(_link(type), rows=rows)
 
@@ -105,8 +105,10 @@ class Writes:
         for node, around in ends.items():
             groups[tuple((relation, is_out) for relation, is_out, _ in around)].append(node)
         for shape, members in groups.items():
-            rows = [{**nodes[node], **self._ends_of(ends[node])} for node in members]
-            for node, (id,) in zip(members, self._call.rows(_creation(label, type, shape), rows=rows), strict=True):
+            rows = [{k: v for k, v in nodes[n].items() if v is not None} | self._ends_of(ends[n]) for n in members]
+            given = set[str]().union(*rows)
+            statement = _creation(label + type, tuple(key for key in PROPERTIES[label] if key in given), shape)
+            for node, (id,) in zip(members, self._call.rows(statement, rows=rows), strict=True):
                 self._ids[node] = id
 
     def _ends_of(self, around: list[tuple[str, bool, Node]]) -> dict[str, Value]:
@@ -123,11 +125,11 @@ def no_memory(id: str) -> EntityNotFound:
     return EntityNotFound(f"There is no memory `{id}`.", hint="Ids are those that `store` and `recall` answer.")
 
 
-@cache
-def _creation(label: str, type: str, shape: _Shape) -> str:
+@lru_cache(256)
+def _creation(labels: str, keys: tuple[str, ...], shape: _Shape) -> str:
     lines = ["UNWIND $rows AS row", *(f"MATCH (n{i}) WHERE id(n{i}) = row.id{i}" for i in range(len(shape)))]
-    values = textwrap.fill(", ".join(f"{key}: row.{key}" for key in PROPERTIES[label]), 100, subsequent_indent="  ")
-    created = [f"(n:{label}{type} {{{values}}})"]
+    values = textwrap.fill(", ".join(f"{key}: row.{key}" for key in keys), 100, subsequent_indent="  ")
+    created = [f"(n:{labels} {{{values}}})"]
     for i, (relation, is_out) in enumerate(shape):
         created.append(f"(n)-[:{relation}]->(n{i})" if is_out else f"(n{i})-[:{relation}]->(n)")
     lines.append("CREATE " + ", ".join(created))
@@ -139,6 +141,6 @@ def _link(type: str) -> str:
     """Return the statement that creates relationships of a type between pairs of node ids."""
     return f"""\
 UNWIND $rows AS row
-MATCH (a) WHERE id(a) = row[0]
-MATCH (b) WHERE id(b) = row[1]
+MATCH (a) WHERE id(a) = row.source
+MATCH (b) WHERE id(b) = row.target
 CREATE (a)-[:{type}]->(b)"""

@@ -11,6 +11,7 @@ from memoradb.core import limits
 from memoradb.core.allocation import uncollected
 from memoradb.core.errors import ArithmeticOverflow, LimitError, TypeMismatch
 from memoradb.core.pieces import ITEMS, fair_step, paced, slices, spend, text_pieces
+from memoradb.core.temporal import DateTime, from_python
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
 
 from .types import Type
@@ -75,7 +76,7 @@ def normalise_parameters(parameters: Mapping[str, Any]) -> dict[str, Value]:
 
 
 _PIECE = 4_096
-_SCALARS = frozenset((str, float, bool, int, type(None)))
+_SCALARS = frozenset((str, float, bool, int, type(None), DateTime))
 
 
 def _is_plain(values: Collection[Any]) -> bool:
@@ -178,8 +179,6 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
             _text(key, f"A key of {where}")
         return {k: normalise(v, f"{where}.{k[:200]}", depth + 1) for k, v in paced(value.items())}
     if isinstance(value, (datetime.date, datetime.time, datetime.timedelta)):
-        from memoradb.core.temporal import from_python
-
         return from_python(value)
     if kind.__module__.startswith("memoradb.core") and not isinstance(
         value, (Node, Relationship, Path, NodeRef, PathRef)

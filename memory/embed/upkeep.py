@@ -11,14 +11,21 @@ import logging
 import threading
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from typing import Any, Final, Protocol
+from itertools import islice
+from typing import TYPE_CHECKING, Any, Final, Protocol
+
+from pyroaring import BitMap64
 
 from memoradb.core.errors import DatabaseClosed, HistoryUnavailable, MemoraDBError
 from memoradb.core.vectors import Vector
-from memoradb.memql.changes import committed_changes
-from memoradb.memql.past import Past
+from memoradb.storage.view import Element
 
 from .embedder import Embedder
+
+if TYPE_CHECKING:
+    from memoradb.memql.session import QueryEngine
+    from memoradb.storage.changeset import Changeset
+    from memoradb.storage.engine import Engine
 
 BATCH: Final = 32
 """Texts per call of the embedder."""
@@ -40,7 +47,9 @@ class Database(Protocol):
     """The part of a database that ``VectorUpkeep`` uses."""
 
     @property
-    def storage(self) -> Past: ...
+    def storage(self) -> Engine: ...
+    @property
+    def query_engine(self) -> QueryEngine: ...
     def execute(self, query: str, parameters: Mapping[str, Any]) -> Any: ...
 
 
@@ -52,7 +61,7 @@ class VectorUpkeep:
         self._embedder = embedder
         self._position: int | None = None
         """Log position up to which changes have been read; None before the initial scan."""
-        self._new: dict[int, None] = {}
+        self._new = BitMap64()
         """Ids of nodes whose text needs a vector."""
         self._failed: dict[int, None] = {}
         """Node ids to retry when nothing is new. They go one at a time, so a bad text cannot block others."""
@@ -65,7 +74,7 @@ class VectorUpkeep:
         """Embed one batch. Return the seconds to wait at most before the next step, or None to wait for a commit."""
         self._follow()
         waiting, count = (self._new, BATCH) if self._new else (self._failed, 1)
-        ids = list(waiting)[:count]
+        ids = list(islice(waiting, count))
         if not ids:
             return None
         found = self._database.execute(_TEXTS, {"ids": ids, "length": TEXT_MAX}).rows
@@ -84,14 +93,23 @@ class VectorUpkeep:
             {"id": id, "text": text, "vector": Vector(tuple(map(float, vector)))}
             for (id, text), vector in zip(texts.items(), vectors, strict=True)
         ]
-        self._database.execute(_SET, {"rows": rows, "length": TEXT_MAX, "embedder": self._embedder.name})
+        self._write({"rows": rows, "length": TEXT_MAX, "embedder": self._embedder.name})
         self._take(ids)
         self._failures = 0
         return 0.0
 
+    def _write(self, parameters: Mapping[str, Any]) -> None:
+        storage = self._database.storage
+        # Wait as maintenance does. An ordinary writer would take the lock from a long statement, which then runs again.
+        with storage.writer_lock:
+            transaction = storage.begin(exclusive=True)
+        with transaction:
+            self._database.query_engine.execute(_SET, parameters, transaction=transaction)
+            transaction.commit()
+
     def _take(self, ids: Iterable[int]) -> None:
         for id in ids:
-            self._new.pop(id, None)
+            self._new.discard(id)
             self._failed.pop(id, None)
 
     def _follow(self) -> None:
@@ -100,16 +118,22 @@ class VectorUpkeep:
         newest = past.position
         if self._position is not None:
             try:
-                for committed in committed_changes(past, self._position, newest):
-                    for change in committed.changes:
-                        if change.kind == "node" and "content" in change.properties:
-                            self._new[int(change.element.rpartition(":")[2])] = None
+                for commit in past.history.changes(self._position, newest):
+                    self._queue(commit.changeset)
             except HistoryUnavailable:
                 self._position = None
         if self._position is None:
             missing = self._database.execute(_MISSING, {"embedder": self._embedder.name}).rows
-            self._new |= dict.fromkeys(id for (id,) in missing)
+            self._new.update([id for (id,) in missing])
         self._position = newest
+
+    def _queue(self, changeset: Changeset) -> None:
+        for new in changeset.new_nodes:
+            if "content" in new.properties:
+                self._new.add_range(new.first_id, new.first_id + new.count)
+        for put in changeset.properties:
+            if put.key == "content" and put.element is Element.NODE:
+                self._new.update(put.ids.tolist())
 
     def run(self) -> None:
         """Run steps until the database is closed."""

@@ -22,10 +22,13 @@ def store(call: Call, content: Annotated[str, "The text to remember."], **option
 
 @operation(writes=True)
 def storeAll(
-    call: Call, items: Annotated[list[Item] | list[dict[str, Any]], "The memories, each with the inputs of `store`."]
+    call: Call,
+    items: Annotated[list[Item] | list[dict[str, Any]], "The memories, each with the inputs of `store`."],
+    *,
+    similar: Annotated[bool, "Also list similar memories stored before this call."] = False,
 ) -> list[Stored]:
     """Remember several texts in one transaction. If one fails, none is stored.
 
-    Unlike `store`, this does not search for similar memories.
+    Unlike `store`, this searches for similar memories only on request.
     """
-    return store_items(call, cast("list[Item]", items), with_similar=False)
+    return store_items(call, cast("list[Item]", items), with_similar=similar)

@@ -25,8 +25,8 @@ from ..log.segment import decode_header, segment_name, segment_numbers
 from ..store.graph_store import GraphStore
 from .records import Entry, Mark
 
-NEWEST_BYTES_MAX: Final = 65_536
-"""Maximum payload size of an entry in the in-memory cache of recent commits."""
+NEWEST_BYTES_MAX: Final = 4 << 20
+"""Maximum total payload size of the in-memory cache of recent commits."""
 
 
 class _Kept(Struct, frozen=True):
@@ -64,8 +64,9 @@ class LogRecords:
         """Cached manifests by checkpoint number. Copy-on-write."""
         self._begins: dict[int, LogPlace] = {1: START}
         """The start location of each segment, by segment number."""
-        self._newest: deque[Entry] = deque()
-        """Recent entries, cached for change feeds because reading the log's tail takes milliseconds."""
+        self._newest: deque[tuple[Entry, int]] = deque()
+        """Recent entries with their sizes, cached for change feeds because reading the log's tail takes milliseconds."""
+        self._newest_bytes = 0
         self._newest_after: int | None = None
         """``_newest`` holds every entry after this position."""
 
@@ -75,19 +76,22 @@ class LogRecords:
             newest = self._newest
             if len(payload) > NEWEST_BYTES_MAX:
                 newest.clear()
-                self._newest_after = position
+                self._newest_after, self._newest_bytes = position, 0
                 return
             if self._newest_after is None:
                 self._newest_after = position - 1
-            newest.append(Entry.of(position, transaction, time_us, payload))
-            if len(newest) > HISTORY_MARK_RECORDS // 4:
-                self._newest_after = newest.popleft().position
+            newest.append((Entry.of(position, transaction, time_us, payload), len(payload)))
+            self._newest_bytes += len(payload)
+            while len(newest) > HISTORY_MARK_RECORDS // 4 or self._newest_bytes > NEWEST_BYTES_MAX:
+                oldest, size = newest.popleft()
+                self._newest_after = oldest.position
+                self._newest_bytes -= size
 
     def skip(self) -> None:
         """Clear the cache of recent entries, because replicated entries bypass ``append``."""
         with self._lock:
             self._newest.clear()
-            self._newest_after = None
+            self._newest_after, self._newest_bytes = None, 0
 
     # --- log locations
 
@@ -179,7 +183,7 @@ class LogRecords:
             near = self._newest_after is not None and after >= self._newest_after
             newest = tuple(self._newest) if near else ()
         if near:
-            yield from (entry for entry in newest if after < entry.position <= upto)
+            yield from (entry for entry, _ in newest if after < entry.position <= upto)
             return
         reader = LogReader(self._vfs, f"{self._path}/log", self._uuid, start=self._place(_index, after))
         unmarked = 0
