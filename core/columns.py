@@ -2,7 +2,8 @@
 
 A ``ListColumn`` holds arbitrary Python values, on which the reference functions of ``core.semantics`` operate. The
 other representations are optimisations: a kernel either recognises one or falls back to ``values()``. Dates and times
-have theirs in ``core.temporal_columns``; durations stay in lists because no integer encoding orders them.
+have theirs in ``core.temporal_columns`` and vectors in ``core.vector_columns``; durations stay in lists because no
+integer encoding orders them.
 
 A variable's representation may differ from one batch to the next. Columns are immutable by convention: never write into
 the arrays of a column that other code created.
@@ -23,8 +24,10 @@ from typing import Any, Final, Protocol, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
+from .packed_vectors import PACKABLE, pack
 from .temporal_columns import KINDS, TemporalColumn, concat_temporal, temporal_column
 from .values import NodeRef, PathRef, RelationshipRef, Value
+from .vector_columns import VectorColumn, concat_vectors, pack_all, vector_column
 
 IntArray: TypeAlias = NDArray[np.int64]
 BoolArray: TypeAlias = NDArray[np.bool_]
@@ -32,7 +35,7 @@ FloatArray: TypeAlias = NDArray[np.float64]
 
 _CONVERTED_MAX: Final = 1 << 17
 """Maximum values converted to or from an array in one call, which holds the interpreter lock. Commits convert columns
-too, so this module never checks for cancellation.
+too, so conversions of scalars never check for cancellation.
 """
 
 _SHARED_ITEMS_MIN: Final = 32
@@ -429,6 +432,21 @@ def lift(items: list[Value]) -> Column:
     return TypedColumn(kind, np.array(filled, dtype), mask)
 
 
+def packed(column: Column) -> Column:
+    """Return a ``VectorColumn`` in which all is packed that can be, or ``column`` itself if nothing can."""
+    if isinstance(column, (ListColumn, RaggedColumn)):
+        items = column.values()
+        return column if PACKABLE.isdisjoint(map(type, items)) else pack_all(items) or column
+    if isinstance(column, ConstantColumn) and type(column.value) in PACKABLE and (one := pack_all([column.value])):
+        return one.take(np.zeros(column.length, np.int64))
+    if isinstance(column, VectorColumn):
+        if column.others is not None:
+            rest = np.flatnonzero(column.references == 0)
+            column = column.replaced(rest, [pack(value) or value for value in column.others.take(rest).tolist()])
+        return column if column.references.any() else ListColumn(column.other_values())
+    return column
+
+
 def _joined_mask(columns: Sequence[Column]) -> BoolArray | None:
     masks = [c.nulls() for c in columns]
     if all(m is None for m in masks):
@@ -471,6 +489,8 @@ def concat(columns: Sequence[Column]) -> Column:
             nodes, relationships = (np.concatenate([getattr(c, n) for c in paths]) for n in ("nodes", "relationships"))
             offsets = _joined_offsets([c.offsets for c in paths])
             return PathColumn(offsets, nodes, relationships, _joined_mask(columns))
+    if VectorColumn in map(type, columns):
+        return concat_vectors([c if isinstance(c, VectorColumn) else vector_column(c.values()) for c in columns])
     items: list[Value] = []
     for column in columns:
         items.extend(column.values())
@@ -521,6 +541,10 @@ def take_or_null(column: Column, positions: IntArray) -> Column:
     if isinstance(taken, TemporalColumn):
         mask = missing if taken.mask is None else taken.mask | missing
         return TemporalColumn(taken.kind, taken.arrays, taken.zones, mask)
+    if isinstance(taken, VectorColumn):
+        if taken.others is not None:
+            taken.others[missing] = None
+        return VectorColumn(taken.blocks, np.where(missing, 0, taken.references), taken.others)
     items = list(taken.values())
     for i in np.flatnonzero(missing).tolist():
         items[i] = None

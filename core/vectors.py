@@ -10,6 +10,7 @@ import math
 import reprlib
 import struct
 from collections.abc import Iterator, Sequence
+from copy import copy
 
 from msgspec import Struct
 from msgspec.structs import force_setattr
@@ -55,6 +56,16 @@ class Vector(Struct, frozen=True, gc=False):
 
     def __str__(self) -> str:
         return f"vector([{', '.join(map(str, self.elements))}], {len(self.elements)}, FLOAT32)"
+
+
+_BLANK = Vector((0.0,))
+
+
+def rounded_vector(elements: Sequence[float]) -> Vector:
+    """Make a vector of elements that are known to be finite float32, without checking them again."""
+    made = copy(_BLANK)
+    force_setattr(made, "elements", tuple(elements))
+    return made
 
 
 def as_floats(value: Value, what: str) -> Sequence[float]:
