@@ -65,7 +65,7 @@ class LogRecords:
         self._begins: dict[int, LogPlace] = {1: START}
         """The start location of each segment, by segment number."""
         self._newest: deque[tuple[Entry, int]] = deque()
-        """Recent entries with their sizes, cached for change feeds because reading the log's tail takes milliseconds."""
+        """Recent entries and their sizes, cached for change feeds because reading the log's tail takes milliseconds."""
         self._newest_bytes = 0
         self._newest_after: int | None = None
         """``_newest`` holds every entry after this position."""
