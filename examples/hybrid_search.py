@@ -1,4 +1,4 @@
-"""Vectors, full text and graph in one query, over a handful of notes.
+"""Full text and vectors fused, filtered and joined with the graph in one query, over a handful of notes.
 
 python examples/hybrid_search.py "QUESTION"
 """
@@ -8,10 +8,11 @@ import sys
 import memoradb
 
 NOTES = (
-    ("Parsing dates", "datetime.strptime parses a date from text by a format", "python"),
-    ("Zones", "zoneinfo gives IANA time zones; attach one to a datetime", "python"),
-    ("Sourdough", "Feed the starter a day before baking; bake at 230 degrees", "kitchen"),
-    ("Dates in the kitchen", "Dates keep for months in a cool place", "kitchen"),
+    ("Parsing dates", "datetime.strptime parses a date from text by a format", "python", 2024),
+    ("How to parse a date", "Split the text at each slash", "folklore", 2009),
+    ("Zones", "zoneinfo gives IANA time zones; attach one to a datetime", "python", 2024),
+    ("Sourdough", "Feed the starter a day before baking; bake at 230 degrees", "kitchen", 2023),
+    ("Dates in the kitchen", "Dates keep for months in a cool place", "kitchen", 2023),
 )
 SCHEMA = (
     "CREATE FULLTEXT INDEX words FOR (n:Note) ON EACH [n.title, n.text]",
@@ -19,11 +20,17 @@ SCHEMA = (
 )
 SEARCH = """
 MATCH (n:Note)
-  SEARCH n IN (VECTOR INDEX likeness FOR ai.embed($question) LIMIT 3) SCORE AS likeness
+  SEARCH n IN (
+    FULLTEXT INDEX words FOR $question PLAIN WEIGHT 0.4,
+    VECTOR INDEX likeness FOR ai.embed($question) WEIGHT 0.6
+    FUSE BY SCORE
+    WHERE n.year >= 2020
+    LIMIT 3
+  ) SCORE AS score, PARTS AS parts
 MATCH (n)-[:ABOUT]->(t:Topic)
 OPTIONAL MATCH (t)<-[:ABOUT]-(other:Note) WHERE other <> n
-RETURN n.title AS title, t.name AS topic, round(likeness, 2) AS likeness, collect(other.title) AS see_also
-ORDER BY likeness DESC, title
+RETURN n.title AS title, t.name AS topic, score, parts, collect(other.title) AS see_also
+ORDER BY score DESC, title
 """
 
 
@@ -36,13 +43,15 @@ def main(question: str) -> None:
             """
             UNWIND $notes AS note
             MERGE (t:Topic {name: note[2]})
-            CREATE (n:Note {title: note[0], text: note[1], embedding: ai.embed(note[0] + ' ' + note[1])})-[:ABOUT]->(t)
+            CREATE (n:Note {title: note[0], text: note[1], year: note[3]})-[:ABOUT]->(t)
+            SET n.embedding = ai.embed(n.title + ' ' + n.text)
             """,
             {"notes": [list(note) for note in NOTES]},
         )
         for record in db.execute(SEARCH, {"question": question}):
             also = f"; see also {', '.join(record['see_also'])}" if record["see_also"] else ""
-            print(f"{record['likeness']:.2f}  {record['title']} ({record['topic']}){also}")
+            parts = " + ".join(f"{share:.2f} {index}" for index, share in record["parts"].items())
+            print(f"{record['score']:.2f} = {parts}  {record['title']} ({record['topic']}){also}")
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError, EntityNotFound
+from memoradb.core.semantics import order_key
 from memoradb.result import plain
 
 from .session import Access
@@ -30,6 +31,14 @@ SCHEMA: Final = (
     "CREATE CONSTRAINT item_id IF NOT EXISTS FOR (n:Item) REQUIRE n.id IS UNIQUE",
     f"CREATE VECTOR INDEX {VECTORS} IF NOT EXISTS FOR (n:Item) ON (n.embedding) "
     f"OPTIONS {{indexConfig: {{`vector.dimensions`: {DIMENSIONS}, `vector.similarity_function`: 'cosine'}}}}",
+)
+
+_SHOWN: Final = "labels(m), m {.*, embedding: m.embedding IS NOT NULL}"
+"""The arguments of ``Items._shown``; copying the vectors would take most of a query's time."""
+_RELATED: Final = f"UNWIND $ids AS id MATCH (:Item {{id: id}})--(m:Item) WITH DISTINCT m RETURN {_SHOWN}"
+_SIMILAR: Final = (
+    f"MATCH (n:Item {{id: $id}}) MATCH (m) SEARCH m IN (VECTOR INDEX {VECTORS} FOR n.embedding LIMIT $k) "
+    f"SCORE AS score RETURN {_SHOWN}, score"
 )
 
 
@@ -151,55 +160,53 @@ class Items:
 
     def node(self, identity: int) -> dict[str, Any]:
         """Return a node's labels and properties, or raise ``EntityNotFound``."""
-        rows = self._access.execute("MATCH (n:Item {id: $id}) RETURN n", {"id": identity}).rows
+        rows = self._access.execute(f"MATCH (m:Item {{id: $id}}) RETURN {_SHOWN}", {"id": identity}).rows
         if not rows:
             raise EntityNotFound(f"There is no node {identity}.", detail="NodeNotFound")
-        return self._shown(rows[0][0])
+        return self._shown(*rows[0])
 
-    def _shown(self, node: Any) -> dict[str, Any]:
+    def _shown(self, labels: list[str], properties: dict[str, Any]) -> dict[str, Any]:
         check_cancelled()
-        properties = {k: plain(v) for k, v in node.properties.items() if k not in ("id", "embedding")}
-        labels = [x for x in node.labels if x != "Item"]
+        labels = [x for x in labels if x != "Item"]
         return {
-            "id": node.properties["id"],
+            "id": properties["id"],
             "label": labels[0] if labels else "Node",
             "labels": labels,
-            "properties": properties,
-            "has_vector": "embedding" in node.properties,
+            "properties": {k: plain(v) for k, v in properties.items() if k not in ("id", "embedding")},
+            "has_vector": properties["embedding"],
         }
 
     def query_related(self, identity: int, depth: int = 1) -> dict[str, Any]:
         """Return the nodes within ``depth`` hops in either direction, nearest first."""
         depth = _integer(depth, "depth", 1, DEPTH_MAX)
-        self.node(identity)
         seen = {identity}
         frontier = [identity]
         related: list[dict[str, Any]] = []
         for distance in range(1, depth + 1):
-            rows = self._access.execute(
-                "UNWIND $ids AS id MATCH (:Item {id: id})--(m:Item) RETURN DISTINCT m", {"ids": frontier}
-            )
-            fresh = [r[0] for r in rows if r[0].properties["id"] not in seen]
-            frontier = [n.properties["id"] for n in fresh]
+            rows = self._access.execute(_RELATED, {"ids": frontier}).rows
+            fresh = [{**self._shown(*row), "distance": distance} for row in rows if row[1]["id"] not in seen]
+            frontier = [node["id"] for node in fresh]
             seen.update(frontier)
-            related.extend({**self._shown(n), "distance": distance} for n in fresh)
+            related += fresh
             if not frontier:
                 break
+        if not related:
+            self.node(identity)  # raises if it is missing
         return {"id": identity, "depth": depth, "count": len(related), "related": related}
 
     def query_similar(self, identity: int, top_k: int = 10) -> dict[str, Any]:
         """Return the nodes whose vectors are most similar to this node's."""
         top_k = _integer(top_k, "top_k", 1, TOP_MAX)
-        if not self.node(identity)["has_vector"]:
-            return {"id": identity, "top_k": top_k, "count": 0, "similar": []}
-        self._prepare()
-        rows = self._access.execute(
-            "MATCH (n:Item {id: $id}) WHERE n.embedding IS NOT NULL "
-            f"CALL db.index.vector.queryNodes('{VECTORS}', $k, n.embedding) YIELD node, score "
-            "WHERE node.id <> $id RETURN node, score ORDER BY score DESC, node.id LIMIT $top",
-            {"id": identity, "k": top_k + 1, "top": top_k},
-        )
-        similar = [{**self._shown(node), "score": score} for node, score in rows]
+        if all(index.name != VECTORS for index in self._access.snapshot().indexes()):
+            if not self.node(identity)["has_vector"]:
+                return {"id": identity, "top_k": top_k, "count": 0, "similar": []}
+            self._prepare()
+        rows = self._access.execute(_SIMILAR, {"id": identity, "k": top_k + 1}).rows
+        if not rows:
+            self.node(identity)  # raises if it is missing
+        others = [row for row in rows if row[1].get("id") not in (identity, None)]
+        others.sort(key=lambda row: (-row[2], order_key(row[1]["id"])))
+        similar = [{**self._shown(labels, properties), "score": score} for labels, properties, score in others[:top_k]]
         return {"id": identity, "top_k": top_k, "count": len(similar), "similar": similar}
 
     def query_hybrid(self, identity: int, depth: int = 2, top_k: int = 5) -> dict[str, Any]:

@@ -3,7 +3,7 @@
 Start with ``statement.plan_statement``. Errors that do not depend on the data are raised in this stage.
 
 - Clauses: ``patterns`` and ``labels`` (MATCH), ``projection`` (WITH, RETURN), ``updates``, ``call`` (procedures),
-  ``subquery`` and ``arguments``, ``loading`` (LOAD CSV, IN TRANSACTIONS).
+  ``subquery`` and ``arguments``, ``loading`` (LOAD CSV, IN TRANSACTIONS), ``search`` (SEARCH).
 - Path selectors, path modes and quantified paths: ``searched_paths``, ``search_order``.
 - Expressions: ``expressions``, ``functions``, ``aggregation``, ``iteration``.
 - Schema commands: ``schema``, ``definitions``, ``index_options``.

@@ -12,8 +12,7 @@ from typing import Final
 from msgspec import structs
 from msgspec.structs import replace
 
-from memoradb.core.errors import SchemaError, SemanticError, UnsupportedFeature
-from memoradb.storage.view import IndexKind
+from memoradb.core.errors import SemanticError, UnsupportedFeature
 
 from ..plan import expr as b
 from ..plan import nodes
@@ -23,7 +22,6 @@ from ..plan.properties import as_writer, output_columns
 from ..plan.properties import writes as plan_writes
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
-from ..syntax.suggest import did_you_mean
 from ..types import Type
 from .call import CallBuilder
 from .catalog import Catalog
@@ -33,6 +31,7 @@ from .patterns import GraphBuilder, PatternBinder, with_arguments
 from .projection import ProjectionBuilder
 from .remarks import remarks
 from .scope import BoundVariable, Names, Scope
+from .search import SearchClause
 from .subquery import SubqueryBuilder
 from .updates import UPDATES, WriteBuilder
 
@@ -177,17 +176,15 @@ class StatementBuilder:
         builder = self.patterns.bind_all(clause.patterns, scope, mode=clause.mode)
         search = None
         if clause.search is not None:
-            search = self._search(clause.search, plan, scope, before)
-            column = scope.need(clause.search.variable.name, clause.search.span).column
-            builder.arguments.add(column)
+            search = SearchClause(clause.search, self, builder, scope, before)
         where = None if clause.where is None else self.expressions.predicate(clause.where, scope)
-        if not clause.optional:
-            return self._matched(search or plan, builder, where)
-        needed = self._outer_reads(builder, where, before)
-        inner_start: LogicalNode = nodes.Argument(needed)
+        inner = nodes.Argument(self._outer_reads(builder, where, before)) if clause.optional else plan
         if search is not None:
-            inner_start = structs.replace(search, input=inner_start)
-        inner = self._matched(inner_start, builder, where)
+            inner, where = search.planned(inner, where)
+        if builder.nodes or builder.searches:
+            inner = self._matched(inner, builder, where)
+        if not clause.optional:
+            return inner
         made = tuple(
             dict.fromkeys([v.column for v in scope.added_since(before)] + [v.column for v in builder.declared.values()])
         )
@@ -226,51 +223,6 @@ class StatementBuilder:
         if paths:
             plan = nodes.Projection(plan, tuple(paths), True)
         return nodes.Selection(plan, b.conjunction(outside)) if outside else plan
-
-    def _search(self, search: a.Search, plan: LogicalNode, scope: Scope, before: Scope) -> LogicalNode:
-        variable = scope.need(search.variable.name, search.variable.span)
-        if before.get(search.variable.name) is not None:
-            raise SemanticError(
-                f"`{search.variable.name}` is bound before: SEARCH looks for a variable of its own MATCH.",
-                span=search.variable.span,
-            )
-        if search.where is not None:
-            raise UnsupportedFeature(
-                "WHERE inside SEARCH is not supported yet.", span=search.span, hint="Put it after the MATCH."
-            )
-        if isinstance(search.index, e.Parameter):
-            raise UnsupportedFeature("An index name cannot be a parameter yet.", span=search.span)
-        query, _ = self.expressions.bind(search.query, before)
-        limit = None if search.limit is None else self.expressions.bind(search.limit, before)[0]
-        score = None
-        if search.score is not None:
-            if scope.get(search.score.name) is not None:
-                raise SemanticError(
-                    f"`{search.score.name}` is bound already.", span=search.score.span, detail="VariableAlreadyBound"
-                )
-            score = self.names.user(search.score.name)
-            scope.add(search.score.name, BoundVariable(score, Type.FLOAT))
-        self._check_index(search, search.index)
-        if search.kind is a.SearchKind.VECTOR:
-            if limit is None:
-                raise SemanticError(
-                    "A vector search needs LIMIT.",
-                    span=search.span,
-                    hint="Every vector is near to some degree: say how many, FOR $vector LIMIT 10.",
-                )
-            return nodes.VectorSearch(plan, variable.column, search.index, query, limit, score)
-        return nodes.TextSearch(plan, variable.column, search.index, query, limit, score)
-
-    def _check_index(self, search: a.Search, name: str) -> None:
-        wanted = IndexKind.VECTOR if search.kind is a.SearchKind.VECTOR else IndexKind.FULLTEXT
-        there = [index.name for index in self.catalog.indexes() if index.kind is wanted]
-        if name not in there:
-            raise SchemaError(
-                f"There is no {wanted.value.lower()} index `{name}`.",
-                span=search.span,
-                hint=did_you_mean(name, there) or "SHOW INDEXES lists what there is.",
-                detail="IndexNotFound",
-            )
 
     def _unwind(self, clause: a.Unwind, plan: LogicalNode, scope: Scope) -> LogicalNode:
         source, _ = self.expressions.bind(clause.source, scope)

@@ -11,7 +11,7 @@ from msgspec import Struct, field
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
-from memoradb.storage.view import Follows
+from memoradb.storage.view import Element, Follows
 
 from ..plan import nodes
 from ..plan.expr import Expr, Variable, map_children
@@ -99,6 +99,11 @@ def scope_of(node: LogicalNode, outer: Scope = EMPTY) -> Scope:
         case nodes.Apply(before, inner):
             below = scope_of(before, outer)
             return below.with_(scope_of(inner, below))
+        case nodes.Search(input, variable, ranking):
+            names = ranking.labels
+            if ranking.element is Element.RELATIONSHIP:
+                return scope_of(input, outer).with_(Scope(types={variable: names}))
+            return scope_of(input, outer).with_(Scope({variable: names if len(names) == 1 else ()}))
         case nodes.Union():
             return EMPTY
         case _:

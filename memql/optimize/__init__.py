@@ -6,6 +6,7 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``folding``, ``factorising`` and ``physical_subquery`` avoid enumerating matches. They share ``pattern_tree``, and
   ``uniqueness``, which finds the relationships that could coincide.
 - ``outer_join`` plans OPTIONAL MATCH as a hash join; ``distinct_rows`` finds where duplicates do not matter.
+- ``physical_search`` chooses the partition of a SEARCH and costs the ways to filter it.
 - ``exclusions`` fuses an expansion with a filter that only excludes nodes.
 - ``eager`` places barriers between conflicting reads and writes; ``merging`` and ``update_bodies`` batch MERGE,
   FOREACH and updating CALL.

@@ -93,7 +93,7 @@ class PlanningCatalog:
     def scoped(self, scope: Scope) -> PlanningCatalog:
         """Return a catalog for input columns ``scope`` that records facts and choices in this one."""
         other = self.trial()
-        other.scope, other.facts, other.used = scope, self.facts, self.used
+        other.scope, other.facts, other.used, other.pinned = scope, self.facts, self.used, self.pinned
         return other
 
     def adopt(self, trial: PlanningCatalog) -> None:

@@ -26,7 +26,6 @@ from ..exec.rows.results import ProduceResults
 from ..exec.rows.weights import ExpandWeights
 from ..exec.runtime.operator import Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
-from ..exec.scans.search import TextSearch, VectorSearch
 from ..exec.subqueries import apply
 from ..exec.writes import schema
 from ..exec.writes import update as write
@@ -51,6 +50,7 @@ from .factorising import bound_by_top, factorised
 from .merging import joints, key_writes, merge_conflict, other_matches
 from .outer_join import match_of, outer_join
 from .physical_match import plan_match
+from .physical_search import plan_search, plan_search_among
 from .physical_subquery import once, semijoin
 from .update_bodies import batched_body, keeps_order
 from .value_joins import joined_by_value, stable_matches
@@ -155,17 +155,29 @@ class PhysicalPlanner:
         estimate = Estimate(rows, _cost(source) + walked * self._costs.var_expand_row_ns)
         return PathSearch(source, path, required, bidirectional, estimate=estimate)
 
-    def _vector_search(self, node: nodes.VectorSearch, required: frozenset[str], context: PlanContext) -> Operator:
-        below = (required - {node.variable, node.score}) | _read((node.query, node.limit))
-        source = self.plan(node.input, below, context)
-        query, count = self._expressions((node.query, node.limit), context)
-        return VectorSearch(source, node.variable, node.index, query, count, node.score)
+    def _search(self, node: nodes.Search, required: frozenset[str], context: PlanContext) -> Operator:
+        expressions = expressions_of(node)
+        below = (required | _read(expressions)) & output_columns(node.input)
+        source = _unweighted_for(expressions, self.plan(node.input, below, context))
+        inside = PlanContext(scope_of(node, context.outer))
+        return plan_search(
+            node,
+            source,
+            self._catalog.scoped(inside.outer),
+            partial(self._ranking, required=required, context=context),
+            partial(self._expression, context=inside),
+            partial(self.plan, required=frozenset((node.variable,)), context=inside),
+        )
 
-    def _text_search(self, node: nodes.TextSearch, required: frozenset[str], context: PlanContext) -> Operator:
-        below = (required - {node.variable, node.score}) | _read((node.query, node.limit))
-        source = self.plan(node.input, below, context)
-        count = None if node.limit is None else self._expression(node.limit, context)
-        return TextSearch(source, node.variable, node.index, self._expression(node.query, context), count, node.score)
+    def _search_among(self, node: nodes.SearchAmong, required: frozenset[str], context: PlanContext) -> Operator:
+        below = (required | _read(expressions_of(node))) - node.ranking.outputs
+        source = self.plan(node.input, below, PlanContext(context.outer))
+        return plan_search_among(node.element, self._ranking(node.ranking, required, context), source, self._catalog)
+
+    def _ranking(self, ranking: nodes.Ranking, required: frozenset[str], context: PlanContext) -> nodes.Ranking:
+        """Plan the subqueries of ``ranking`` and drop its unused outputs."""
+        unused = {name: None for name in ("score", "parts", "passage") if getattr(ranking, name) not in required}
+        return self._items((replace(ranking, arms=self._items(ranking.arms, context), **unused),), context)[0]
 
     def _procedure_call(self, node: nodes.ProcedureCall, required: frozenset[str], context: PlanContext) -> Operator:
         below = (required - {variable for _, variable in node.yields}) | _read(node.arguments)
@@ -403,16 +415,16 @@ class PhysicalPlanner:
         nodes.ProcedureCall: _procedure_call,
         nodes.ProduceResults: _produce_results,
         nodes.Projection: _projection,
+        nodes.Search: _search,
+        nodes.SearchAmong: _search_among,
         nodes.Selection: _selection,
         nodes.ShowIndexes: _show_indexes,
         nodes.Skip: _skip,
         nodes.Sort: _sort,
-        nodes.TextSearch: _text_search,
         nodes.Top: _top,
         nodes.Union: _union,
         nodes.Unwind: _unwind,
         nodes.Update: _update,
-        nodes.VectorSearch: _vector_search,
     }
     """The method that plans each class of logical node."""
 

@@ -7,12 +7,12 @@ required outer columns in a subquery. Columns are named by variable.
 from __future__ import annotations
 
 from enum import Enum
-from typing import TypeAlias
+from typing import Literal, TypeAlias
 
 from msgspec import Struct
 
 from memoradb.core.spans import NOWHERE, Located, Span
-from memoradb.storage.view import Direction, IndexDefinition
+from memoradb.storage.view import Direction, Element, IndexDefinition
 
 from ..syntax.ast_pattern import PathMode
 from .expr import TRUE, Expr
@@ -260,26 +260,63 @@ class ProcedureCall(Located, frozen=True):
     span: Span = NOWHERE
 
 
-class VectorSearch(Struct, frozen=True):
-    """Finds the ``limit`` elements most similar to ``query``, for each input row."""
+class SearchArm(Struct, frozen=True):
+    """One index of a search. The optimizer sets ``partition``, the value of the only partition to search."""
 
-    input: LogicalNode
-    variable: str
-    index: str
+    index: IndexDefinition
     query: Expr
-    limit: Expr
-    score: str | None = None
+    mode: Literal["auto", "plain", "syntax"] = "auto"
+    weight: Expr | None = None
+    partition: Expr | None = None
 
 
-class TextSearch(Struct, frozen=True):
-    """Searches a full-text index for each input row, best hits first; without ``limit`` it yields all hits."""
+class Ranking(Struct, frozen=True):
+    """What a search asks of its indexes, and the columns in which it describes each hit.
 
-    input: LogicalNode
-    variable: str
-    index: str
-    query: Expr
+    ``fusion`` is ``RANK`` or ``SCORE``, or None for the scores of a single index. Without ``limit``, all hits count.
+    """
+
+    arms: tuple[SearchArm, ...]
     limit: Expr | None
+    fusion: str | None = None
     score: str | None = None
+    parts: str | None = None
+    passage: str | None = None
+
+    @property
+    def outputs(self) -> frozenset[str]:
+        """The columns that describe a hit."""
+        return frozenset(filter(None, (self.score, self.parts, self.passage)))
+
+    @property
+    def element(self) -> Element:
+        """Whether the hits are nodes or relationships."""
+        return self.arms[0].index.element
+
+    @property
+    def labels(self) -> tuple[str, ...]:
+        """The labels or types of which each hit has at least one."""
+        return tuple(dict.fromkeys(label for arm in self.arms for label in arm.index.labels))
+
+
+class Search(Struct, frozen=True):
+    """Extends each input row with the best of the elements that satisfy ``predicate``, best first."""
+
+    input: LogicalNode
+    variable: str
+    ranking: Ranking
+    predicate: Expr = TRUE
+
+
+class SearchAmong(Struct, frozen=True):
+    """Keeps the input rows whose ``element`` is among the best that the input has.
+
+    Rows compete with each other if they agree on the columns that ``ranking`` reads.
+    """
+
+    input: LogicalNode
+    element: Expr
+    ranking: Ranking
 
 
 # --- updates -----------------------------------------------------------------
@@ -435,8 +472,8 @@ LogicalNode: TypeAlias = (
     | Foreach
     | Union
     | ProcedureCall
-    | VectorSearch
-    | TextSearch
+    | Search
+    | SearchAmong
     | Create
     | Update
     | Delete

@@ -191,6 +191,20 @@ def _where(predicate: e.Expr) -> str:
 # --- trees -------------------------------------------------------------------
 
 
+def show_search(element: e.Expr, ranking: nodes.Ranking, predicate: e.Expr = e.TRUE) -> str:
+    """Format a search for ``element``."""
+    fusion = "" if ranking.fusion is None else f" FUSE BY {ranking.fusion}"
+    limit = "" if ranking.limit is None else f" LIMIT {show(ranking.limit)}"
+    return f"{show(element)} IN {', '.join(map(_arm, ranking.arms))}{fusion}{_where(predicate)}{limit}"
+
+
+def _arm(arm: nodes.SearchArm) -> str:
+    partition = "" if arm.partition is None else f" (partition {show(arm.partition)})"
+    mode = "" if arm.mode == "auto" else f" {arm.mode.upper()}"
+    weight = "" if arm.weight is None else f" WEIGHT {show(arm.weight)}"
+    return f"{arm.index.name}{partition} FOR {show(arm.query)}{mode}{weight}"
+
+
 def show_batching(batching: nodes.Batching) -> str:
     """Format the options of IN TRANSACTIONS."""
     return f"OF {show(batching.rows)} ROWS ON ERROR {batching.on_error}"
@@ -203,6 +217,10 @@ def show_node(node: nodes.LogicalNode) -> str:
             return show_batching(node.batching)
         case nodes.Match(_, graph):
             return show_pattern(graph)
+        case nodes.Search(_, variable, ranking, predicate):
+            return show_search(e.Variable(variable), ranking, predicate)
+        case nodes.SearchAmong(_, element, ranking):
+            return show_search(element, ranking)
         case nodes.PathSearch(_, path):
             return show_path(path)
         case nodes.Projection(_, items, keep):

@@ -52,9 +52,10 @@ def output_columns(node: LogicalNode) -> frozenset[str]:
             return frozenset(columns)
         case nodes.ProcedureCall(input, _, _, yields):
             return output_columns(input) | frozenset(v for _, v in yields)
-        case nodes.VectorSearch() | nodes.TextSearch():
-            made = {node.variable} | ({node.score} if node.score else set())
-            return output_columns(node.input) | made
+        case nodes.Search(input, variable, ranking):
+            return output_columns(input) | ranking.outputs | {variable}
+        case nodes.SearchAmong(input, _, ranking):
+            return output_columns(input) | ranking.outputs
         case nodes.Create(input, new_nodes, new_relationships):
             made = {n.variable for n in new_nodes} | {r.variable for r in new_relationships}
             return output_columns(input) | made
@@ -196,8 +197,8 @@ def own_effects(node: LogicalNode) -> Effects:
             own = effects(inner)
         case nodes.Apply(_, inner, _, _):
             own = effects(inner)
-        case nodes.VectorSearch() | nodes.TextSearch():
-            own = Effects(frozenset(("node", "label:*", "key:*")))
+        case nodes.Search() | nodes.SearchAmong():
+            own = Effects(frozenset(("node", "label:*", "key:*", "type:*")))
         case nodes.ProcedureCall():
             own = Effects(
                 frozenset(("node", "label:*", "key:*", "type:*")), frozenset((ANY,)) if node.writes else frozenset()
@@ -265,6 +266,8 @@ _CARRIERS = frozenset(
         PatternRelationship,
         nodes.Aggregate,
         nodes.SortKey,
+        nodes.Ranking,
+        nodes.SearchArm,
         nodes.SearchedPath,
         nodes.PathStep,
         nodes.NewNode,

@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.columns import Kind, TypedColumn
-from memoradb.core.errors import ArgumentError, DeadlineExceeded, SchemaError
-from memoradb.core.values import Value
+from memoradb.core.errors import ArgumentError, DeadlineExceeded, SchemaError, TypeMismatch
+from memoradb.core.semantics import type_name
+from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.core.vectors import as_floats
 from memoradb.storage.view import Element, IndexKind, Scored
 
@@ -54,7 +55,7 @@ def _await(context: Context, name: str | None, seconds: Value) -> Rows:
 
 def _check_failures(context: Context, name: str | None) -> None:
     """Raise SchemaError if an awaited index has failed to build."""
-    from ..exec.scans.search import index_failed
+    from ..exec.scans.search_request import index_failed
 
     view = context.view
     for definition in view.indexes():
@@ -70,7 +71,7 @@ def _check_failures(context: Context, name: str | None) -> None:
 )
 def query_vector(context: Context, index: Value, count: Value, vector: Value, name: str = "node") -> Rows:
     """Find the nodes most similar to a vector."""
-    from ..exec.scans.search import find_index, wanted
+    from ..exec.scans.search_request import find_index, wanted
 
     definition = find_index(context.view, index, IndexKind.VECTOR)
     _check_element(definition.element, name, index)
@@ -97,7 +98,7 @@ def query_vector_relationships(context: Context, index: Value, count: Value, vec
 )
 def query_text(context: Context, index: Value, text: Value, options: Value = None, name: str = "node") -> Rows:
     """Find the nodes that match a full-text query."""
-    from ..exec.scans.search import find_index, wanted
+    from ..exec.scans.search_request import find_index, wanted
 
     definition = find_index(context.view, index, IndexKind.FULLTEXT)
     _check_element(definition.element, name, index)
@@ -115,6 +116,23 @@ def query_text(context: Context, index: Value, text: Value, options: Value = Non
 def query_text_relationships(context: Context, index: Value, text: Value, options: Value = None) -> Rows:
     """Find the relationships that match a full-text query."""
     return query_text(context, index, text, options, "relationship")
+
+
+@procedure(
+    "db.index.fulltext.terms",
+    inputs=[("indexName", "STRING"), ("element", "ANY?")],
+    outputs=[("term", "STRING"), ("documents", "INTEGER"), ("occurrences", "INTEGER")],
+    optional=1,
+)
+def text_terms(context: Context, index: Value, element: Value = None) -> Rows:
+    """List the terms of a full-text index, or of one node or relationship in it, with their frequencies."""
+    from ..exec.scans.search_request import find_index
+
+    indexed = find_index(context.view, index, IndexKind.FULLTEXT).element
+    if element is not None and type(element) is not (NodeRef if indexed is Element.NODE else RelationshipRef):
+        raise TypeMismatch(f"`{index}` has the terms of a {indexed.value.lower()}, not of {type_name(element)}.")
+    for found in context.view.text_terms(index, None if element is None else element.slot):
+        yield {"term": found.term, "documents": found.documents, "occurrences": found.occurrences}
 
 
 def _check_element(element: Element, name: str, index: Value) -> None:

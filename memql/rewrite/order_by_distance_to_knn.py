@@ -1,7 +1,7 @@
 """Turn ORDER BY similarity LIMIT k over a label into a vector search.
 
     Top(k, [vector.similarity.cosine(n.e, $q) DESC])          Top(k, [similarity DESC])
-      Match((n:Label))                                   =>     VectorSearch(n, index, $q, k)
+      Match((n:Label))                                   =>     Search(n, index, $q, k)
 
 Holds when the label has a vector index on ``e`` with that similarity, the pattern is a single node with only that
 label, its input is a bare Argument, and q is the same for all rows. The Top stays, over k rows, to break ties as
@@ -18,7 +18,7 @@ from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from ..cost.selectivity import is_row_independent
 from ..plan.expr import Call, Expr, IsNull, Property, Variable
-from ..plan.nodes import Argument, LogicalNode, Match, Projection, Top, VectorSearch
+from ..plan.nodes import Argument, LogicalNode, Match, Projection, Ranking, Search, SearchArm, Top
 from .rule import RuleCatalog, rule
 
 SIMILARITIES = {"vector.similarity.cosine": "cosine", "vector.similarity.euclidean": "euclidean"}
@@ -44,7 +44,7 @@ def _is_read(item: Expr, variable: str) -> bool:
     return item == Variable(variable) or (isinstance(item, Property) and item.subject == Variable(variable))
 
 
-def _search(match: Match, key: Expr, limit: Expr, catalog: RuleCatalog) -> VectorSearch | None:
+def _search(match: Match, key: Expr, limit: Expr, catalog: RuleCatalog) -> Search | None:
     """Return a vector search for the top ``limit`` rows of ``match`` by ``key``, or None if no index applies."""
     graph = match.graph
     if not isinstance(match.input, Argument) or len(graph.nodes) != 1 or graph.relationships:
@@ -59,7 +59,7 @@ def _search(match: Match, key: Expr, limit: Expr, catalog: RuleCatalog) -> Vecto
             if graph.predicates != (IsNull(Property(Variable(name), embedding), True),):
                 return None
             index = _index(catalog, pattern.labels[0], embedding, SIMILARITIES[function])
-            return None if index is None else VectorSearch(match.input, name, index.name, query, limit)
+            return None if index is None else Search(match.input, name, Ranking((SearchArm(index, query),), limit))
         case _:
             return None
 

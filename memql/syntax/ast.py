@@ -51,16 +51,32 @@ class SearchKind(Enum):
     FULLTEXT = "FULLTEXT"
 
 
-class Search(Syntax, frozen=True):
-    """``SEARCH n IN (VECTOR INDEX i FOR $q [WHERE ...] LIMIT 5) [SCORE AS s]``."""
+class SearchArm(Syntax, frozen=True):
+    """``FULLTEXT INDEX i FOR $q [PLAIN | SYNTAX] [WEIGHT w]``: one index of a SEARCH."""
 
-    variable: Variable
     kind: SearchKind
     index: str | Parameter
     query: Expression
+    mode: str | None
+    weight: Expression | None
+
+
+class SearchOutput(Syntax, frozen=True):
+    """``SCORE AS s``, ``PARTS AS p`` or ``PASSAGE AS p``."""
+
+    keyword: str
+    variable: Variable
+
+
+class Search(Syntax, frozen=True):
+    """``SEARCH n IN (arms [FUSE BY RANK | SCORE] [WHERE ...] [LIMIT 5]) [outputs]``."""
+
+    variable: Variable
+    arms: tuple[SearchArm, ...]
+    fusion: str | None
     where: Expression | None
     limit: Expression | None
-    score: Variable | None
+    outputs: tuple[SearchOutput, ...]
 
 
 class Match(Syntax, frozen=True):

@@ -31,6 +31,7 @@ _NOT_A_NAME_AFTER: Final = frozenset(("DOT", "AS", "COLON", "COMMA", "DOLLAR", "
 _ENDS_OPERAND: Final = frozenset(
     "IDENT INT FLOAT STRING PARAM RPAR RSQB RBRACE NULL TRUE FALSE END TYPE_END ISNULL ISNOTNULL STAR ASC DESC".split()
 )
+_ENDS_SEARCH_OPERAND: Final = (_ENDS_OPERAND - {"STAR"}) | {"PLAIN", "SYNTAX"}
 _BEFORE_PATH: Final = frozenset("MATCH CREATE INSERT MERGE COMMA EQ RELATIONSHIPS ELEMENTS LBRACE".split())
 _BEGIN: Final = frozenset("SHOW DROP LET FILTER FOR FINISH INSERT LOAD USE EXPLAIN PROFILE".split())
 _CLAUSES: Final = frozenset("MATCH OPTIONAL WITH UNWIND RETURN CREATE MERGE CALL DELETE DETACH SET REMOVE".split())
@@ -157,14 +158,25 @@ def _search(row: Retagger, i: int, _: str) -> None:
     ):
         return
     types = row.types
-    types[i], types[i + 4], types[i + 5] = "SEARCH", row.word(i + 4), "INDEX"
+    types[i] = "SEARCH"
     end = row.match[i + 3]
-    for j in checked(range(i + 6, end if end > 0 else len(types))):
-        if types[j] == "IDENT" and row.word(j) == "FOR" and row.parent[j] == i + 3:
-            types[j] = "FOR"
-            break
-    if end > 0 and row.word(end + 1) == "SCORE" and row.type(end + 2) == "AS":
-        types[end + 1] = "SCORE"
+    for j in checked(range(i + 4, end if end > 0 else len(types))):
+        if types[j] != "IDENT" or row.parent[j] != i + 3:
+            continue
+        word, before = row.word(j), row.before(j)
+        is_any_label = before == "PERCENT" and row.type(j - 2) in ("COLON", "BANG", "AMP", "BAR")
+        follows_operand = before in _ENDS_SEARCH_OPERAND or is_any_label
+        if word in ("VECTOR", "FULLTEXT") and row.word(j + 1) == "INDEX":
+            types[j], types[j + 1] = word, "INDEX"
+        elif (
+            (word == "FOR" and row.type(j - 2) == "INDEX")
+            or (word in ("PLAIN", "SYNTAX", "WEIGHT", "FUSE") and follows_operand)
+            or (word in ("RANK", "SCORE") and before == "BY")
+        ):
+            types[j] = word
+    while end > 0 and row.word(end + 1) in ("SCORE", "PARTS", "PASSAGE") and row.type(end + 2) == "AS":
+        types[end + 1] = row.word(end + 1)
+        end += 4
 
 
 def _load(row: Retagger, i: int, _: str) -> None:
@@ -382,7 +394,7 @@ _TAGS: Final = {
 
 CONTEXTUAL: Final = frozenset(
     "EXPLAIN PROFILE VERBOSE CYPHER SHOW DROP INDEX CONSTRAINT IF FOR OPTIONS REQUIRE SCORE CSV HEADERS FROM "
-    "ASSERT FIELDTERMINATOR TERMINATE "
+    "ASSERT FIELDTERMINATOR TERMINATE PLAIN SYNTAX WEIGHT FUSE RANK PARTS PASSAGE "
     "CONCURRENT TRANSACTION OF ROWS ROW ERROR CONTINUE BREAK FAIL REPORT STATUS TYPED LABELED GROUPS GROUP PATH PATHS "
     "NONE SINGLE REDUCE EXISTS COUNT COLLECT SHORTESTPATH ALLSHORTESTPATHS RELATIONSHIPS ELEMENTS "
     "VECTOR FULLTEXT RANGE TEXT POINT LOOKUP".split()

@@ -64,18 +64,25 @@ class Lower(LowerExpressions):
         return p.MatchMode(" ".join(t.type for t in c))
 
     def search(self, c: list[Any]) -> a.Search:
-        _, name, _, _, kind, _, index, _, query, where, limit, _, _, _, score = c
+        _, name, _, _, arms, fusion, where, limit, _, outputs = c
+        return a.Search(variable_of(name), arms, fusion, where, limit, outputs or (), span=span_of(c))
+
+    def search_arms(self, c: list[Any]) -> tuple[a.SearchArm, ...]:
+        return tuple(c[::2])
+
+    def search_arm(self, c: list[Any]) -> a.SearchArm:
+        kind, _, index, _, query, mode, _, weight = c
         chosen = name_of(index) if index.type == "IDENT" else e.Parameter(parameter_name(index))
-        return a.Search(
-            variable_of(name),
-            a.SearchKind(kind.value.upper()),
-            chosen,
-            query,
-            where,
-            limit,
-            None if score is None else variable_of(score),
-            span=span_of(c),
-        )
+        return a.SearchArm(a.SearchKind(kind.type), chosen, query, mode and mode.type, weight, span=span_of(c))
+
+    def fusion(self, c: list[Any]) -> str:
+        return c[2].type
+
+    def search_outputs(self, c: list[Any]) -> tuple[a.SearchOutput, ...]:
+        return tuple(c[::2])
+
+    def search_output(self, c: list[Any]) -> a.SearchOutput:
+        return a.SearchOutput(c[0].type, variable_of(c[2]), span=span_of(c))
 
     def unwind(self, c: list[Any]) -> a.Unwind:
         return a.Unwind(c[1], variable_of(c[3]), span=span_of(c))

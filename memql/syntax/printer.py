@@ -132,12 +132,21 @@ def _match(clause: a.Match) -> str:
 
 
 def _search(search: a.Search) -> str:
-    inner = f"{search.kind.value} INDEX {_schema_name(search.index)} FOR {print_expression(search.query)}"
+    inner = ", ".join(map(_search_arm, search.arms))
+    if search.fusion is not None:
+        inner += f" FUSE BY {search.fusion}"
     inner += _where(search.where)
     if search.limit is not None:
         inner += f" LIMIT {print_expression(search.limit)}"
-    score = "" if search.score is None else f" SCORE AS {print_name(search.score.name)}"
-    return f"SEARCH {print_name(search.variable.name)} IN ({inner}){score}"
+    outputs = ",".join(f" {output.keyword} AS {print_name(output.variable.name)}" for output in search.outputs)
+    return f"SEARCH {print_name(search.variable.name)} IN ({inner}){outputs}"
+
+
+def _search_arm(arm: a.SearchArm) -> str:
+    text = f"{arm.kind.value} INDEX {_schema_name(arm.index)} FOR {print_expression(arm.query)}"
+    if arm.mode is not None:
+        text += f" {arm.mode}"
+    return text if arm.weight is None else f"{text} WEIGHT {print_expression(arm.weight)}"
 
 
 def _projection(projection: a.Projection) -> str:

@@ -1,134 +1,150 @@
-"""The vector and full-text search operators."""
+"""The operators of SEARCH."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
+from typing import Final
 
 import numpy as np
 
-from memoradb.core import limits
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Kind, TypedColumn
-from memoradb.core.errors import ArgumentError, LimitError, SchemaError, TypeMismatch
-from memoradb.core.semantics import type_name
-from memoradb.core.values import Value
-from memoradb.core.vectors import as_floats
-from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind, IndexState, Scored
+from memoradb.core.batch import Batch, concat_batches
+from memoradb.core.columns import IntArray, Kind, TypedColumn
+from memoradb.storage.graph.bitmaps import bitmap_of
+from memoradb.storage.view import Element, IndexKind
 
-from ...kernels.compile import compile_expression
-from ...plan.expr import Expr
-from ...plan.printer import show, show_variable
-from ...syntax.suggest import did_you_mean
-from ..runtime.context import Context
+from ...kernels.compile import Evaluator, compile_expression
+from ...kernels.group_numbers import GroupNumbers
+from ...kernels.grouping import rows_by_code
+from ...plan.expr import TRUE, Expr, Variable
+from ...plan.nodes import Ranking
+from ...plan.printer import show_search
+from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
+from ..runtime.traversal import element_slots
+from .search_filter import Condition, SearchFilter
+from .search_request import Hits, Probe, Ranker
+
+KINDS: Final = {Element.NODE: Kind.NODE, Element.RELATIONSHIP: Kind.RELATIONSHIP}
+
+EXPLAINED_ROWS: Final = 1_024
+"""The rows in a batch with parts or passages, which are built one by one."""
 
 
-def find_index(view: GraphView, name: str, kind: IndexKind) -> IndexDefinition:
-    """Return the index called ``name``; raise SchemaError if it is missing, not online or of another kind."""
-    for index in view.indexes():
-        if index.name == name:
-            if index.kind is kind:
-                state = view.index_state(name)
-                if state.failure:
-                    raise index_failed(index, state)
-                if not state.is_online:
-                    raise SchemaError(
-                        f"The index `{name}` is still being built: {min(state.percent, 99.9):.1f} % are done.",
-                        hint="CALL db.awaitIndexes() waits until it can be asked.",
-                        code="Neo.ClientError.Schema.IndexNotFound",
-                    )
-                return index
-            raise SchemaError(f"`{name}` is a {index.kind.value} index, not a {kind.value} one.")
-    hint = did_you_mean(name, [i.name for i in view.indexes() if i.kind is kind])
-    raise SchemaError(f"There is no {kind.value} index called `{name}`.", hint=hint)
+def _pieces(length: int, ranking: Ranking, context: Context) -> Iterator[slice]:
+    """Divide ``length`` output rows into batches."""
+    step = min(context.rows_max, EXPLAINED_ROWS) if ranking.parts or ranking.passage else context.rows_max
+    return (slice(start, start + step) for start in range(0, length, step))
 
 
-def index_failed(index: IndexDefinition, state: IndexState) -> SchemaError:
-    """Build the error for an index in the ``FAILED`` state."""
-    return SchemaError(
-        f"The index `{index.name}` could not be built: {state.failure.rstrip('.')}.",
-        hint="Drop it and create it again.",
-        code="Neo.ClientError.Schema.IndexNotFound",
-    )
+class Search(Operator):
+    """Extend each input row with the best elements that satisfy ``predicate``, best first.
 
-
-def wanted(value: Value, what: str = "LIMIT") -> int:
-    """Validate and return the requested number of search hits."""
-    if type(value) is not int:
-        raise TypeMismatch(f"{what} of a search takes a whole number, not {type_name(value)}.")
-    if value < 0:
-        raise ArgumentError(f"{what} of a search takes 0 or more, not {value}.")
-    if value > limits.KNN_K_MAX:
-        raise LimitError(f"A search gives at most {limits.KNN_K_MAX} hits.", limit="KNN_K_MAX", value=limits.KNN_K_MAX)
-    return value
-
-
-def hit_batch(batch: Batch, position: int, hits: Scored, element: Element, variable: str, score: str | None) -> Batch:
-    """Repeat the input row at ``position`` for each hit, adding element and score columns."""
-    out = batch.take(np.full(len(hits.slots), position, np.int64))
-    kind = Kind.NODE if element is Element.NODE else Kind.RELATIONSHIP
-    columns = {variable: TypedColumn(kind, hits.slots)}
-    if score is not None:
-        columns[score] = TypedColumn(Kind.FLOAT, hits.scores)
-    return out.with_columns(dict(columns))
-
-
-class VectorSearch(Operator):
-    """Emit the ``limit`` elements most similar to ``query``, best first."""
+    ``condition`` is the compiled predicate, and ``candidates`` the plan that finds all elements that satisfy it.
+    ``way`` tells EXPLAIN which of the two the optimizer expects to be used; see ``search_filter``.
+    """
 
     input: Operator
     variable: str
-    index: str
-    query: Expr
-    limit: Expr
-    score: str | None = None
+    ranking: Ranking
+    predicate: Expr = TRUE
+    condition: Condition | None = None
+    candidates: Operator | None = None
+    way: str = ""
+    _ranker: Ranker | None = None
+
+    def __post_init__(self) -> None:
+        self._ranker = Ranker(self.ranking)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        query, limit = compile_expression(self.query), compile_expression(self.limit)
-        definition = find_index(context.view, self.index, IndexKind.VECTOR)
+        ranker, condition, kind = self._ranker, self.condition, KINDS[self.ranking.element]
+        assert ranker is not None
+        ranker.check_indexes(context.view)
+        filter: SearchFilter | None = None
         for batch in context.batches(self.input, frame.whole()):
-            vectors, counts = query(batch, context).values(), limit(batch, context).values()
-            for i, (vector, count) in enumerate(zip(vectors, counts, strict=True)):
-                context.check()
-                if vector is None:
-                    continue
-                floats = as_floats(vector, "A vector search")
-                hits = context.view.vector_search(self.index, floats, wanted(count))
-                if len(hits.slots):
-                    yield hit_batch(batch, i, hits, definition.element, self.variable, self.score)
+            operands = ranker.operands(batch, context)
+            for i in range(batch.length):
+                if condition is not None and (filter is None or condition.reads):
+                    assert self.candidates is not None
+                    filter = SearchFilter(condition, self.candidates, batch.slice(i, i + 1), context)
+                hits = ranker.hits(operands, i, Probe.best if filter is None else filter.best, context)
+                for piece in _pieces(len(hits.slots), self.ranking, context):
+                    slots = hits.slots[piece]
+                    columns = {self.variable: TypedColumn(kind, slots), **ranker.columns(hits, piece)}
+                    yield batch.take(np.full(len(slots), i, np.int64)).with_columns(columns)
+
+    @property
+    def name(self) -> str:
+        if self.ranking.fusion is not None:
+            return "FusedSearch"
+        return "VectorSearch" if self.ranking.arms[0].index.kind is IndexKind.VECTOR else "TextSearch"
 
     def describe(self) -> str:
-        return f"{show_variable(self.variable)} IN {self.index} FOR {show(self.query)} LIMIT {show(self.limit)}"
+        text = show_search(Variable(self.variable), self.ranking, self.predicate)
+        return f"({self.way}) {text}" if self.way else text
 
 
-class TextSearch(Operator):
-    """Emit the elements that match a full-text query, best first."""
+class SearchAmong(Operator):
+    """Keep the input rows whose ``element`` is among the best of its group, best first.
+
+    A group is the rows of one argument row that agree on the columns ``keys``. Its elements go to the indexes as a
+    bitmap.
+    """
 
     input: Operator
-    variable: str
-    index: str
-    query: Expr
-    limit: Expr | None
-    score: str | None = None
+    element: Expr
+    ranking: Ranking
+    keys: tuple[str, ...]
+    _ranker: Ranker | None = None
+    _element: Evaluator | None = None
+
+    def __post_init__(self) -> None:
+        self._ranker = Ranker(self.ranking)
+        self._element = compile_expression(self.element)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        query = compile_expression(self.query)
-        limit = None if self.limit is None else compile_expression(self.limit)
-        definition = find_index(context.view, self.index, IndexKind.FULLTEXT)
-        for batch in context.batches(self.input, frame.whole()):
-            counts = None if limit is None else limit(batch, context).values()
-            for i, text in enumerate(query(batch, context).values()):
-                context.check()
-                if text is None:
+        ranker = self._ranker
+        assert ranker is not None
+        ranker.check_indexes(context.view)
+        # Without a limit or fusion, elements do not compete, so one search serves all argument rows.
+        per_row = frame.n > 1 and (self.ranking.limit is not None or self.ranking.fusion is not None)
+        numbers = GroupNumbers(frame.n if per_row else None, context.grouping_rows_min, context.check)
+        groups: dict[int, list[tuple[Batch, IntArray]]] = {}
+        with context.held() as memory:
+            for batch, slots in self._elements(frame, context):
+                memory.add(batch_bytes(batch) + slots.nbytes)
+                if not (per_row or self.keys):
+                    groups.setdefault(0, []).append((batch, slots))
                     continue
-                if type(text) is not str:
-                    raise TypeMismatch(f"A full-text search takes a string, not {type_name(text)}.")
-                count = None if counts is None else wanted(counts[i])
-                hits = context.view.text_search(self.index, text, count)
-                for start in range(0, len(hits.slots), context.rows_max):
-                    stop = start + context.rows_max
-                    piece = Scored(hits.slots[start:stop], hits.scores[start:stop])
-                    yield hit_batch(batch, i, piece, definition.element, self.variable, self.score)
+                keys = [context.typed(batch.columns[key]) for key in self.keys]
+                codes, _ = numbers.assign(keys, batch.rows() if per_row else None, batch.length)
+                for rows in rows_by_code(codes)[0]:
+                    context.check()
+                    groups.setdefault(int(codes[rows[0]]), []).append((batch.take(rows), slots[rows]))
+            for group in groups.values():
+                batch = concat_batches([batch for batch, _ in group], context.check)
+                slots = np.concatenate([slots for _, slots in group])
+                operands = ranker.operands(batch.slice(0, 1), context)
+                hits = ranker.hits(operands, 0, partial(Probe.best, candidates=bitmap_of(slots)), context)
+                rows, ranks = _ranked_rows(slots, hits)
+                for piece in _pieces(len(rows), self.ranking, context):
+                    yield batch.take(rows[piece]).with_columns(ranker.columns(hits, ranks[piece]))
+
+    def _elements(self, frame: Frame, context: Context) -> Iterator[tuple[Batch, IntArray]]:
+        """Yield the input rows whose element is not null, with its slots."""
+        assert self._element is not None
+        for batch in context.batches(self.input, frame.whole()):
+            slots, live = element_slots(self._element(batch, context), KINDS[self.ranking.element])
+            if len(slots):
+                yield batch if live is None else batch.take(live), slots
 
     def describe(self) -> str:
-        return f"{show_variable(self.variable)} IN {self.index} FOR {show(self.query)}"
+        return show_search(self.element, self.ranking)
+
+
+def _ranked_rows(slots: IntArray, hits: Hits) -> tuple[IntArray, IntArray]:
+    """Return the positions of the ``slots`` that are hits, best first, and the position of each in ``hits``."""
+    rows, by_slot = np.flatnonzero(np.isin(slots, hits.slots)), hits.slots.argsort()
+    ranks = by_slot[hits.slots.searchsorted(slots[rows], sorter=by_slot)]
+    order = ranks.argsort(kind="stable")
+    return rows[order], ranks[order]

@@ -240,14 +240,14 @@ def _set_items(inner: st.SearchStrategy[Any]) -> st.SearchStrategy[Any]:
 
 @st.composite
 def searches(draw: Draw, inner: st.SearchStrategy[Any]) -> a.Search:
+    index, mode = names | builds(e.Parameter, names), st.sampled_from((None, "PLAIN", "SYNTAX"))
     return a.Search(
         draw(variables),
-        draw(st.sampled_from(a.SearchKind)),
-        draw(names | builds(e.Parameter, names)),
-        draw(inner),
+        draw(few(builds(a.SearchArm, st.sampled_from(a.SearchKind), index, inner, mode, maybe(inner)), 1)),
+        draw(st.sampled_from((None, "RANK", "SCORE"))),
         draw(maybe(inner)),
         draw(maybe(inner)),
-        draw(maybe(variables)),
+        draw(few(builds(a.SearchOutput, st.sampled_from(("SCORE", "PARTS", "PASSAGE")), variables), 0)),
     )
 
 

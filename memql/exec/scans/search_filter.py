@@ -1,0 +1,160 @@
+"""Find the best hits that satisfy a condition, in the cheaper of two ways.
+
+*Checking hits* fetches more hits than are wanted and tests them, which suits a condition that is expensive or that
+many elements satisfy. Otherwise an ordinary plan finds all that satisfy it, and the index gets them as a *bitmap*. A
+cached plan meets other parameters than it was made for, so each run measures the share on a sample before it chooses.
+
+Either way, a condition raises an error only for an element that ranks above the last hit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import reduce
+from math import sqrt
+from operator import or_
+from typing import Final
+
+import numpy as np
+from msgspec import Struct
+from pyroaring import BitMap
+
+from memoradb.core.batch import Batch
+from memoradb.core.columns import IntArray, Kind
+from memoradb.core.errors import MemQLError
+from memoradb.storage.graph.bitmaps import bitmap_of
+from memoradb.storage.view import IndexKind, Scored
+
+from ..runtime.context import Context
+from ..runtime.operator import Frame, Operator
+from ..runtime.traversal import element_slots
+from .node_scan import cross
+from .search_request import Probe
+
+MATCHING_GUESS: Final = 0.02
+"""The assumed share of an index that a full-text query matches."""
+
+_SAMPLE: Final = np.sort(np.arange(128) * (sqrt(5) - 1) / 2 % 1)
+"""Where to sample, as fractions of the nodes. Multiples of the golden ratio do not resonate with periodic data."""
+
+
+def hits_to_fetch(count: float, share: float) -> int:
+    """Return how many hits nearly always include ``count`` that pass, if each does with probability ``share``."""
+    return int((count + 2.5 * sqrt(count * (1 - share))) / max(share, 1e-9)) + 1
+
+
+class SearchCosts(Struct, frozen=True):
+    """The costs of finding ``count`` hits among ``rows`` elements of which a ``share`` passes, in nanoseconds."""
+
+    rows: float
+    index_ns: dict[IndexKind, tuple[float, float]]
+    """For each kind of index: fetching one hit, and scoring one given element."""
+    test_ns: float = 0.0
+    """Testing one hit."""
+    candidates_ns: float = 0.0
+    """Finding all elements that pass."""
+    bitmap_row_ns: float = 0.0
+
+    def of_checking(self, kind: IndexKind, count: float | None, share: float) -> float:
+        """Estimate fetching and testing hits until enough pass."""
+        fetched, (hit_ns, row_ns) = self._fetched(count, share), self.index_ns[kind]
+        return min(fetched * hit_ns, self.rows * row_ns) + fetched * self.test_ns
+
+    def of_bitmap(self, kind: IndexKind, count: float | None, share: float) -> float:
+        """Estimate building the bitmap and searching within it."""
+        passing, (hit_ns, row_ns) = self.rows * share, self.index_ns[kind]
+        search_ns = min(self._fetched(count, share) * hit_ns, passing * row_ns)
+        return self.candidates_ns + passing * self.bitmap_row_ns + search_ns
+
+    def prefers_bitmap(self, kind: IndexKind, count: float | None, share: float) -> bool:
+        """Return whether the bitmap is the cheaper way."""
+        return self.of_bitmap(kind, count, share) < self.of_checking(kind, count, share)
+
+    def _fetched(self, count: float | None, share: float) -> float:
+        return self.rows * MATCHING_GUESS if count is None else min(self.rows, hits_to_fetch(count, share))
+
+
+class Condition(Struct, frozen=True):
+    """The compiled condition of a search on ``variable``, which also ``reads`` some input columns.
+
+    ``share`` is its estimated selectivity, which a sample of the nodes with any of the ``sampled`` labels corrects.
+    """
+
+    variable: str
+    kind: Kind
+    reads: tuple[str, ...]
+    positions: Callable[[Batch, Context], IntArray]
+    costs: SearchCosts
+    share: float
+    sampled: tuple[str, ...]
+
+
+class SearchFilter:
+    """Applies a condition for one input row. ``candidates`` is the plan that finds all elements that satisfy it."""
+
+    def __init__(self, condition: Condition, candidates: Operator, row: Batch, context: Context) -> None:
+        self._condition, self._context = condition, context
+        self._candidates: Operator | None = candidates
+        self._row = Batch({name: row.columns[name] for name in condition.reads}, 1)
+        self._bitmap: BitMap | None = None
+        self._share = self._sampled_share()
+
+    def best(self, probe: Probe, count: int | None) -> Scored:
+        """Return the ``count`` best hits of ``probe`` that satisfy the condition."""
+        share, fetch = self._share, 0
+        while True:
+            if self._condition.costs.prefers_bitmap(probe.index.kind, count, share):
+                self._build_bitmap()
+            if self._bitmap is not None or count == 0:
+                return probe.best(count, self._bitmap)
+            fetch = max(2 * fetch, hits_to_fetch(count or 0, share))
+            hits = probe.best(None if count is None else fetch)
+            passing = self._passing(hits.slots, count)
+            if count is None or len(passing) == count or len(hits.slots) < fetch:
+                return Scored(hits.slots[passing], hits.scores[passing])
+            share = max(len(passing), 0.5) / fetch
+
+    def _sampled_share(self) -> float:
+        condition = self._condition
+        least = 1 / max(condition.costs.rows, 1.0)
+        nodes = condition.sampled and reduce(or_, map(self._context.view.nodes_with_label, condition.sampled))
+        if len(nodes) < len(_SAMPLE):
+            return max(condition.share, least)
+        ranks = (_SAMPLE * len(nodes)).astype(np.int64).tolist()
+        try:
+            passed = len(self._passing(np.array([*map(nodes.__getitem__, ranks)], np.int64), None))
+        except MemQLError:
+            return 1.0
+        return passed / len(_SAMPLE) or max(min(condition.share, 0.5 / len(_SAMPLE)), least)
+
+    def _build_bitmap(self) -> None:
+        """Run the plan of the candidates, at most once."""
+        plan, self._candidates = self._candidates, None
+        if plan is None:
+            return
+        found = BitMap()
+        try:
+            for batch in self._context.batches(plan, Frame(self._row, 1)):
+                found |= bitmap_of(element_slots(batch.columns[self._condition.variable], self._condition.kind)[0])
+        except MemQLError:
+            return  # checking hits raises the error again if it matters
+        self._bitmap = found
+
+    def _passing(self, slots: IntArray, count: int | None) -> IntArray:
+        """Return the positions of the first ``count`` elements that satisfy the condition."""
+        condition, context = self._condition, self._context
+        context.check()
+        if not len(slots):
+            return slots
+        if len(slots) <= context.rows_max:
+            (batch,) = cross(self._row, condition.variable, slots, len(slots), condition.kind)
+            try:
+                return condition.positions(batch, context)[:count]
+            except MemQLError:
+                if len(slots) == 1:
+                    raise
+        half = len(slots) // 2
+        first = self._passing(slots[:half], count)
+        if len(first) == count:
+            return first
+        return np.concatenate([first, half + self._passing(slots[half:], count and count - len(first))])
