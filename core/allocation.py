@@ -13,6 +13,7 @@ from typing import Any, Final, Protocol, TypeVar
 
 from . import limits
 from .errors import LimitError, QueryMemoryExceeded
+from .garbage import untracked
 from .pieces import ITEMS, paced, slices, spend
 from .values import Value
 
@@ -155,13 +156,7 @@ def check_list_length(length: int, what: str) -> None:
 
 def uncollected(length: int) -> list[Value]:
     """Return an empty list for ``length`` values, hidden from the garbage collector if that is a large number."""
-    made: list[Value] = []
-    if length >= _HUGE_LIST:
-        import ctypes
-
-        # A collection would scan the whole list while holding the interpreter lock, and values have no cycles.
-        ctypes.pythonapi.PyObject_GC_UnTrack(ctypes.py_object(made))
-    return made
+    return untracked([]) if length >= _HUGE_LIST else []
 
 
 def new_list(length: int, what: str, item_bytes: int = 0) -> list[Value]:

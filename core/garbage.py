@@ -32,7 +32,7 @@ FROZEN_NS_MAX: Final = 600 * 10**9
 
 
 @contextmanager
-def collection_deferred(objects: int) -> Generator[None]:
+def collection_deferred(objects: int = DEFERRED_MIN) -> Generator[None]:
     """Disable the cyclic garbage collector while the caller allocates about ``objects`` long-lived objects.
 
     Otherwise it runs every few hundred allocations and scans the whole heap whenever that has grown by a quarter, which
@@ -47,6 +47,14 @@ def collection_deferred(objects: int) -> Generator[None]:
         yield
     finally:
         gc.enable()
+
+
+def untracked(values: list[T]) -> list[T]:
+    """Hide a list from the collector, whose full passes would visit every item. It must never be part of a cycle."""
+    import ctypes
+
+    ctypes.pythonapi.PyObject_GC_UnTrack(ctypes.py_object(values))
+    return values
 
 
 class ShortCollections:

@@ -14,6 +14,7 @@ from typing import Annotated, Any, Final
 from msgspec import field
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.garbage import collection_deferred
 from memoradb.core.limits import ORIGIN_TEXT_MAX
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
@@ -51,6 +52,7 @@ class Stored(Written):
     )
 
 
+@collection_deferred()  # the planned writes would survive young collections, and so bring on full ones
 def store_items(call: Call, items: Sequence[Item], *, with_similar: bool) -> list[Stored]:
     """Store all items in the caller's transaction."""
     for item in items:

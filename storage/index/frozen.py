@@ -23,7 +23,7 @@ from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes, weighed
 from memoradb.core.pieces import ITEMS, paced_sorted
-from memoradb.core.temporal import Date, LocalDateTime, LocalTime
+from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
 
@@ -225,6 +225,22 @@ class LocalDateTimeRun(Run):
         return [LocalDateTime(*divmod(key, DAY_SECONDS * SECOND_NS)) for key in keys.tolist()]
 
 
+class UtcDateTimeRun(Run):
+    """A run of datetimes in UTC, without a zone name, stored like local datetimes."""
+
+    types = (DateTime,)
+
+    def number(self, value: DateTime) -> Any:
+        if value.offset or value.zone:  # equals no key, and sorts right beside the same instant in UTC
+            from fractions import Fraction
+
+            return value.utc_ns() + Fraction(-1 if value.offset < 0 else 1, 2)
+        return value.utc_ns()
+
+    def values(self, keys: NDArray[Any]) -> list[Any]:
+        return [DateTime(*divmod(key, DAY_SECONDS * SECOND_NS), 0) for key in keys.tolist()]
+
+
 class _Names(Struct, frozen=True):
     """The codes of a run's distinct strings in string order, with their slots."""
 
@@ -309,6 +325,14 @@ def _ranges(starts: NDArray[Any], counts: NDArray[Any]) -> IntArray:
     return np.arange(total) + np.repeat(starts - ends + counts, counts)
 
 
+def _is_utc(column: TemporalColumn) -> bool:
+    """Return whether the column has datetimes, and all are in UTC without a zone name."""
+    rows = np.arange(len(column)) if column.mask is None else np.flatnonzero(~column.mask)
+    zones = column.arrays[-1].take(rows)
+    first = column.item(int(rows[0])) if len(rows) else None
+    return first is not None and not first.offset and not first.zone and bool((zones == zones[0]).all())
+
+
 def run_of(slots: IntArray, column: Column) -> Run | None:
     """Build a run from ascending ``slots``, skipping null and NaN. Return None if empty or unsupported."""
     made: type[Run] = Run
@@ -325,6 +349,8 @@ def run_of(slots: IntArray, column: Column) -> Run | None:
             made = LocalTimeRun
         elif column.kind == TemporalKind.LOCAL_DATETIME and (abs(keys) < _SECONDS_MAX).all():
             made, keys = LocalDateTimeRun, keys * SECOND_NS + column.arrays[1]
+        elif column.kind == TemporalKind.DATETIME and (abs(keys) < _SECONDS_MAX).all() and _is_utc(column):
+            made, keys = UtcDateTimeRun, keys * SECOND_NS + column.arrays[1]
         else:
             return None
     else:
@@ -351,7 +377,9 @@ class Frozen(Struct, frozen=True):
     def with_run(self, run: Run) -> Frozen | None:
         """Return a copy with a run of higher slots merged in, or None if its string dictionary differs."""
         runs = list(self.runs)
-        if isinstance(run, StringRun) and any(isinstance(r, StringRun) and run.joined(r) is None for r in runs):
+        if isinstance(run, StringRun) and any(
+            isinstance(r, StringRun) and r.dictionary is not run.dictionary for r in runs
+        ):
             return None
         top = max(self.top, int(run.slots.max()) + 1)
         for i in range(len(runs) - 1, -1, -1):

@@ -23,6 +23,7 @@ from msgspec import Struct, field
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
 from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
+from memoradb.core.garbage import untracked
 from memoradb.core.pieces import ITEMS, checked, paced_sorted
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.temporal_columns import KINDS
@@ -92,7 +93,7 @@ class RangeIndex(RebuiltIndex):
         self._frozen = Frozen()
         self._entries = _Entries()
         self._removed: list[_Removal] = []
-        self._keys: list[Any] = []
+        self._keys: list[Any] = untracked([])
         """All keys in insertion order. A key that was removed and reinserted appears twice."""
         self._order: _Order | None = None
         self._elements = 0
@@ -179,7 +180,7 @@ class RangeIndex(RebuiltIndex):
             if kinds <= _UNIQUE_KINDS:
                 held: dict[Any, Held] = dict(zip(values, slots, strict=True))
                 if len(held) == len(slots):  # all values are distinct
-                    self._keys = list(values)
+                    self._keys += values
                     self._entries = _Entries(held)
                     self._elements += len(slots)
                     return True

@@ -19,6 +19,7 @@ from numpy.typing import NDArray
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import ENTRY_BYTES
+from memoradb.core.garbage import untracked
 from memoradb.core.pieces import ITEMS, paced_sorted
 
 from ..disk.section import Section
@@ -77,7 +78,7 @@ class PackedStrings(Sequence[str]):
         self._views: list[tuple[memoryview, memoryview] | None] = [None] * len(parts)
         self._hot = _Hot(-1)
         self.packed = len(parts) * PART
-        self.fresh = fresh
+        self.fresh = untracked(fresh)
 
     def __len__(self) -> int:
         return self.packed + len(self.fresh)
@@ -190,7 +191,7 @@ class StringDictionary:
     """An append-only string dictionary that implements ``core.columns.Dictionary``."""
 
     def __init__(self, strings: Sequence[str] | None = None) -> None:
-        self._strings: Sequence[str] = strings or []
+        self._strings: Sequence[str] = strings or untracked([])
         self._string_bytes = _bytes_of(self._strings)
         self._lookup: _Lookup | None = None
         self._building = threading.Lock()
@@ -215,7 +216,7 @@ class StringDictionary:
     def _read(self) -> None:
         """Decode an ``_Unread`` dictionary into a list. Call with the lock held, before adding strings."""
         if isinstance(self._strings, _Unread):
-            self._strings = list(self._strings)
+            self._strings = untracked(list(self._strings))
             self._string_bytes = _bytes_of(self._strings)
 
     def string(self, code: int) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 from hypothesis import Phase, given, settings
@@ -13,6 +14,7 @@ import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, EntityNotFound, MemQLError, TypeMismatch
 from memoradb.core.rng import SeededRandom
+from memoradb.memory.call import Call
 
 NOW_NS = 1_749_983_400 * 1_000_000_000
 
@@ -236,3 +238,22 @@ def test_a_repeated_text_adds_its_names_and_its_reason():
     assert db.execute("MATCH (:Memory)-[:ABOUT]->(e) RETURN e.name ORDER BY e.name").column("e.name") == ["Ada", "Bo"]
     assert db.execute("MATCH (e:Episode) CALL db.history(e) YIELD reason RETURN reason").value() == "from a diary"
     db.close()
+
+
+def test_a_batch_lists_similar_memories_on_request():
+    db = memoradb.open(None)
+    old = db.memory.store("Ada lives in Paris").id
+    assert db.memory.storeAll([{"content": "Ada lives near Paris"}])[0].similar == []
+    moved, other = db.memory.storeAll([{"content": "Ada lives in Rome"}, {"content": "Tea is ready"}], similar=True)
+    assert old in [one.id for one in moved.similar] and other.similar == []
+
+
+def test_the_statements_of_a_batch_do_not_grow_with_it():
+    db = memoradb.open(None)
+    db.memory.store("first")
+    counts = []
+    for size in (3, 300):
+        with patch.object(Call, "rows", autospec=True, side_effect=Call.rows) as rows:
+            db.memory.storeAll([{"content": f"{i} of {size}", "session": str(size)} for i in range(size)])
+        counts.append(rows.call_count)
+    assert counts[0] == counts[1]

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from memoradb.core.columns import ConstantColumn, ListColumn, lift
 from memoradb.core.semantics import equals
-from memoradb.core.temporal import Date, LocalDateTime, LocalTime
+from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, at_instant
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.index import range_index
@@ -33,11 +33,13 @@ texts = st.text("ab", max_size=3)
 dates = st.builds(Date, st.integers(-2, 3))
 times = st.builds(LocalTime, st.integers(0, 3))
 moments = st.builds(LocalDateTime, st.sampled_from((-1, 0, 1, 300_000)), st.integers(0, 2))
+in_utc = st.builds(DateTime, st.sampled_from((-1, 0, 0, 300_000)), st.integers(0, 2), st.just(0))
+zoned = st.builds(at_instant, st.integers(0, 2), st.sampled_from((0, 0, -3_600, 3_600, "UTC")))
 lists = st.lists(st.integers(0, 2), max_size=2)
-values = st.one_of(st.none(), st.booleans(), numbers, floats, texts, dates, times, moments, lists)
+values = st.one_of(st.none(), st.booleans(), numbers, floats, texts, dates, times, moments, in_utc, zoned, lists)
 alike = st.one_of(
     *(st.lists(st.one_of(st.none(), one), min_size=1, max_size=12) for one in (numbers, floats, texts, dates, times)),
-    st.lists(st.one_of(st.none(), moments), min_size=1, max_size=12),
+    *(st.lists(st.one_of(st.none(), one), min_size=1, max_size=12) for one in (moments, in_utc, zoned)),
     st.lists(values, min_size=1, max_size=12),
     st.builds(lambda value, count: [value] * count, values, st.integers(1, 5)),
 )
@@ -232,3 +234,14 @@ def test_many_keys_are_found_together_as_each_is_alone(keys: list[int], wanted: 
     places, slots = run.find_all(wanted)
     expected = [(place, slot) for place, value in enumerate(wanted) for slot in run.find(value)]
     assert list(zip(places.tolist(), slots.tolist(), strict=True)) == expected
+
+
+@pytest.mark.parametrize("zone", [0, -3_600, 3_600, "UTC"])
+@pytest.mark.parametrize("inclusive", [False, True])
+def test_a_run_of_utc_datetimes_tells_the_same_instant_in_other_zones_apart(zone: int | str, inclusive: bool) -> None:
+    made, held = build([[at_instant(10**18 + ns, 0) for ns in range(5)]], False)
+    assert made.memory_bytes == 5 * 12
+    bound = RangeBound(at_instant(10**18 + 2, zone), inclusive)
+    assert made.seek_all([bound.value] * 4, 1)[1].tolist() == ([] if zone else [2] * 4)
+    for low, high in ((bound, None), (None, bound)):
+        assert made.range(low, high, 1).tolist() == [slot for slot, v in held.items() if between(v, low, high)]
