@@ -10,6 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
 
 
 @runtime_checkable
@@ -53,11 +54,19 @@ class FunctionEmbedder:
         Raises:
             ArgumentError: the function did not return one finite vector per text.
         """
-        found = np.asarray(self._function(list(texts)), np.float32)
-        if found.ndim != 2 or len(found) != len(texts) or not found.shape[1] or not np.isfinite(found).all():
-            raise ArgumentError(f"The embedder `{self.name}` has to return a vector of numbers for each text.")
+        found = checked_vectors(self._function(list(texts)), len(texts), self.name)
         self._dimensions = found.shape[1]
         return found / np.maximum(np.linalg.norm(found, axis=1, keepdims=True), np.finfo(np.float32).tiny)
+
+
+def checked_vectors(vectors: Any, count: int, name: str) -> NDArray[np.float32]:
+    """Convert an embedder's answer to a matrix of ``count`` storable vectors, or raise ``ArgumentError``."""
+    found = np.asarray(vectors, "<f4")
+    if found.ndim != 2 or len(found) != count or not found.shape[1] or not np.isfinite(found).all():
+        raise ArgumentError(f"The embedder `{name}` has to return a vector of numbers for each text.")
+    if found.shape[1] > VECTOR_DIMENSIONS_MAX:
+        raise ArgumentError(f"A vector has 1 to {VECTOR_DIMENSIONS_MAX} dimensions, not {found.shape[1]}.")
+    return found
 
 
 def as_embedder(given: Embedder | EmbeddingFunction) -> Embedder:

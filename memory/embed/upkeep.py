@@ -14,16 +14,18 @@ from contextlib import suppress
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
+import numpy as np
 from pyroaring import BitMap64
 
+from memoradb.core.columns import ConstantColumn
 from memoradb.core.errors import DatabaseClosed, HistoryUnavailable, MemoraDBError
-from memoradb.core.vectors import Vector
-from memoradb.storage.view import Element
+from memoradb.core.packed_vectors import VECTOR, Layout, Packed
+from memoradb.core.vector_columns import vector_column
+from memoradb.storage.view import Element, GraphView
 
-from .embedder import Embedder
+from .embedder import Embedder, checked_vectors
 
 if TYPE_CHECKING:
-    from memoradb.memql.session import QueryEngine
     from memoradb.storage.changeset import Changeset
     from memoradb.storage.engine import Engine
 
@@ -36,11 +38,6 @@ PAUSE_SECONDS_MAX: Final = 60.0
 _MISSING: Final = """\
 MATCH (m:Memory) WHERE m.embedder IS NULL OR m.embedder <> $embedder
 RETURN id(m)"""
-_TEXTS: Final = "UNWIND $ids AS id MATCH (m:Memory) WHERE id(m) = id RETURN id, left(m.content, $length)"
-_SET: Final = """\
-UNWIND $rows AS row
-MATCH (m:Memory) WHERE id(m) = row.id AND left(m.content, $length) = row.text
-SET m.embedding = row.vector, m.embedder = $embedder"""
 
 
 class Database(Protocol):
@@ -48,8 +45,6 @@ class Database(Protocol):
 
     @property
     def storage(self) -> Engine: ...
-    @property
-    def query_engine(self) -> QueryEngine: ...
     def execute(self, query: str, parameters: Mapping[str, Any]) -> Any: ...
 
 
@@ -77,10 +72,9 @@ class VectorUpkeep:
         ids = list(islice(waiting, count))
         if not ids:
             return None
-        found = self._database.execute(_TEXTS, {"ids": ids, "length": TEXT_MAX}).rows
-        texts = {id: text for id, text in found if text}
+        texts = _texts(self._database.storage.snapshot(), ids)
         try:
-            vectors = self._embedder.embed_many(list(texts.values())) if texts else ()
+            vectors = self._embed(texts) if texts else {}
         except Exception as error:  # third-party code may raise anything
             self.error = error
             if not self._failures:
@@ -89,23 +83,30 @@ class VectorUpkeep:
             self._take(ids)
             self._failed |= dict.fromkeys(ids)
             return min(2.0 ** (self._failures - 1), PAUSE_SECONDS_MAX)
-        rows = [
-            {"id": id, "text": text, "vector": Vector(tuple(map(float, vector)))}
-            for (id, text), vector in zip(texts.items(), vectors, strict=True)
-        ]
-        self._write({"rows": rows, "length": TEXT_MAX, "embedder": self._embedder.name})
+        if vectors:
+            self._write(texts, vectors)
         self._take(ids)
         self._failures = 0
         return 0.0
 
-    def _write(self, parameters: Mapping[str, Any]) -> None:
+    def _embed(self, texts: dict[int, str]) -> dict[int, Packed]:
+        matrix = checked_vectors(self._embedder.embed_many(list(texts.values())), len(texts), self._embedder.name)
+        header = Layout(VECTOR, matrix.shape[1]).header
+        return {id: Packed(header + row.tobytes()) for id, row in zip(texts, matrix, strict=True)}
+
+    def _write(self, texts: dict[int, str], vectors: dict[int, Packed]) -> None:
+        """Commit the vectors of the memories that still have these texts."""
         storage = self._database.storage
         # Wait as maintenance does. An ordinary writer would take the lock from a long statement, which then runs again.
         with storage.writer_lock:
             transaction = storage.begin(exclusive=True)
         with transaction:
-            self._database.query_engine.execute(_SET, parameters, transaction=transaction)
-            transaction.commit()
+            view = transaction.view
+            if ids := [id for id, text in _texts(view, list(texts)).items() if text == texts[id]]:
+                slots = view.slots_of_ids(Element.NODE, np.array(ids, np.int64))
+                view.set_property(Element.NODE, slots, "embedding", vector_column([vectors[id] for id in ids]))
+                view.set_property(Element.NODE, slots, "embedder", ConstantColumn(self._embedder.name, len(ids)))
+                transaction.commit()
 
     def _take(self, ids: Iterable[int]) -> None:
         for id in ids:
@@ -147,6 +148,17 @@ class VectorUpkeep:
                     self.error, pause = error, PAUSE_SECONDS_MAX
                 if pause != 0.0:
                     self._database.storage.history.wait_beyond(self._position or 0, pause)
+
+
+def _texts(view: GraphView, ids: list[int]) -> dict[int, str]:
+    """Return the text to embed for each of the nodes that is a memory and has one."""
+    slots = view.slots_of_ids(Element.NODE, np.array(ids, np.int64))
+    slots = slots[slots >= 0]
+    slots = slots[view.has_label(slots, "Memory")]
+    found = zip(
+        view.ids(Element.NODE, slots).tolist(), view.property(Element.NODE, slots, "content").values(), strict=True
+    )
+    return {id: text[:TEXT_MAX] for id, text in found if text and isinstance(text, str)}
 
 
 def start(database: Database, embedder: Embedder) -> None:

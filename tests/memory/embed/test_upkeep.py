@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -105,3 +106,42 @@ def test_a_text_is_found_by_its_words_while_the_embedder_fails():
         id = db.memory.store("bad weather in Oslo").id
         assert [found.id for found in db.memory.recall("bad weather")] == [id]
         assert db.memory.context("bad weather").ids == [id]
+
+
+def test_vectors_do_not_take_the_lock_from_a_long_write(db: memoradb.Database, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr("memoradb.storage.transactions.writer_lock.SLICE_SECONDS", 0)
+    db.memory.store("one")
+    thread = threading.Thread(target=VectorUpkeep(db, FunctionEmbedder(lengths)).step)
+    with db.storage.begin_preemptible() as long:
+        thread.start()
+        while thread.is_alive() and not db.storage.writer_lock.waiting:
+            thread.join(0.001)
+        thread.join(0.02)
+        assert long.keep_lock()
+    thread.join()
+    assert "one" in vectors(db)
+
+
+def test_a_memory_that_changes_while_it_is_embedded_gets_no_outdated_vector(db: memoradb.Database):
+    def meddling(texts: list[str]) -> Any:
+        db.execute("MATCH (m {content: 'old'}) SET m.content = 'new'")
+        db.execute("MATCH (m {content: 'gone'}) DELETE m")
+        return lengths(texts)
+
+    db.memory.storeAll([{"content": text} for text in ("old", "gone", "kept")])
+    db.execute("CREATE (:Memory {content: [1]}), (:Memory)")
+    upkeep = VectorUpkeep(db, FunctionEmbedder(meddling))
+    upkeep.step()
+    assert set(vectors(db)) == {"kept"}
+    db.execute("CREATE (:Note {content: 'no memory'})")
+    until_idle(upkeep)
+    assert set(vectors(db)) == {"kept", "new"}
+    assert db.execute("MATCH (n) RETURN count(n.embedding)").value() == 2
+
+
+@pytest.mark.parametrize("answer", [[[float("nan")]], [[float("inf")]], [[]], [], [[1.0] * 100_000]])
+def test_unstorable_vectors_count_as_a_failure_of_the_embedder(db: memoradb.Database, answer: Any):
+    db.memory.store("one")
+    upkeep = VectorUpkeep(db, SimpleNamespace(name="odd", embed_many=lambda texts: answer))  # pyright: ignore
+    assert upkeep.step() == 1.0
+    assert "vector" in str(upkeep.error)
