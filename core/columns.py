@@ -24,7 +24,7 @@ from typing import Any, Final, Protocol, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from .packed_vectors import PACKABLE, pack
+from .packed_vectors import PACKABLE, Packed, pack
 from .temporal_columns import KINDS, TemporalColumn, concat_temporal, temporal_column
 from .values import NodeRef, PathRef, RelationshipRef, Value
 from .vector_columns import VectorColumn, concat_vectors, pack_all, vector_column
@@ -430,6 +430,16 @@ def lift(items: list[Value]) -> Column:
     kind, dtype = _LIFT[of]
     filled = [0 if v is None else v for v in items] if has_null else items
     return TypedColumn(kind, np.array(filled, dtype), mask)
+
+
+def with_packed(items: list[Value]) -> Column:
+    """Make a column of values, some of which may be ``Packed``."""
+    return vector_column(items) if Packed in map(type, items) else ListColumn(items)
+
+
+def packed_values(column: Column) -> list[Value]:
+    """Return a column's values without unpacking its vectors; the inverse of ``with_packed``."""
+    return column.packed_values() if isinstance(column, VectorColumn) else column.values()
 
 
 def packed(column: Column) -> Column:

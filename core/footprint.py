@@ -19,12 +19,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .allocation import LEDGER
+from .arrays import distinct
 from .batch import Batch
 from .columns import Column, ConstantColumn, ListColumn, PathColumn, RaggedColumn, StringColumn, TypedColumn
 from .pieces import ITEMS, in_runs, spend
 from .regions import is_region
 from .temporal_columns import TemporalColumn
 from .values import NodeRef, RelationshipRef, Value
+from .vector_columns import VectorColumn
 from .vectors import Vector
 
 if TYPE_CHECKING:
@@ -133,8 +135,16 @@ def column_bytes(column: Column, item_bytes: int | None = None) -> int:
         return _COLUMN_BYTES + arrays + mask
     if item_bytes is not None:
         return _COLUMN_BYTES + len(column) * item_bytes
+    if isinstance(column, VectorColumn):  # at the size of its values, which the holder may ask for at any time
+        return _COLUMN_BYTES + 8 * len(column) + _unpacked_bytes(column) + items_bytes(column.other_values())
     items = column.items if isinstance(column, ListColumn) else column.values()
     return _COLUMN_BYTES + 8 * len(items) + items_bytes(items)
+
+
+def _unpacked_bytes(column: VectorColumn) -> int:
+    """Return the size of a column's distinct vectors as Python values."""
+    counts = VectorColumn(column.blocks, distinct(column.references)).layouts()
+    return (8 + NUMBER_BYTES) * sum(layout.dimensions * count for layout, count in counts.items())
 
 
 def batch_bytes(batch: Batch) -> int:

@@ -100,6 +100,11 @@ def pack(value: Value) -> Packed | None:
     return Packed(Layout(FLOAT64_LIST, count).header + raw)
 
 
+def unpacked(value: Value) -> Value:
+    """Return ``value``, unpacked if it is ``Packed``."""
+    return value.value() if type(value) is Packed else value
+
+
 def narrowed(numbers: NDArray[Any]) -> NDArray[Any]:
     """Return a float32 copy, in which numbers that are too large are infinite."""
     with np.errstate(over="ignore", under="ignore", invalid="ignore"):

@@ -3,6 +3,9 @@
 A value encodes to the same bytes on every machine: map keys are sorted and NaN is canonical. Each value starts with a
 tag byte; the format version is stored in the enclosing file. The decoder does not trust its input: it checks every
 length, bounds the nesting depth, and raises ``CorruptionError`` for malformed data.
+
+Hashes and old clients depend on the bytes of ``encode`` and ``encode_column``. Lists of floats therefore take the
+shorter form of ``packed_vectors`` only on request: in ``encode_packed_column``, or when given as ``Packed``.
 """
 
 # Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
@@ -20,18 +23,19 @@ from numpy.typing import NDArray
 from .calendar import DAY_MAX, DAY_MIN, DAY_NS, OFFSET_MAX, SECOND_NS
 from .cancellation import check_cancelled
 from .codec import read_varint, unzigzag, write_varint, zigzag
-from .columns import Column, ConstantColumn, Kind, ListColumn, TypedColumn, lift
-from .errors import ArgumentError, ArithmeticOverflow, CorruptionError, LimitError, TypeMismatch
-from .limits import VALUE_DEPTH_MAX, VECTOR_DIMENSIONS_MAX
+from .columns import Column, ConstantColumn, Kind, ListColumn, TypedColumn, lift, packed, with_packed
+from .errors import ArithmeticOverflow, CorruptionError, LimitError, TypeMismatch
+from .limits import VALUE_DEPTH_MAX
+from .packed_vectors import TAGS, VECTOR, narrowed, pack, read_packed
 from .spatial import CRS_NAMES, Point
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from .temporal_columns import DTYPES, KINDS, ZONED, TemporalColumn, TemporalKind
 from .values import INTEGER_MAX, INTEGER_MIN, Value
-from .vectors import Vector
+from .vector_columns import VectorColumn, float_lists, matrix_of
 from .zones import ZoneDictionary
 
 _NULL, _FALSE, _TRUE, _INTEGER, _FLOAT, _STRING, _BYTES, _LIST, _MAP = range(9)
-_DATE, _LOCAL_TIME, _TIME, _LOCAL_DATETIME, _DATETIME, _DURATION, _POINT, _VECTOR = range(16, 24)
+_DATE, _LOCAL_TIME, _TIME, _LOCAL_DATETIME, _DATETIME, _DURATION, _POINT = range(16, 23)
 
 _DOUBLE: Final = struct.Struct("<d")
 _NAN: Final = _DOUBLE.pack(float("nan"))
@@ -117,10 +121,8 @@ def _encode_other(out: bytearray, value: Value) -> None:
             out.append(_POINT)
             write_varint(out, srid)
             out += struct.pack(f"<{len(coordinates)}d", *coordinates)
-        case Vector(elements):
-            out.append(_VECTOR)
-            write_varint(out, len(elements))
-            out += struct.pack(f"<{len(elements)}f", *elements)
+        case _ if vector := pack(value):
+            out += vector
         case _:
             raise TypeMismatch(f"A {type(value).__name__} cannot be stored or sent.", detail="InvalidPropertyType")
 
@@ -192,6 +194,14 @@ class _Reader:
             return {self.text(): self.value(depth + 1) for _ in range(self.count(2))}
         return self._other(tag)
 
+    def packed_value(self) -> Value:
+        """Read a value, but leave a packed vector as ``Packed``."""
+        if self.position >= len(self._data) or self._data[self.position] not in TAGS:
+            return self.value()
+        found = read_packed(self._data, self.position)
+        self.position += len(found)
+        return found
+
     def _ns(self) -> int:
         ns = self.varint()
         if ns >= DAY_NS:
@@ -233,14 +243,9 @@ class _Reader:
                     raise CorruptionError("An encoded point has an unknown SRID.")
                 size = 3 if CRS_NAMES[srid].endswith("3d") else 2
                 return Point(srid, struct.unpack(f"<{size}d", self.raw(size * 8)))
-            case 23:
-                size = self.count(4)
-                if size > VECTOR_DIMENSIONS_MAX:
-                    raise CorruptionError(f"An encoded vector is none: it has {size:,} dimensions.")
-                try:
-                    return Vector(struct.unpack(f"<{size}f", self.raw(size * 4)))
-                except ArgumentError as error:
-                    raise CorruptionError(f"An encoded vector is none: {error.message}") from None
+            case _ if tag in TAGS:
+                self.position -= 1
+                return self.packed_value().value()
             case _:
                 raise CorruptionError(f"Unknown value tag {tag} in encoded data.")
 
@@ -259,14 +264,14 @@ def decode_from(data: bytes | memoryview, position: int) -> tuple[Value, int]:
     return value, reader.position
 
 
-def decode(data: bytes | memoryview, *, cancellable: bool = False) -> Value:
-    """Decode ``data``, which must contain exactly one value.
+def decode(data: bytes | memoryview, *, cancellable: bool = False, keep_packed: bool = False) -> Value:
+    """Decode ``data``, which must contain exactly one value. With ``keep_packed``, that value may be ``Packed``.
 
     >>> decode(encode({"a": [1, 2.5, None], "b": "x"}))
     {'a': [1, 2.5, None], 'b': 'x'}
     """
     reader = (_CancellableReader if cancellable else _Reader)(data, 0)
-    value = reader.value()
+    value = reader.packed_value() if keep_packed else reader.value()
     if reader.position != len(data):
         raise CorruptionError("There is more after an encoded value.")
     return value
@@ -370,12 +375,51 @@ def _as_temporal(column: Column) -> TemporalColumn | None:
 _STRINGS: Final = frozenset((str, type(None)))
 
 
+def encode_packed_column(column: Column) -> bytes:
+    """Encode like ``encode_column``, but pack every vector and list of floats, whatever the other rows hold."""
+    column = packed(column)
+    if not isinstance(column, VectorColumn):
+        return encode_column(column)
+    return _encode_uniform(column) or _encode_values(column.packed_values())
+
+
+def _encode_uniform(column: VectorColumn) -> bytes | None:
+    """Encode a column of only vectors, or only float lists of one length. Return None for any other."""
+    if not len(column) or not column.references.all():
+        return None
+    tags, sizes = map(set, zip(*column.layouts(), strict=True))
+    if tags == {VECTOR}:
+        return _encode_values(column.packed_values())
+    return None if VECTOR in tags or len(sizes) > 1 else _encode_matrix(matrix_of(column, sizes.pop())[1])
+
+
+def _encode_matrix(matrix: NDArray[Any]) -> bytes:
+    """Encode float lists of one length, as float32 if that is exact."""
+    if matrix.itemsize == 8 and ((narrow := narrowed(matrix)) == matrix).all():
+        matrix = narrow
+    out = bytearray((_COLUMN_VECTOR,))
+    for size in matrix.shape:
+        write_varint(out, size)
+    out.append(matrix.itemsize == 4)
+    return b"".join((out, np.ascontiguousarray(matrix, f"<f{matrix.itemsize}").data))
+
+
+def _encode_values(values: list[Value]) -> bytes:
+    out = bytearray((_COLUMN_LIST,))
+    write_varint(out, len(values))
+    for value in values:
+        encode_into(out, value)
+    return bytes(out)
+
+
 def encode_column(column: Column) -> bytes:
     """Encode a column of storable values.
 
     Columns of one type are compact: numbers and temporal values become little-endian arrays, and strings become lengths
     followed by UTF-8. Other columns are written value by value.
     """
+    if isinstance(column, VectorColumn):
+        return _encode_uniform(column) or encode_column(ListColumn(column.values()))
     out = bytearray()
     count = len(column)
     if isinstance(column, (ListColumn, ConstantColumn)):
@@ -413,21 +457,8 @@ def encode_column(column: Column) -> bytes:
     if values and all(type(v) is list and v and type(v[0]) is float for v in values):
         size = len(values[0])
         if size >= 8 and all(len(v) == size and all(type(x) is float for x in v) for v in values):
-            matrix = np.array(values, "<f8")
-            out.append(_COLUMN_VECTOR)
-            write_varint(out, count)
-            write_varint(out, size)
-            with np.errstate(over="ignore"):  # overflow gives infinity, which fails the exactness check below
-                single = matrix.astype("<f4")
-            exact = bool((single.astype("<f8") == matrix).all())
-            out.append(1 if exact else 0)
-            out += single.tobytes() if exact else matrix.tobytes()
-            return bytes(out)
-    out.append(_COLUMN_LIST)
-    write_varint(out, count)
-    for value in values:
-        encode_into(out, value)
-    return bytes(out)
+            return _encode_matrix(np.array(values, "<f8"))
+    return _encode_values(values)
 
 
 def decode_column(data: bytes | memoryview) -> Column:
@@ -479,9 +510,9 @@ def _column(reader: _Reader) -> Column:
         dtype = "<f4" if reader.raw(1)[0] else "<f8"
         width = np.dtype(dtype).itemsize
         matrix = np.frombuffer(reader.raw(count * size * width), dtype).reshape(count, size)
-        return ListColumn(matrix.astype(np.float64).tolist())
+        return float_lists(matrix) or ListColumn(matrix.tolist())
     if form == _COLUMN_TEMPORAL:
         return _decode_temporals(reader)
     if form == _COLUMN_LIST:
-        return ListColumn([reader.value() for _ in range(reader.count(1))])
+        return with_packed([reader.packed_value() for _ in range(reader.count(1))])
     raise CorruptionError(f"Unknown column form {form} in encoded data.")

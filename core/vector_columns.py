@@ -47,6 +47,10 @@ class Block:
         self.layout = layout
         self.matrix = matrix
 
+    def value(self, row: int) -> Value:
+        """Return one row as a value."""
+        return self.layout.value(self.matrix[row])
+
     def read(self, rows: IntArray) -> NDArray[Any]:
         """Return some rows, as a view if they are consecutive."""
         return self.matrix[rows.item(0) : rows.item(-1) + 1] if is_run(rows) else self.matrix.take(rows, axis=0)
@@ -73,8 +77,7 @@ class VectorColumn:
 
     def item(self, position: int) -> Value:
         if reference := self.references.item(position):
-            block = self.blocks[reference >> ROW_BITS]
-            return block.layout.value(block.matrix[reference & ROW_MASK])
+            return self.blocks[reference >> ROW_BITS].value(reference & ROW_MASK)
         return None if self.others is None else self.others[position]
 
     def values(self) -> list[Value]:
@@ -114,6 +117,9 @@ class VectorColumn:
 
     def by_block(self) -> Iterator[tuple[Block, IntArray, IntArray]]:
         """Yield each block in use, the ascending positions that refer to it, and their rows in it."""
+        if len(self) == 1 and (reference := self.references.item(0)):  # the common case in writes
+            yield self.blocks[reference >> ROW_BITS], np.zeros(1, np.int64), self.references & ROW_MASK
+            return
         order = (self.references >> ROW_BITS).argsort(kind="stable")
         references = self.references.take(order)
         numbers, rows = references >> ROW_BITS, references & ROW_MASK

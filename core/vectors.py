@@ -9,8 +9,9 @@ from __future__ import annotations
 import math
 import reprlib
 import struct
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from copy import copy
+from operator import mul, ne, sub
 
 from msgspec import Struct
 from msgspec.structs import force_setattr
@@ -21,6 +22,9 @@ from .limits import VECTOR_DIMENSIONS_MAX
 from .pieces import paced, slices
 from .strings import split
 from .values import Value
+
+SQUARES_MIN = 1e-250
+"""The sum of squares below which a length could lose digits to underflow."""
 
 
 class Vector(Struct, frozen=True, gc=False):
@@ -72,7 +76,7 @@ def as_floats(value: Value, what: str) -> Sequence[float]:
     """Convert a vector or a list of numbers to floats; raise TypeMismatch for other values."""
     items = value.elements if isinstance(value, Vector) else value
     if not isinstance(items, (list, tuple)) or not all(
-        isinstance(x, (int, float)) and not isinstance(x, bool) for x in paced(items)
+        issubclass(kind, (int, float)) and kind is not bool for kind in set(map(type, paced(items)))
     ):
         raise TypeMismatch(f"{what} takes lists of numbers.")
     floats = [] if len(items) <= VECTOR_DIMENSIONS_MAX else new_list(len(items), what, 24)
@@ -102,6 +106,30 @@ def _pair(a: Value, b: Value, what: str) -> tuple[Sequence[float], Sequence[floa
     return x, y
 
 
+def _sum(term: Callable[..., float], x: Sequence[float], *more: Sequence[float]) -> float:
+    """Return the exactly rounded sum of ``term`` over the elements. Overflow gives infinity or NaN, as with ``+``."""
+    try:
+        return math.fsum(map(term, paced(x), *more))
+    except (OverflowError, ValueError):
+        return sum(map(term, paced(x), *more))
+
+
+def _difference(x: Sequence[float], y: Sequence[float]) -> list[float]:
+    made = [] if len(x) <= VECTOR_DIMENSIONS_MAX else new_list(len(x), "A distance", 24)
+    made += map(sub, paced(x), y)
+    return made
+
+
+def _squares(x: Sequence[float]) -> float:
+    return _sum(mul, x, x)
+
+
+def _length(x: Sequence[float]) -> float:
+    if SQUARES_MIN < (squares := _squares(x)) < math.inf:
+        return math.sqrt(squares)
+    return math.hypot(*(math.hypot(*some) for some in slices(x)))
+
+
 def cosine_similarity(a: Value, b: Value) -> float:
     """Return (1 + cosine) / 2, a score between 0 and 1 as in Neo4j.
 
@@ -109,11 +137,10 @@ def cosine_similarity(a: Value, b: Value) -> float:
     0.5
     """
     x, y = _pair(a, b, "vector.similarity.cosine()")
-    dot = math.fsum(p * q for p, q in zip(paced(x), y, strict=True))
-    norm = math.sqrt(math.fsum(p * p for p in paced(x))) * math.sqrt(math.fsum(q * q for q in paced(y)))
+    norm = math.sqrt(_squares(x)) * math.sqrt(_squares(y))
     if norm == 0.0:
         raise ArgumentError("vector.similarity.cosine() of a zero vector has no value.")
-    return (1.0 + dot / norm) / 2.0
+    return (1.0 + _sum(mul, x, y) / norm) / 2.0
 
 
 def euclidean_similarity(a: Value, b: Value) -> float:
@@ -123,7 +150,7 @@ def euclidean_similarity(a: Value, b: Value) -> float:
     0.5
     """
     x, y = _pair(a, b, "vector.similarity.euclidean()")
-    return 1.0 / (1.0 + math.fsum((p - q) ** 2 for p, q in zip(paced(x), y, strict=True)))
+    return 1.0 / (1.0 + _squares(_difference(x, y)))
 
 
 def norm(a: Value, metric: Value = "EUCLIDEAN") -> float:
@@ -134,9 +161,9 @@ def norm(a: Value, metric: Value = "EUCLIDEAN") -> float:
     """
     x = as_floats(a, "vector_norm()")
     if metric == "EUCLIDEAN":
-        return math.hypot(*(math.hypot(*some) for some in slices(x)))
+        return _length(x)
     if metric == "MANHATTAN":
-        return math.fsum(map(abs, paced(x)))
+        return _sum(abs, x)
     raise ArgumentError(f"vector_norm() knows EUCLIDEAN and MANHATTAN, not {reprlib.repr(metric)}.")
 
 
@@ -149,17 +176,17 @@ def distance(a: Value, b: Value, metric: Value = "EUCLIDEAN") -> float:
     x, y = _pair(a, b, "vector_distance()")
     match metric:
         case "EUCLIDEAN":
-            return math.hypot(*map(math.dist, slices(x), slices(y)))
+            return _length(_difference(x, y))
         case "EUCLIDEAN_SQUARED":
-            return math.fsum((p - q) ** 2 for p, q in zip(paced(x), y, strict=True))
+            return _squares(_difference(x, y))
         case "MANHATTAN":
-            return math.fsum(abs(p - q) for p, q in zip(paced(x), y, strict=True))
+            return _sum(abs, _difference(x, y))
         case "COSINE":
             return 2.0 - 2.0 * cosine_similarity(a, b)
         case "DOT":
-            return -math.fsum(p * q for p, q in zip(paced(x), y, strict=True))
+            return -_sum(mul, x, y)
         case "HAMMING":
-            return float(sum(p != q for p, q in zip(paced(x), y, strict=True)))
+            return _sum(ne, x, y)
         case _:
             raise ArgumentError(
                 "vector_distance() knows EUCLIDEAN, EUCLIDEAN_SQUARED, MANHATTAN, COSINE, DOT and HAMMING, "

@@ -133,6 +133,17 @@ def _items(values: Sequence[Any], first: int, where: str, depth: int) -> list[Va
     return [normalise(v, f"{where}[{i}]", depth + 1) for i, v in enumerate(values, first)]
 
 
+def _from_numpy(value: Any, where: str, depth: int) -> Value:
+    """Convert a NumPy array or scalar. Vectors of floats need no checks, and a matrix is converted row by row."""
+    if value.ndim and value.dtype.char in "efd":
+        if value.ndim == 1 and len(value) <= _PIECE:
+            spend(len(value) + 16)
+            return value.tolist()
+        if value.ndim == 2 and depth < limits.VALUE_DEPTH_MAX:
+            return [_from_numpy(row, where, depth + 1) for row in value.__array__()]
+    return normalise(value.tolist(), where, depth)
+
+
 def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
     """Convert a Python value to an engine value: tuples to lists, numpy and datetime values to MemQL types.
 
@@ -190,7 +201,7 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
             detail="InvalidParameterType",
         )
     if kind.__module__ == "numpy":
-        return normalise(getattr(value, "tolist")(), where, depth)  # noqa: B009 - any numpy type
+        return _from_numpy(value, where, depth)
     if isinstance(value, (int, float, str)):  # subclasses: enums, numpy's float64
         plain = (
             int(value) if isinstance(value, int) else float(value) if isinstance(value, float) else str.__str__(value)

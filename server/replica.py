@@ -38,7 +38,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.log.groups import GroupState
 from memoradb.storage.log.record import Record
 from memoradb.storage.log.writer import LogWriter
-from memoradb.storage.opening.directory import open_directory
+from memoradb.storage.opening.directory import open_directory, upgrade_directory
 from memoradb.storage.opening.replicated import adopt, missing_files, read_entries, recover, state_at
 from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.view import GraphWriter
@@ -101,6 +101,7 @@ class Replica:
         self._marked = b""
         """The hard state last written to the superblock."""
         self._uuid, self._lock = open_directory(vfs, path, begins is not None or joins, lambda: graph, graph)
+        upgrade_directory(vfs, path)
         found = recover(vfs, path, self._uuid, loss=clock.now_ns() // 1_000_000)
         self.log: LogWriter = found.writer
         self._manifest = found.checkpoint

@@ -26,12 +26,21 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from memoradb.core.calendar import DAY_NS, SECOND_NS
-from memoradb.core.columns import BoolArray, Column, IntArray, Kind, ListColumn, TypedColumn
+from memoradb.core.columns import (
+    BoolArray,
+    Column,
+    IntArray,
+    Kind,
+    ListColumn,
+    TypedColumn,
+    take_or_null,
+)
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, TypeMismatch
 from memoradb.core.temporal import Duration
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, datetimes_at
 from memoradb.core.temporal_parse import parse_zone
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
+from memoradb.core.vector_columns import float_lists
 
 if TYPE_CHECKING:
     import pyarrow
@@ -168,8 +177,10 @@ def _durations(data: IntArray, unit: int, mask: BoolArray | None) -> list[Value]
 
 
 def _lists(array: Any, kind: Any, name: str) -> Column:
-    """Convert the flattened values once, then slice them into one list per row."""
-    values = column_of(array.flatten(), name).values()  # `flatten` skips the values behind null lists
+    """Convert the flattened values once, then slice them into one list per row. Floats are packed if possible."""
+    import pyarrow
+
+    flat = array.flatten()  # skips the values behind null lists
     mask = _nulls(array)
     count = len(array)
     size = getattr(kind, "list_size", None)
@@ -181,6 +192,11 @@ def _lists(array: Any, kind: Any, name: str) -> Column:
         lengths = np.diff(offsets)
     if mask is not None:
         lengths = np.where(mask, 0, lengths)
+    rows = count - array.null_count
+    if pyarrow.types.is_floating(flat.type) and not flat.null_count and 0 < len(flat) == rows * lengths.max():
+        if lists := float_lists(_data(flat, f"f{flat.type.bit_width // 8}").reshape(rows, -1)):
+            return lists if mask is None else take_or_null(lists, np.where(mask, -1, np.cumsum(~mask) - 1))
+    values = column_of(flat, name).values()
     bounds = np.concatenate([[0], np.cumsum(lengths)]).tolist()
     nulls = [False] * count if mask is None else mask.tolist()
     return ListColumn([None if nulls[i] else values[bounds[i] : bounds[i + 1]] for i in range(count)])

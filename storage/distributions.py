@@ -18,10 +18,18 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.columns import Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.columns import (
+    Column,
+    Dictionary,
+    IntArray,
+    Kind,
+    StringColumn,
+    TypedColumn,
+)
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal_columns import TemporalColumn, value_of
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn
 
 if TYPE_CHECKING:
     from .view import RangeBound
@@ -217,7 +225,8 @@ def summary_of(column: Column, rows: int) -> ValueSummary:
         days = days if there is None else days.take(there)
         found = _of_numbers(days, lambda number: value_of(kind, (number,), zones))
     else:
-        part = column if length <= PLAIN_ROWS else column.take(places_of(length, PLAIN_ROWS))
+        most = min(PLAIN_ROWS, column.step_rows() // 8) if isinstance(column, VectorColumn) else PLAIN_ROWS
+        part = column if length <= most else column.take(places_of(length, most))
         values = [value for value in part.values() if value is not None]
         if not values:
             return ValueSummary(rows, null_share, 0, exact=False)

@@ -43,7 +43,7 @@ from .log.durability import check_durability
 from .log.maintenance import IdleWatch
 from .log.writer import LogWriter
 from .memory_limit import MemoryPool
-from .opening.directory import open_directory
+from .opening.directory import open_directory, upgrade_directory
 from .opening.recovery import Progress, recover
 from .store.apply import apply, settle_indexes
 from .store.graph_store import GraphStore
@@ -230,6 +230,7 @@ class Engine:
             began = clock.monotonic_ns()
             store, reader, checkpoint = recover(vfs, path, uuid, progress)
             recovery_ns = clock.monotonic_ns() - began
+            upgrade_directory(vfs, path)
             writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path)
             sequencer = LocalSequencer(writer)
             engine = Engine(

@@ -17,10 +17,16 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.byte_sizes import parse_byte_size
-from memoradb.core.columns import Column, ConstantColumn, TypedColumn
+from memoradb.core.columns import (
+    Column,
+    ConstantColumn,
+    TypedColumn,
+)
 from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded
 from memoradb.core.footprint import stored_values_bytes, value_bytes
+from memoradb.core.packed_vectors import PACKABLE, pack
 from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.vector_columns import VectorColumn
 
 if TYPE_CHECKING:
     from .store.graph_store import GraphStore
@@ -188,8 +194,15 @@ def reservation_for(column: Column) -> int:
         value = column.value
         kind = value.__class__
         beside = 0 if kind is int else sys.getsizeof(value) if kind is str else value_bytes(value, stored=True)
+        if kind in PACKABLE and column.length > 1 and (vector := pack(value)):
+            beside += column.length * len(vector)  # each row gets a copy
         return column.length * VALUE_BYTES + beside
     count = len(column)
     if isinstance(column, (TypedColumn, TemporalColumn)):
         return count * VALUE_BYTES
+    if isinstance(column, VectorColumn):
+        vectors = sum(layout.row_bytes * rows for layout, rows in column.layouts().items())
+        return (
+            count * VALUE_BYTES + vectors + (0 if column.others is None else stored_values_bytes(column.other_values()))
+        )
     return count * VALUE_BYTES + stored_values_bytes(column.values())

@@ -20,8 +20,9 @@ from memoradb.core.columns import (
 )
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
+from memoradb.core.vector_columns import VectorColumn
 
-from . import temporal
+from . import temporal, vectors
 from .membership import in_constant
 from .per_string import Memo
 from .strings import predicate, string_nulls
@@ -126,11 +127,13 @@ _equal_strings = predicate("=", lambda strings, other: map(operator.eq, strings,
 
 
 def equal(a: Column, b: Column) -> Column | None:
-    """Compute ``=`` on numbers, strings, booleans, temporal values, nodes or relationships."""
+    """Compute ``=`` on numbers, strings, booleans, temporal values, vectors, nodes or relationships."""
     if isinstance(a, ConstantColumn):
         a, b = b, a
     if isinstance(a, ListColumn):
         return _equal_strings(a, b)
+    if isinstance(a, VectorColumn):
+        return vectors.equal(a, b)
     if isinstance(a, StringColumn):
         mask = string_nulls(a)
         if isinstance(b, ConstantColumn):

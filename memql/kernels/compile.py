@@ -25,6 +25,7 @@ from memoradb.core.columns import (
     ListColumn,
     StringColumn,
     TypedColumn,
+    concat,
     take_or_null,
 )
 from memoradb.core.errors import MemQLError, TypeMismatch
@@ -35,6 +36,7 @@ from memoradb.core.spans import NOWHERE, Span
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.temporal_components import component_column
 from memoradb.core.values import NodeRef, RelationshipRef, Value
+from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element
 
 from ..functions.registry import FunctionDefinition, lookup
@@ -42,7 +44,7 @@ from ..plan import expr as e
 from ..plan.membership import quantifier_as_in
 from ..plan.memo import remembered
 from ..plan.properties import is_volatile
-from . import boolean, compare, elements, lists, paths, strings
+from . import boolean, compare, elements, lists, paths, strings, vectors
 from .arithmetic import ARITHMETIC, arithmetic_kernel
 from .membership import is_repeated
 from .repeated import REPEATED, SHARED, key_of, repeated
@@ -370,7 +372,7 @@ def _scatter(column: Column, positions: IntArray, length: int) -> Column:
         codes = np.full(length, -1, np.int32)
         codes[positions] = column.codes
         return StringColumn(codes, column.dictionary)
-    if isinstance(column, TemporalColumn):
+    if isinstance(column, (TemporalColumn, VectorColumn)):
         sources = np.full(length, -1, np.int64)
         sources[positions] = np.arange(len(column))
         return take_or_null(column, sources)
@@ -456,7 +458,7 @@ def _kernel(name: str) -> Callable[..., Column | None] | None:
     """Return the vectorised kernel for an operator or function, or None if it has none."""
     if name == "IN":
         return lists.in_list
-    for kernels in (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, elements.KERNELS):
+    for kernels in (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, elements.KERNELS, vectors.KERNELS):
         if name in kernels:
             return kernels[name]
     return arithmetic_kernel(name)
@@ -517,6 +519,11 @@ def apply_scalar(function: FunctionDefinition, columns: list[Column], length: in
             return ConstantColumn(None, 0)
         check_cancelled()
         return ConstantColumn(_call_one(function, values, context), length)
+    if length > 32 and VectorColumn in map(type, columns):  # unpack a few vectors at a time
+        step = min(c.step_rows() for c in columns if isinstance(c, VectorColumn))
+        if length > step:
+            parts = ([c.slice(start, start + step) for c in columns] for start in range(0, length, step))
+            return concat([apply_scalar(function, part, len(part[0]), context) for part in parts])
     if function.needs_context:
         inner = call
 

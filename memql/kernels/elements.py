@@ -30,8 +30,10 @@ from memoradb.core.lazy_columns import CodedLists, ElementIds
 from memoradb.core.name_sets import NameSets
 from memoradb.core.pieces import ITEMS, checked, paced
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element
 
+from . import vectors
 from .grouping import rows_by_code
 from .membership import shared_list
 from .per_string import DerivedDictionary, Identity, Memo, remembered
@@ -104,7 +106,9 @@ def _types(element: Element, slots: IntArray, context: Context) -> Column:
 
 
 def _subscript(subject: Column, key: Column, context: Context) -> Column | None:
-    """Compute ``element[key]`` with one gather per distinct key."""
+    """Compute ``element[key]`` with one gather per distinct key, or an item of packed lists."""
+    if isinstance(subject, VectorColumn):
+        return vectors.element(subject, key)
     if not isinstance(subject, TypedColumn) or subject.kind not in _ELEMENTS or not len(subject):
         return None
 

@@ -32,6 +32,7 @@ from memoradb.core.footprint import column_bytes
 from memoradb.core.pieces import ITEMS, paced
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn
 
 from ..syntax.ast_expr import QuantifierKind
 from . import boolean, strings
@@ -338,9 +339,14 @@ def in_list(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
 
 
 def size(column: Column, memo: Memo | None = None) -> Column | None:
-    """Compute ``size`` for ragged lists and dictionary-encoded strings."""
+    """Compute ``size`` for ragged lists, packed vectors and dictionary-encoded strings."""
     if isinstance(column, RaggedColumn):
         return TypedColumn(Kind.INTEGER, np.diff(column.offsets), column.mask)
+    if isinstance(column, VectorColumn) and column.others is None:
+        sizes = np.zeros(len(column), np.int64)
+        for block, positions, _ in column.by_block():
+            sizes[positions] = block.layout.dimensions
+        return TypedColumn(Kind.INTEGER, sizes, column.nulls())
     return strings.size(column, memo) if isinstance(column, StringColumn) else None
 
 

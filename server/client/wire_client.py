@@ -33,6 +33,7 @@ from ..wire.messages import (
     Run,
     Welcome,
     decode_column,
+    for_peer,
     from_frame,
     to_frame,
     to_wire,
@@ -95,10 +96,12 @@ class WireClient(Transactions):
         self._first = self._number + 1
         """The number of this connection's first request."""
         try:
-            self._send(Hello(self._token, PROGRAM.get() or "memoradb-python", self._import_directory))
+            self._send(
+                Hello(self._token, PROGRAM.get() or "memoradb-python", self._import_directory, packed_lists=True)
+            )
             match self._receive():
-                case Welcome():
-                    pass
+                case Welcome(packed_lists=packed_lists):
+                    self._packed_lists = packed_lists
                 case Failure(error=error):
                     raise remote_error(error)
                 case _:
@@ -132,11 +135,13 @@ class WireClient(Transactions):
     ) -> Result:
         """Run a statement like ``execute``, with additional options; see ``memql.options.Options``."""
         check_text(query)
-        given = sendable(parameters)
         then = to_wire(normalise(as_of, "as_of"))
-        answer = self._ask(
-            lambda n: Run(n, query, given, timeout_ms, read_only, transaction, origin, then), query, transaction
-        )
+
+        def request(number: int) -> Run:
+            given = for_peer(self._packed_lists, sendable, parameters)  # a new connection may reach another version
+            return Run(number, query, given, timeout_ms, read_only, transaction, origin, then)
+
+        answer = self._ask(request, query, transaction)
         summary = summary_of(query, answer.summary)
         return Result(StatementResult(answer.columns, answer.values, answer.row_count, summary))
 

@@ -25,7 +25,9 @@ from typing import Any, Final
 import orjson
 from msgspec import structs
 
+from memoradb.core.packed_vectors import pack
 from memoradb.core.values import Node, Path, Relationship, Value
+from memoradb.core.vectors import Vector
 from memoradb.memql.result import StatementResult
 from memoradb.result import plain, plain_scalar
 
@@ -43,7 +45,7 @@ _AS_THEY_ARE: Final = frozenset((type(None), bool, int, str))
 
 def json_value(value: Value) -> Any:
     """Convert a value to JSON-compatible types."""
-    return plain(value, _json_scalar)
+    return list(value) if type(value) is Vector or pack(value) else plain(value, _json_scalar)
 
 
 def _json_scalar(value: Value) -> Any:

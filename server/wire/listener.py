@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from functools import partial
 from itertools import chain
 from socket import socket
 from typing import Final, TypeVar
@@ -40,6 +41,7 @@ from .messages import (
     Rollback,
     Run,
     Welcome,
+    for_peer,
     to_frame,
 )
 from .results import answer_frames, row_frames
@@ -77,6 +79,7 @@ class WireConnection(FrameConnection):
         self._address = address
         self._connections = connections
         self._session: Session | None = None
+        self._packed_lists = False
         self.ended = asyncio.Event()
         """Set when the connection is gone."""
         self._queue: asyncio.Queue[Request] = asyncio.Queue(PIPELINED_MAX)
@@ -123,7 +126,8 @@ class WireConnection(FrameConnection):
                 )
                 self._worker = asyncio.get_running_loop().create_task(self._work(self._session))
                 self._welcomed = True
-                self._send(Welcome(f"MemoraDB/{__version__}"))
+                self._packed_lists = message.packed_lists
+                self._send(Welcome(f"MemoraDB/{__version__}", packed_lists=True))
             case Run() | Begin() | Commit() | Rollback() | Outcome() | Changes() if self._session is not None:
                 if message.id in self._pending:
                     # Close the connection: the client could not tell which request a failure with this id ends.
@@ -198,13 +202,14 @@ class WireConnection(FrameConnection):
             done = Done(message.id, list(COMMITTED), {"position": found.next})
             return checked(chain(row_frames(message.id, columns), (encode_frame(to_frame(done)),)), is_owed=False)
 
-        await self._stream(await session.changes(message.after, message.limit, message.wait_ms, frames))
+        encode = partial(for_peer, self._packed_lists, frames)
+        await self._stream(await session.changes(message.after, message.limit, message.wait_ms, encode))
 
     async def _run(self, session: Session, message: Run) -> None:
         frames = await session.run(
             message.query,
             message.parameters,
-            lambda result: answer_frames(message.id, result),
+            lambda result: for_peer(self._packed_lists, answer_frames, message.id, result),
             task=self._pending[message.id],
             read_only=message.read_only,
             transaction=message.transaction,

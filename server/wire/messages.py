@@ -9,17 +9,22 @@ when a client requests MessagePack.
 from __future__ import annotations
 
 import struct
-from typing import Any
+from collections.abc import Callable
+from contextvars import ContextVar
+from typing import Any, TypeVar
 
 import msgspec
 
 from memoradb.core.errors import CorruptionError, RemoteProtocolError
 from memoradb.core.origin import Origin
+from memoradb.core.packed_vectors import pack
 from memoradb.core.serde import decode, encode
 from memoradb.core.values import Node, Path, Relationship, Value
 
 from ..transport.decoding import MALFORMED, decode_msgpack
 from .frames import Frame, FrameType
+
+T = TypeVar("T")
 
 
 class Hello(msgspec.Struct, tag=True):
@@ -29,12 +34,16 @@ class Hello(msgspec.Struct, tag=True):
     agent: str = ""
     import_directory: str = ""
     """The directory for LOAD CSV of a joined process. A server ignores it."""
+    packed_lists: bool = False
+    """Whether the client reads packed lists of floats."""
 
 
 class Welcome(msgspec.Struct, tag=True):
     """The server's response to ``Hello``."""
 
     server: str
+    packed_lists: bool = False
+    """Whether the server reads packed lists of floats."""
 
 
 class Run(msgspec.Struct, tag=True):
@@ -150,6 +159,18 @@ _CLASSES = {v: k for k, v in _TYPES.items()}
 _PLAIN = frozenset((type(None), bool, int, float, str, bytes))
 
 
+_PACKS: ContextVar[bool] = ContextVar("packs", default=False)
+
+
+def for_peer(packed_lists: bool, encoder: Callable[..., T], *arguments: Any) -> T:
+    """Call an encoder that uses ``to_wire``, which packs lists of floats only for a peer that reads them."""
+    token = _PACKS.set(packed_lists)
+    try:
+        return encoder(*arguments)
+    finally:
+        _PACKS.reset(token)
+
+
 def to_wire(value: Value, *, any_text: bool = False) -> Any:
     """Convert a value to MessagePack types and extensions.
 
@@ -167,6 +188,8 @@ def to_wire(value: Value, *, any_text: bool = False) -> Any:
     if kind in _PLAIN:
         return value
     if kind is list or kind is tuple:
+        if _PACKS.get() and (vector := pack(value)):
+            return msgspec.msgpack.Ext(4, bytes(vector))
         if not any_text and _PLAIN.issuperset(map(type, value)):
             return value
         return [to_wire(v, any_text=any_text) for v in value]

@@ -90,7 +90,7 @@ def _whole(value: Value) -> bytes:
 def _elements(values: Sequence[Value]) -> Iterator[bytes]:
     for (run,), light in runs([values]):
         if light:
-            yield _whole(run)[1 if len(run) < 16 else 3 :]  # without the list's header
+            yield _whole(tuple(run))[1 if len(run) < 16 else 3 :]  # without the header; a tuple is never packed
         else:
             yield from _heavy(run[0])
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from memoradb.core.calendar import DAY_NS
 from memoradb.core.errors import MissingExtra
 from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
+from memoradb.core.packed_vectors import pack
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, format_offset
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, Path, Relationship, Value
 from memoradb.core.vectors import Vector
@@ -230,7 +231,7 @@ def _arrow_array(pyarrow: Any, values: list[Value]) -> Any:
         if array is not None:
             return array
     try:
-        return pyarrow.array([plain(v) for v in values])
+        return pyarrow.array([list(v) if type(v) is Vector or pack(v) else plain(v) for v in values])
     except (pyarrow.ArrowInvalid, pyarrow.ArrowTypeError, OverflowError):
         import json
 

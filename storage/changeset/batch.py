@@ -14,7 +14,14 @@ import numpy as np
 from msgspec import Struct, field
 from numpy.typing import NDArray
 
-from memoradb.core.columns import BoolArray, Column, Kind, ListColumn, TypedColumn
+from memoradb.core.columns import (
+    BoolArray,
+    Column,
+    Kind,
+    TypedColumn,
+    packed_values,
+    with_packed,
+)
 from memoradb.core.columns import IntArray as Ints
 from memoradb.core.errors import CorruptionError
 from memoradb.core.serde import decode as decode_value
@@ -39,7 +46,7 @@ class Values(Struct, frozen=True):
     rows: Ints
     code: str
     data: Any
-    """An array for numbers and booleans, a list for other values, or None if all are null."""
+    """An array for numbers and booleans, a list for other values (vectors are ``Packed``), or None if all are null."""
 
 
 class Created(Struct):
@@ -220,7 +227,7 @@ def _data_of(column: Column) -> tuple[str, Any]:
     """Convert a column to (type code, data)."""
     if isinstance(column, TypedColumn) and column.mask is None and column.kind in _KIND_CODES:
         return _KIND_CODES[column.kind], column.data
-    values = column.values()
+    values = packed_values(column)
     return ("v", values) if any(value is not None for value in values) else ("-", None)
 
 
@@ -231,7 +238,7 @@ def _read(payloads: list[bytes], starts: Ints, stops: Ints, code: str) -> list[V
         for payload, start, ends in zip(payloads, starts.tolist(), stops.tolist(), strict=True):
             for stop in ends:
                 raw = payload[start:stop]
-                found.append(decode_value(raw) if code == "v" else str(raw, "utf-8", "surrogatepass"))
+                found.append(decode_value(raw, keep_packed=True) if code == "v" else str(raw, "utf-8", "surrogatepass"))
                 start = stop
     except UnicodeDecodeError:
         raise CorruptionError("Encoded text is not UTF-8.") from None
@@ -322,14 +329,14 @@ def column_of(pieces: Sequence[Values], count: int) -> Column:
                 mask[piece.rows] = False
         return TypedColumn(kind, data, mask if mask.any() else None)
     if len(pieces) == 1 and len(pieces[0].rows) == count and pieces[0].data is not None:
-        return ListColumn(pieces[0].data)  # a single piece is already in order
+        return with_packed(pieces[0].data)  # a single piece is already in order
     items: list[Value] = [None] * count
     for piece in pieces:
         if piece.code != "-":
             data = piece.data.tolist() if isinstance(piece.data, np.ndarray) else piece.data
             for row, value in zip(piece.rows.tolist(), data, strict=True):
                 items[row] = value
-    return ListColumn(items)
+    return with_packed(items)
 
 
 def _in_order(piece: Values, count: int) -> NDArray[Any]:

@@ -14,7 +14,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import CorruptionError
 from memoradb.core.serde import decode as decode_value
-from memoradb.core.serde import decode_column, encode_column
+from memoradb.core.serde import decode_column, encode_packed_column
 from memoradb.core.serde import encode as encode_value
 from memoradb.core.values import Value
 
@@ -32,7 +32,7 @@ def _ids(ids: IntArray) -> bytes:
 
 def _columns(columns: Mapping[str, Column]) -> Value:
     check_cancelled()
-    return {key: encode_column(column) for key, column in columns.items()}
+    return {key: encode_packed_column(column) for key, column in columns.items()}
 
 
 def encode(changeset: Changeset) -> bytes:
@@ -56,7 +56,7 @@ def _general(changeset: Changeset) -> bytes:
                 [r.first_id, r.type, _ids(r.sources), _ids(r.targets), _columns(r.properties)]
                 for r in changeset.new_relationships
             ],
-            [[p.element.value, p.key, _ids(p.ids), encode_column(p.values)] for p in changeset.properties],
+            [[p.element.value, p.key, _ids(p.ids), encode_packed_column(p.values)] for p in changeset.properties],
             [[x.label, _ids(x.ids), x.remove] for x in changeset.labels],
             _ids(changeset.delete_relationships),
             _ids(changeset.delete_nodes),

@@ -20,11 +20,19 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.columns import Column, Kind, ListColumn, TypedColumn
+from memoradb.core.columns import (
+    Column,
+    Kind,
+    ListColumn,
+    TypedColumn,
+    with_packed,
+)
 from memoradb.core.errors import ArithmeticOverflow, CorruptionError
+from memoradb.core.packed_vectors import pack
 from memoradb.core.serde import decode as decode_value
 from memoradb.core.serde import encode as encode_value
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn
 
 from ..view import Element
 from .changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProperties
@@ -266,7 +274,7 @@ def _write(properties: Any, fields: list[Any], heap: list[bytes]) -> tuple[tuple
     """Append property values to ``fields`` and ``heap``, and return their (key, type code) pairs."""
     found: list[tuple[str, str]] = []
     for key in sorted(properties) if len(properties) > 1 else properties:
-        values = properties[key].values()
+        values = column.packed_values() if type(column := properties[key]) is VectorColumn else column.values()
         if len(values) == 1:  # the common case
             code = _CODES.get(values[0].__class__, "v")
             if code == "q" or code == "?":
@@ -278,7 +286,7 @@ def _write(properties: Any, fields: list[Any], heap: list[bytes]) -> tuple[tuple
             code = _CODES.get(kinds.pop(), "v") if len(kinds) == 1 else "v"
         if code == "s" or code == "v":
             for value in values:
-                raw = value.encode("utf-8", "surrogatepass") if code == "s" else encode_value(value)  # pyright: ignore
+                raw = value.encode("utf-8", "surrogatepass") if code == "s" else pack(value) or encode_value(value)
                 heap.append(raw)
                 fields.append(len(raw))
         elif code == "d":
@@ -325,7 +333,7 @@ def decode(payload: bytes, shape: Shape) -> Changeset:
                         raise CorruptionError("A changeset has a negative length.")
                     items.append(_value(payload[at : at + length], code))
                     at += length
-                columns[key] = ListColumn(items)
+                columns[key] = with_packed(items)
             else:
                 columns[key] = TypedColumn(_KINDS[code], np.array(values))
         match step.action:
@@ -359,7 +367,7 @@ def decode(payload: bytes, shape: Shape) -> Changeset:
 
 def _value(raw: bytes, code: str) -> Value:
     if code == "v":
-        return decode_value(raw)
+        return decode_value(raw, keep_packed=True)
     try:
         return raw.decode("utf-8", "surrogatepass")
     except UnicodeDecodeError:

@@ -1,5 +1,6 @@
 """Writes checkpoints and compacts adjacency while transactions continue.
 
+    pack      once after an upgrade, move vectors out of list columns, taking the writer lock for each piece
     fold      merge large adjacency deltas into new bases, taking the writer lock only to install each
     pin       capture the latest state under the lock, then wait until it is committed
     write     write sections and manifest without the lock; undo supplies values overwritten in the meantime
@@ -18,13 +19,13 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Generator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core import limits
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.clock import Clock
-from memoradb.core.errors import SnapshotTooOld, StorageError
+from memoradb.core.errors import CorruptionError, SnapshotTooOld, StorageError
 from memoradb.core.heap import give_back_freed_memory
 
 from ..disk.vfs import Vfs
@@ -46,10 +47,13 @@ if TYPE_CHECKING:
     from ..log.groups import GroupState
     from ..log.place import LogPlace
     from ..log.writer import LogWriter
+    from ..properties.column import PropertyColumn
     from ..store.graph_store import GraphStore
 
 STATE_HASH_ELEMENTS: Final = 100_000
 """Maximum elements for which a manifest gets a state hash. Hashing more takes longer than writing the changes."""
+STATE_HASH_VECTOR_BYTES: Final = 4 << 20
+"""Maximum bytes of vectors for which a manifest gets a state hash."""
 
 
 WORK_NS: Final = 500_000
@@ -206,6 +210,8 @@ class Checkpointer:
         self._store.folds_elsewhere = True
         self._thread = threading.Thread(target=self._run, name="memoradb-checkpoint", daemon=True)
         self._thread.start()
+        if self._unpacked():
+            self.hurry()
 
     def _run(self) -> None:
         while True:
@@ -252,6 +258,7 @@ class Checkpointer:
         with uninterrupted(), self._turn(check):
             is_short, self._is_urgent = self._is_urgent, False
             self._writer.check_in_place()
+            self._pack(check)
             if self._checkpointed == self._store.position and not is_short and not self._lacks_index:
                 return None
             self._fold(at_rest=True)
@@ -300,6 +307,7 @@ class Checkpointer:
 
         def state_hash() -> str:
             small = snapshot.nodes_top + snapshot.relationships_top <= STATE_HASH_ELEMENTS
+            small &= sum(c.vectors.bytes for _, c in pin.names() if c.vectors) <= STATE_HASH_VECTOR_BYTES
             return snapshot.state_hash().hex() if small and not self._expects_takeover else ""
 
         return write_checkpoint(
@@ -323,6 +331,20 @@ class Checkpointer:
         if not 0 <= now - self._rested < WORK_NS:
             self._pause(min(now - self._rested, PAUSE_MAX_NS) / 1e9)
             self._rested = self._clock.monotonic_ns()
+
+    def _unpacked(self) -> list[PropertyColumn]:
+        return [c for columns in self._store.columns.values() for c in list(columns.values()) if c.needs_packing]
+
+    def _pack(self, check: Callable[[], None]) -> None:
+        """Pack the vectors of columns that an older version wrote."""
+        for column in self._unpacked():
+            with suppress(CorruptionError):  # a damaged column must not prevent checkpoints of the others
+                for step in column.packing():
+                    check()
+                    with self._lock:
+                        step()
+                    self._give_way()
+                self._checkpointed = None
 
     def _fold(self, at_rest: bool) -> None:
         """Merge large adjacency deltas into new bases."""

@@ -26,7 +26,9 @@ from ..log.place import LogPlace
 from .container import Data, EncodedSection, MappedArrays, decode_section
 from .packed import ColdCache, PackedBytes, cold_cache, pack
 
-FORMAT = 2
+FORMAT = 3
+FORMATS_READ = (2, FORMAT)
+"""Format 2 has no vector heaps, and other sections for full-text and vector indexes."""
 KEPT = 2
 """Number of checkpoints kept regardless of retention, so that there is a fallback if the newest is damaged."""
 
@@ -101,7 +103,7 @@ def read_manifest(vfs: Vfs, directory: str, number: int) -> Manifest:
         if fields.get("crc32c") != _checksum(fields) or fields.get("number") != number:
             raise CorruptionError(f"{path} fails its checksum.", file=path)
         version = fields.get("format")
-        if version == FORMAT:
+        if version in FORMATS_READ:
             return msgspec.convert(fields, Manifest)
     except (msgspec.MsgspecError, UnicodeDecodeError) as error:
         raise CorruptionError(f"{path} is damaged: {error}.", file=path) from error

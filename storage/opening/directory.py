@@ -31,7 +31,9 @@ from ..disk.vfs import Lock, RealVfs, Vfs
 from ..log.segment import is_segment
 from ..log.superblock import NAMES as SUPERBLOCKS
 
-FORMAT: Final = 1
+FORMAT: Final = 2
+FORMATS_READ: Final = (1, FORMAT)
+"""Format 2 adds origins and packed lists to the log, and manifests of format 3."""
 IDENTITY: Final = "memoradb.json"
 OWN_NAMES: Final = frozenset((IDENTITY, "lock", "tokens.json", "costs.json", *SUPERBLOCKS, "log", "metadata", *FOLDERS))
 
@@ -172,6 +174,14 @@ def _write_identity(vfs: Vfs, path: str, uuid: str) -> None:
     vfs.write_atomically(f"{path}/{IDENTITY}", msgspec.json.encode(identity))
 
 
+@_denials_told()
+def upgrade_directory(vfs: Vfs, path: str) -> None:
+    """Raise the format of a locked directory, so that older versions refuse it. Call this before the first write."""
+    found = msgspec.json.decode(vfs.read(f"{path}/{IDENTITY}"), type=_Identity)
+    if found.format < FORMAT:
+        _write_identity(vfs, path, found.uuid)
+
+
 def _check_identity(vfs: Vfs, path: str, known: str | None) -> None:
     try:
         found = read_identity(vfs, path)
@@ -194,7 +204,7 @@ def read_identity(vfs: Vfs, path: str) -> str:
         raise CorruptionError(f"{identity} is damaged: {error}.", file=identity) from error
     if found.crc32c not in (None, found.checksum):
         raise CorruptionError(f"{identity} is damaged: it fails its checksum.", file=identity)
-    if found.format != FORMAT:
+    if found.format not in FORMATS_READ:
         raise other_format(path, found.format, FORMAT)
     return uuid
 

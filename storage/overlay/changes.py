@@ -159,7 +159,7 @@ class Changes:
         self.nodes: Chunks[NodeChunk] = Chunks(nodes_top, nodes_top, "node")
         self.relationships: Chunks[RelationshipChunk] = Chunks(relationships_top, relationships_top, "relationship")
         self.patches: dict[tuple[Element, str], dict[int, Value]] = {}
-        """Property updates of existing and new elements: (element kind, key) -> slot -> value."""
+        """Property updates of existing and new elements: (element kind, key) -> slot -> value or ``Packed``."""
         self._created_with: dict[str, BitMap] = {}
         self.labels_added: dict[str, BitMap] = {}
         self.labels_removed: dict[str, BitMap] = {}

@@ -11,7 +11,18 @@ from msgspec.structs import replace
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
+from memoradb.core.columns import (
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    ListColumn,
+    StringColumn,
+    TypedColumn,
+    lift,
+    packed,
+    packed_values,
+)
 from memoradb.core.errors import DeleteConnectedNode, EntityNotFound, SchemaError, TypeMismatch
 from memoradb.core.footprint import value_bytes
 from memoradb.core.limits import PROPERTY_KEY_MAX
@@ -19,6 +30,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.semantics import check_storable, is_property_key
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset
 from ..graph.bitmaps import bitmap_of
@@ -103,9 +115,9 @@ class Overlay(OverlayView):
         values = columns.get(key, values)
         if values.item(0) is None if len(slots) == 1 else values.nulls() is not None:
             # Removing an absent property does not count.
-            held = dict(zip(slots.tolist(), self.property(element, slots, key).values(), strict=True))
+            held = dict(zip(slots.tolist(), packed_values(self.property(element, slots, key)), strict=True))
             counters = self.counters
-            for slot, value in zip(slots.tolist(), values.values(), strict=True):
+            for slot, value in zip(slots.tolist(), packed_values(values), strict=True):
                 counters.properties_set += value is not None or held[slot] is not None
                 held[slot] = value
         else:
@@ -118,7 +130,7 @@ class Overlay(OverlayView):
                     return
             elif changes.initialise(element, key, slots.compress(new), values.take(np.flatnonzero(new))):
                 slots, values = slots.compress(~new), values.take(np.flatnonzero(~new))
-        changes.patch(element, key, slots.tolist(), values.values())
+        changes.patch(element, key, slots.tolist(), packed_values(values))
 
     def replace_properties(self, element: Element, slot: int, properties: Mapping[str, Value]) -> None:
         one = np.array([slot], np.int64)
@@ -289,13 +301,14 @@ def _checked_columns(properties: Mapping[str, Column]) -> dict[str, Column]:
 
 
 def _checked(column: Column, key: str) -> Column:
-    """Check that all values are storable, and convert long scalar lists to typed columns if possible."""
-    values = column.values()
+    """Check that all values are storable, and convert them to a packed or typed column if possible."""
+    values = column.other_values() if isinstance(column, VectorColumn) else column.values()
     if len(values) == 1:
         check_storable(values[0], key)
         return column
     if not set(map(type, values)) <= _SCALARS:
-        for value in values:
+        column = packed(column)
+        for value in column.other_values() if isinstance(column, VectorColumn) else values:
             check_storable(value, key)
     elif len(values) >= LIFTED_MIN and isinstance(column, ListColumn):
         return lift(column.items)

@@ -10,7 +10,7 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray, ListColumn, lift
+from memoradb.core.columns import IntArray, lift, packed, with_packed
 
 from ..changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProperties
 from ..graph.bitmaps import below, bitmap_of
@@ -40,7 +40,8 @@ def changeset_of(overlay: OverlayView) -> Changeset:
         if slots:
             ids = overlay.ids(element, np.array(slots, np.int64))
             values = [patches[s] for s in slots]
-            properties.append(SetProperties(element, key, ids, lift(values) if len(values) > 1 else ListColumn(values)))
+            column = packed(lift(values)) if len(values) > 1 else with_packed(values)
+            properties.append(SetProperties(element, key, ids, column))
     labels: list[SetLabels] = []
     for table, remove in ((changes.labels_added, False), (changes.labels_removed, True)):
         for label, nodes in table.items():

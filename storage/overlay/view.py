@@ -11,14 +11,24 @@ from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, lift
+from memoradb.core.columns import (
+    BoolArray,
+    Column,
+    ConstantColumn,
+    IntArray,
+    ListColumn,
+    concat,
+    lift,
+)
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.name_sets import NameSets
+from memoradb.core.packed_vectors import unpacked
 from memoradb.core.pieces import checked, paced
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of, contained
 from ..index.condition import Condition
+from ..properties.overwrites import replaced
 from ..store.snapshot import Snapshot
 from ..store.statistics import ViewStatistics
 from ..view import (
@@ -310,11 +320,10 @@ class OverlayView:
         if new.all():
             column = self._own_values(element, slots, key)
         else:
-            items: list[Value] = [None] * len(slots)
             old, own = np.flatnonzero(~new), np.flatnonzero(new)
-            _fill(items, old, self.base.property(element, slots.take(old), key))
-            _fill(items, own, self._own_values(element, slots.take(own), key))
-            column = lift(items)
+            both = [self.base.property(element, slots.take(old), key), self._own_values(element, slots.take(own), key)]
+            column = concat(both).take(np.concatenate([old, own]).argsort(kind="stable"))
+            column = lift(column.items) if isinstance(column, ListColumn) else column
         return _patched(column, slots, patches) if patches else column
 
     def _own_values(self, element: Element, slots: IntArray, key: str) -> Column:
@@ -389,7 +398,7 @@ class OverlayView:
             found = {key: value for key, value in values if value is not None}
         for (kind, key), patches in self.changes.patches.items():
             if kind is element and slot in patches:
-                value = patches[slot]
+                value = unpacked(patches[slot])
                 if value is None:
                     found.pop(key, None)
                 else:
@@ -462,17 +471,10 @@ class OverlayView:
 _NONE = BitMap()
 
 
-def _fill(items: list[Value], positions: IntArray, values: Column) -> None:
-    for position, value in zip(positions.tolist(), values.values(), strict=True):
-        items[position] = value
-
-
 def _patched(column: Column, slots: IntArray, patches: dict[int, Value]) -> Column:
     """Return ``column`` with the transaction's property updates applied."""
-    own = [(i, patches[slot]) for i, slot in enumerate(slots.tolist()) if slot in patches]
+    own = {i: patches[slot] for i, slot in enumerate(slots.tolist()) if slot in patches}
     if not own:
         return column
-    items = list(column.values())
-    for i, value in own:
-        items[i] = value
-    return lift(items)
+    column = replaced(column, own)
+    return lift(column.items) if isinstance(column, ListColumn) else column

@@ -2,7 +2,8 @@
 
 The first values decide the column's *form*: an array with a null mask for numbers and booleans, dictionary codes for
 strings, integer arrays for dates and times (``core.temporal_columns``), or a Python list for anything else. A typed
-column keeps values of other types (*misfits*) in a side table, and becomes a list when there are too many.
+column keeps values of other types (*misfits*) in a side table, and becomes a list when there are too many. Vectors
+and lists of floats have no part in this: they go to a ``VectorHeap``, and their slots are null in the form.
 
 Readers take no locks and rely on two orderings:
 
@@ -14,7 +15,8 @@ Readers take no locks and rely on two orderings:
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from math import inf
 from typing import Any
 
@@ -33,10 +35,13 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
     lift,
+    packed,
+    packed_values,
 )
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes, stored_values_bytes, value_bytes
 from memoradb.core.growth import grown
 from memoradb.core.limits import MISFIT_FRACTION
+from memoradb.core.packed_vectors import PACKABLE, Packed, pack, unpacked
 from memoradb.core.regions import CHUNK_ROWS, is_region
 from memoradb.core.temporal_columns import (
     TemporalColumn,
@@ -45,6 +50,7 @@ from memoradb.core.temporal_columns import (
     with_zones,
 )
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn, pack_all, vector_column
 
 from ..disk.section import ReadLater, Section, chunk_slice, chunks_of, place
 from .dictionary import StringDictionary
@@ -67,6 +73,7 @@ from .overwrites import Overwrites, replaced
 from .pieced import DecodedCache, PiecedList
 from .pieces import encoded, encoded_pieces
 from .undo import UndoLog
+from .vector_heap import HeapPin, VectorHeap
 
 STRING_MEAN_MAX = 200
 """Mean string length above which dictionary encoding is abandoned, since long strings rarely repeat."""
@@ -104,7 +111,7 @@ UNDO_ROWS = 1 << 15
 
 
 class PropertyColumn(ReadLater):
-    """The values of one property, indexed by slot. Slots at or beyond ``length`` are null."""
+    """The values of one property, indexed by slot. The form covers the slots below ``length``."""
 
     state: State
 
@@ -121,11 +128,15 @@ class PropertyColumn(ReadLater):
         self._mapped: set[int] = set()
         """Chunks that are memory-mapped from a file."""
         self._files: Sequence[Section] = ()
-        """All sections of the last checkpoint."""
+        """The form's sections in the last checkpoint."""
         self._value_bytes = 0
         """Total size of the in-memory values of a LIST column."""
         self._look_at = DISTINCT_MIN
         """Dictionary size at which the mean string length is checked next."""
+        self.vectors: VectorHeap | None = None
+        """The packed values, once there have been any."""
+        self.needs_packing = False
+        """Whether the column is a list from a checkpoint that was written before vectors were packed."""
         self.state = EMPTY
 
     @property
@@ -138,6 +149,8 @@ class PropertyColumn(ReadLater):
     def gather(self, slots: IntArray, position: int) -> Column:
         """Return the values at ``slots`` as of log position ``position``."""
         column = self._gather(slots)
+        if self.vectors is not None:
+            column = self.vectors.gather(slots, column)
         if self.last_change > position and self.overwrites:
             return self.overwrites.patched(column, slots, position)
         return column
@@ -145,26 +158,28 @@ class PropertyColumn(ReadLater):
     def item(self, slot: int, position: int) -> Value:
         """Return the value at ``slot`` as of log position ``position``."""
         value = self.newest(slot)
-        return self.overwrites.old(slot, position, value) if self.last_change > position else value
+        return unpacked(self.overwrites.old(slot, position, value)) if self.last_change > position else value
 
     def newest(self, slot: int) -> Value:
         """Return the latest value at ``slot``, which may not be committed yet."""
         if slot >= self.length:
-            return None
+            return self.vectors and self.vectors.item(slot)
         state = self.state
         if state.form is Form.LIST:
-            return state.data[slot] if slot < len(state.data) else None
+            value = state.data[slot] if slot < len(state.data) else None
+            return self.vectors and self.vectors.item(slot) if value is None else value
         if state.form is Form.EMPTY or not state.present[slot]:
-            return state.misfits.get(slot)
+            return state.misfits.get(slot, self.vectors and self.vectors.item(slot))
         if state.form in TEMPORAL_KINDS:
             return value_of(TEMPORAL_KINDS[state.form], state.numbers(slot), state.zones)
         value = state.data.item(slot)
         return state.dictionary.string(value) if state.dictionary is not None else value
 
     def _gather(self, slots: IntArray) -> Column:
+        """Return the latest values that the form holds."""
         length = self.length
         state = self.state
-        if state.form is Form.EMPTY or not len(slots):
+        if state.form is Form.EMPTY or not length or not len(slots):
             return ConstantColumn(None, len(slots))
         if state.form is Form.LIST:
             data = state.data
@@ -181,8 +196,6 @@ class PropertyColumn(ReadLater):
         try:
             values = data.take(slots) if run is None else data[run].copy()
         except IndexError:
-            if not length:
-                return ConstantColumn(None, len(slots))
             beyond = slots >= length
             slots = np.where(beyond, 0, slots)
             values = data.take(slots)
@@ -208,7 +221,9 @@ class PropertyColumn(ReadLater):
 
     def append(self, start: int, values: Column) -> None:
         """Write values to new slots from ``start`` on. No reader sees them yet, so no undo is recorded."""
-        if len(values) == 1:
+        if isinstance(values := packed(values), VectorColumn):
+            values = self._write_vectors(np.arange(start, start + len(values)), values)
+        elif len(values) == 1:
             self.append_one(start, values.item(0))
             return
         if isinstance(values, ListColumn):
@@ -252,6 +267,9 @@ class PropertyColumn(ReadLater):
         """Write the value of a single new slot. Fast path for the common case."""
         if value is None:
             return
+        if value.__class__ in PACKABLE and (vector := pack(value)):
+            self.append(slot, vector_column([vector]))
+            return
         state = self.state
         self._dirty.add(slot // CHUNK_ROWS)
         if PLAIN_FORMS.get(value.__class__) is state.form:
@@ -274,6 +292,12 @@ class PropertyColumn(ReadLater):
         if dictionary is not None and len(dictionary) >= self._look_at:
             self._maybe_plain(dictionary)
 
+    def _write_vectors(self, slots: IntArray, values: Column) -> Column:
+        """Write the vectors of a ``packed`` column to the heap, and return what is left for the form."""
+        if self.vectors is None:
+            self.vectors = VectorHeap()
+        return self.vectors.write(slots, values)
+
     def _maybe_plain(self, dictionary: StringDictionary) -> None:
         """Switch from dictionary encoding to a list if the strings are long and rarely repeat."""
         distinct = len(dictionary)
@@ -286,6 +310,9 @@ class PropertyColumn(ReadLater):
 
     def put(self, slot: int, value: Value, position: int) -> None:
         """Overwrite a slot that readers can see, recording its old value first."""
+        if self.vectors is not None or (value.__class__ in PACKABLE and pack(value)):
+            self.put_all(np.array([slot], np.int64), ListColumn([value]), position)
+            return
         old = self.newest(slot)
         self.overwrites.add(slot, old, position)
         self._undo_log.note(self, slot, old, position)
@@ -310,7 +337,7 @@ class PropertyColumn(ReadLater):
         """Overwrite distinct slots that readers can see, recording their old values first."""
         for start in range(0, len(slots), UNDO_ROWS):
             part = slots[start : start + UNDO_ROWS]
-            listed, old = part.tolist(), self._gather(part).values()
+            listed, old = part.tolist(), packed_values(self.gather(part, self.last_change))
             self.overwrites.add_all(listed, old, position)
             self._undo_log.note_all(self, listed, old, position)
         self.last_change = position
@@ -345,6 +372,10 @@ class PropertyColumn(ReadLater):
 
     def overwrite(self, slots: IntArray, values: Column) -> None:
         """Overwrite distinct slots without recording undo."""
+        if isinstance(values := packed(values), VectorColumn) or self.vectors is not None:
+            values = self._write_vectors(slots, values)
+            if isinstance(values, ConstantColumn) and values.value is None and slots.min() >= self.length:
+                return
         if isinstance(values, ListColumn):
             values = typed(values)
         if self.state.form is Form.EMPTY:
@@ -395,13 +426,20 @@ class PropertyColumn(ReadLater):
     def _to_list(self) -> None:
         self._dirty.update(chunks_of(self.length))
         self._mapped = set()
-        values = [self.newest(slot) for slot in range(self.length)]
+        values = [
+            value
+            for start in range(0, self.length, UNDO_ROWS)
+            for value in self._gather(np.arange(start, min(start + UNDO_ROWS, self.length))).values()
+        ]
         self._value_bytes = stored_values_bytes(values)
         self.state = State(Form.LIST, values)
 
     @property
     def memory_bytes(self) -> int:
         """Memory used by the column, excluding file-backed values."""
+        return self._form_bytes() + (0 if self.vectors is None else self.vectors.memory_bytes)
+
+    def _form_bytes(self) -> int:
         state = self.__dict__.get("state")
         if state is None or state.form is Form.EMPTY:
             return 0  # not loaded yet, or empty
@@ -421,7 +459,7 @@ class PropertyColumn(ReadLater):
 
     def pin(self) -> ColumnPin:
         """Capture and reset the dirty chunks at the start of a checkpoint. Writer only."""
-        pinned = ColumnPin(self.length, frozenset(self._dirty))
+        pinned = ColumnPin(self.length, frozenset(self._dirty), self.vectors and self.vectors.pin())
         self._mapped -= self._dirty  # dirty chunks can be remapped from the new checkpoint
         self._dirty = set()
         return pinned
@@ -435,6 +473,8 @@ class PropertyColumn(ReadLater):
 
         The writer may run concurrently. Clean chunks reuse their sections from the previous checkpoint.
         """
+        if pin.vectors is not None:
+            yield from pin.vectors.dump(f"{name}-vectors")
         held = self._held(name, pin)
         if held is not None:
             yield from held
@@ -442,6 +482,8 @@ class PropertyColumn(ReadLater):
         state = self.state
         form = state.form if pin.length else Form.EMPTY
         metadata: dict[str, Value] = {"form": int(form), "length": pin.length}
+        if form is Form.LIST:
+            metadata["packed"] = not self.needs_packing
         for chunk in chunks_of(pin.length):
             known = self._known(f"{name}-{chunk}", chunk, pin, form)
             yield known or self._chunk(f"{name}-{chunk}", state, chunk_slice(chunk, pin.length), position)
@@ -461,14 +503,15 @@ class PropertyColumn(ReadLater):
             values = state.data[rows]
             values += [None] * (count - len(values))
             for slot in self._since(rows, position):
-                values[slot - start] = self.overwrites.old(slot, position, values[slot - start])
+                values[slot - start] = self._old_in_form(slot, position)
             return Section(name, encoded_pieces(values), metadata)
         arrays = {"data": state.data[rows].copy()}
         arrays |= {f"data_{i}": array[rows].copy() for i, array in enumerate(state.rest, 1)}
         present = state.present[rows].copy()
         misfits = {s: v for s, v in state.misfits.copy().items() if rows.start <= s < rows.stop}
         for slot in self._since(rows, position):
-            old = self.overwrites.old(slot, position, misfits.pop(slot, None))
+            old = self._old_in_form(slot, position)
+            misfits.pop(slot, None)
             numbers = numbers_in(state, old)
             present[slot - start] = numbers is not None
             if numbers is not None:
@@ -487,6 +530,11 @@ class PropertyColumn(ReadLater):
         if not present.all():
             arrays["present"] = present
         return Section(name, arrays, metadata)
+
+    def _old_in_form(self, slot: int, position: int) -> Value:
+        """Return what the form held at ``position`` for a slot that was overwritten since."""
+        old = self.overwrites.old(slot, position, None)
+        return None if type(old) is Packed else old
 
     def _since(self, rows: slice, position: int) -> list[int]:
         """Return the slots in ``rows`` that were overwritten after ``position``."""
@@ -514,6 +562,8 @@ class PropertyColumn(ReadLater):
         Pass ``cache`` under memory pressure: a LIST column then drops its values too and reads them through the cache.
         """
         self._keep(name, sections)
+        if self.vectors is not None:
+            self.vectors.installed(f"{name}-vectors", sections)
         state = self.__dict__.get("state")
         if state is None or state.form is Form.EMPTY:
             return
@@ -521,7 +571,7 @@ class PropertyColumn(ReadLater):
             data, chunks = state.data, list(self._sections.values())
             if isinstance(data, PiecedList):
                 data = data.over(chunks)
-            elif cache is not None:
+            elif cache is not None and chunks:
                 data = PiecedList(chunks, CHUNK_ROWS, cache)
             if data is not state.data and not self._dirty:
                 self.state = replace(state, data=data)
@@ -546,7 +596,7 @@ class PropertyColumn(ReadLater):
         return next(section for section in self._files if section.name == name)
 
     def _keep(self, name: str, sections: Sequence[Section]) -> None:
-        self._files = sections
+        self._files = [section for section in sections if not section.name.startswith(f"{name}-vectors")]
         by_name = {section.name: section for section in sections}
         self._sections = {chunk: by_name[f"{name}-{chunk}"] for chunk in chunks_of(by_name[name].metadata["length"])}
 
@@ -559,6 +609,36 @@ class PropertyColumn(ReadLater):
         strings = [s for s in sections if s.name.startswith(f"{name}-strings-")]
         self._mapped = {n for n, chunk in enumerate(chunks) if chunk.metadata["rows"] == CHUNK_ROWS}
         self.read_later(state=lambda: read_state(head, chunks, strings, cache))
+        self.needs_packing = head.metadata["form"] == Form.LIST and not head.metadata.get("packed")
+        if len(self._files) < len(sections):
+            self.vectors = VectorHeap()
+            self.vectors.load(f"{name}-vectors", sections)
+
+    def packing(self) -> Iterator[Callable[[], None]]:
+        """Yield short steps that move the vectors of a column that ``needs_packing`` to the heap.
+
+        Iterate without the writer lock and run each step under it. No value changes, so there is no undo: a vector
+        enters the heap before it leaves the list, and readers look at the list first.
+        """
+        data: PiecedList = self.state.data
+        has_others = False
+
+        def move(start: int, values: VectorColumn) -> None:
+            rows = np.array([row for row in np.flatnonzero(values.references) if not data.is_changed(start + row)])
+            if len(rows):
+                self.overwrite(start + rows, values.take(rows))
+
+        def finish() -> None:
+            if not has_others and not data.has_new_values:
+                self.length, self.state = 0, started(Form.LIST)
+                self._dirty, self._sections = set(), {}
+            self.needs_packing, self._files = False, ()
+
+        for start, items in data.stored_pieces():
+            values = pack_all(items) or vector_column(items)
+            has_others |= values.others is not None
+            yield partial(move, start, values)
+        yield finish
 
 
 def _in_memory(data: list[Value] | PiecedList, slot: int) -> Value:
@@ -567,7 +647,8 @@ def _in_memory(data: list[Value] | PiecedList, slot: int) -> Value:
 
 
 class ColumnPin(Struct, frozen=True):
-    """A column's length and dirty chunks at the start of a checkpoint."""
+    """A column's length, dirty chunks and vectors at the start of a checkpoint."""
 
     length: int
     dirty: frozenset[int]
+    vectors: HeapPin | None

@@ -2,7 +2,7 @@
 
 Point reads follow a per-slot version chain. Batch reads use a *patch*: the values, as of one log position, of all slots
 overwritten since. Patches are cached, so scanning an old snapshot costs one extra array access per row rather than a
-dict lookup.
+dict lookup. Old vectors are kept as ``Packed``.
 """
 
 from __future__ import annotations
@@ -18,9 +18,20 @@ from msgspec import Struct
 from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct, is_run
-from memoradb.core.columns import BoolArray, Column, IntArray, ListColumn, StringColumn, TypedColumn, lift
+from memoradb.core.columns import (
+    BoolArray,
+    Column,
+    IntArray,
+    StringColumn,
+    TypedColumn,
+    concat,
+    lift,
+    with_packed,
+)
+from memoradb.core.packed_vectors import Packed
 from memoradb.core.temporal_columns import TemporalColumn, with_zones
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn, vector_column
 
 PATCHES_KEPT: Final = 4
 """Number of log positions whose patches are cached for active readers."""
@@ -146,7 +157,8 @@ class Overwrites:
         before = [(slot, at) for slot in overwritten if (at := self._first(slot, position)) is not None]
         place = np.full(before[-1][0] + 2 if before else 1, -1, np.int32)
         place[[slot for slot, _ in before]] = np.arange(len(before))
-        made = _Patch(upto, place, lift([value for _, (_, value) in before]))
+        values = [value for _, (_, value) in before]
+        made = _Patch(upto, place, vector_column(values) if Packed in map(type, values) else lift(values))
         self._patches = {**dict(list(self._patches.items())[1 - PATCHES_KEPT :]), position: made}
         return made
 
@@ -175,6 +187,10 @@ def _merged(column: Column, rows: IntArray, values: Column) -> Column:
         return TemporalColumn(
             column.kind, column.arrays, column.zones, _mask(column.mask, values.mask, rows, len(column))
         )
+    if isinstance(column, VectorColumn) or isinstance(values, VectorColumn):
+        sources = np.arange(len(column))
+        sources[rows] = len(column) + np.arange(len(rows))
+        return concat([column, values]).take(sources)
     return replaced(column, dict(zip(rows.tolist(), values.values(), strict=True)))
 
 
@@ -190,7 +206,9 @@ def replaced(column: Column, items: dict[int, Value]) -> Column:
     """Return ``column`` with the rows in ``items`` replaced, leaving the original unchanged."""
     if not items:
         return column
+    if isinstance(column, VectorColumn):
+        return column.replaced(np.array(list(items), np.int64), list(items.values()))
     values = list(column.values())
     for i, value in items.items():
         values[i] = value
-    return ListColumn(values)
+    return with_packed(values)

@@ -6,7 +6,8 @@ favours frequently read pieces. Later writes are kept in memory on top of the fi
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from operator import countOf
 from typing import Any, Final, TypeAlias, overload
 
 import numpy as np
@@ -110,6 +111,20 @@ class PiecedList:
     def in_memory(self, index: int) -> Value:
         """Return the value at ``index`` if it is held in memory, otherwise None."""
         return self._changed.get(index) if index < self._held else self._fresh[index - self._held]
+
+    def stored_pieces(self) -> Iterator[tuple[int, list[Value]]]:
+        """Yield the first index and the values of each piece in the files, ignoring later writes."""
+        for number, start in enumerate(range(0, self._held, self._step)):
+            yield start, self._decoded(number)[0]
+
+    def is_changed(self, index: int) -> bool:
+        """Return whether the file-backed value at ``index`` was overwritten."""
+        return index in self._changed
+
+    @property
+    def has_new_values(self) -> bool:
+        """Whether any value held in memory is not null."""
+        return countOf(self._changed.values(), None) + self._fresh.count(None) < self.places
 
     @property
     def places(self) -> int:

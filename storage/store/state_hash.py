@@ -15,8 +15,13 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.columns import ConstantColumn, IntArray, lift
+from memoradb.core.columns import (
+    ConstantColumn,
+    IntArray,
+    lift,
+)
 from memoradb.core.serde import encode, encode_column
+from memoradb.core.vector_columns import VectorColumn
 
 from ..graph.bitmaps import bitmap_of, contained
 from ..view import Element, definition_to_value
@@ -100,7 +105,8 @@ def _property_parts(snapshot: Snapshot, element: Element, ids: IntArray, slots: 
         if len(held):
             yield encode(key)
             yield _packed(ids.take(held))
-            yield encode_column(lift(list(values.take(held).values())))
+            values = values.take(held)
+            yield encode_column(values if isinstance(values, VectorColumn) else lift(list(values.values())))
 
 
 def _packed(ids: NDArray[np.int64]) -> bytes:

@@ -134,7 +134,7 @@ def test_what_a_checkpoint_has_in_files_is_given_back_until_it_is_written_to() -
 def test_values_that_were_overwritten_are_given_back_once_nobody_can_ask_for_them() -> None:
     engine = Engine.open(None, background=False)
     some = np.arange(2_000, dtype=np.int64)
-    commit(engine, lambda view: view.create_nodes(2_000, ["N"], {"e": ListColumn([[1.5] * 100] * 2_000)}))
+    commit(engine, lambda view: view.create_nodes(2_000, ["N"], {"e": ListColumn([[1.5] * 800] * 2_000)}))
     before = engine.store.memory_bytes
     commit(engine, lambda view: view.set_property(Element.NODE, some, "e", ListColumn([[1.5]] * 2_000)))
     assert engine.store.memory_bytes > before  # undo still holds the old values

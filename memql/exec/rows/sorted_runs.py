@@ -23,6 +23,7 @@ from memoradb.core.garbage import GradualList
 from memoradb.core.limits import SORT_RUN_ROWS
 from memoradb.core.pieces import paced_sorted
 from memoradb.core.semantics import order_key
+from memoradb.core.vector_columns import VectorColumn
 
 from ...kernels.grouping import sort_positions
 from ..runtime.context import Context, batch_bytes
@@ -228,7 +229,7 @@ class ExternalSort:
 
     def _run_rows(self, batch: Batch) -> int:
         """Return the target run length, which is shorter if keys must be compared in Python."""
-        listed = any(isinstance(column, ListColumn) for column, _ in self._ordering.columns(batch))
+        listed = any(isinstance(column, (ListColumn, VectorColumn)) for column, _ in self._ordering.columns(batch))
         return LISTED_RUN_ROWS if listed else SORT_RUN_ROWS
 
     def _close_run(self) -> None:

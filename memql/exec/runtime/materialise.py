@@ -19,11 +19,13 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.footprint import NUMBER_BYTES
+from memoradb.core.footprint import NUMBER_BYTES, value_bytes
 from memoradb.core.lazy_columns import ElementIds
+from memoradb.core.packed_vectors import PACKABLE
 from memoradb.core.pieces import slices
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
+from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element, GraphView
 
 SHOWN_ROWS_MIN: Final = 1_024
@@ -64,7 +66,10 @@ class Meter:
 
     def counted(self, element: Node | Relationship) -> Value:
         """Count ``element`` and return it."""
-        self.add(_ELEMENT_BYTES + sum(map(getsizeof, element.properties.values())))
+        size = _ELEMENT_BYTES
+        for value in element.properties.values():
+            size += value_bytes(value, stored=True) if value.__class__ in PACKABLE else getsizeof(value)
+        self.add(size)
         return element
 
 
@@ -149,9 +154,16 @@ def materialise(column: Column, view: GraphView, meter: Meter | None = None) -> 
     if isinstance(column, ConstantColumn) and type(column.value) not in (list, dict):  # clients may modify those
         return [value_of(column.value, view, meter)] * column.length
     meter = meter or Meter()
+    if isinstance(column, VectorColumn):
+        out = [value_of(value, view, meter) for value in column.other_values()]
+        for block, positions, rows in column.by_block():
+            for position, row in zip(positions.tolist(), rows.tolist(), strict=True):
+                meter.add((8 + NUMBER_BYTES) * block.layout.dimensions)
+                out[position] = block.value(row)
+        return out
     if isinstance(column, RaggedColumn):
         meter.add(NUMBER_BYTES * len(column.child))
-        if len(column.child) > _COPIED_ITEMS:
+        if len(column.child) > _COPIED_ITEMS or isinstance(column.child, VectorColumn):
             return RaggedColumn(column.offsets, _materialised(column.child, view, meter), column.mask).values()
     return [v if type(v) in _PLAIN else value_of(v, view, meter) for v in column.values()]
 

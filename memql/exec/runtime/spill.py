@@ -35,6 +35,7 @@ from memoradb.core.columns import (
 from memoradb.core.errors import CorruptionError, DiskFull, StorageError
 from memoradb.core.limits import DISK_RESERVE_BYTES
 from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.vector_columns import VectorColumn, vector_column
 from memoradb.core.zones import ZoneDictionary
 
 _PROTOCOL: Final = 5
@@ -258,6 +259,8 @@ class Spill:
             return (RaggedColumn, column.offsets, self._parts(column.child), column.mask)
         if isinstance(column, PathColumn):
             return (PathColumn, column.offsets, column.nodes, column.relationships, column.mask)
+        if isinstance(column, VectorColumn):
+            return (vector_column, column.packed_values())
         return (ListColumn, column.values())
 
     def _share(self, dictionary: Dictionary | ZoneDictionary) -> int:

@@ -7,9 +7,16 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
+from memoradb.core.columns import (
+    Column,
+    IntArray,
+    Kind,
+    TypedColumn,
+    lift,
+)
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import float_lists
 from memoradb.memql.parameters import normalise
 
 Columns = Mapping[str, Column]
@@ -28,6 +35,9 @@ def as_column(values: Sequence[Value], name: str) -> Column:
             return TypedColumn(Kind.FLOAT, values.astype(np.float64))
         if values.dtype.kind == "b":
             return TypedColumn(Kind.BOOLEAN, values)
+    if type(values) is np.ndarray and values.ndim == 2 and values.dtype.char in "efd":
+        if lists := float_lists(values):
+            return lists
     return lift([normalise(v, f"{name}[{i}]") for i, v in enumerate(values)])
 
 

@@ -38,7 +38,7 @@ def storable(rows: R) -> R:
             wrong |= dict.fromkeys(range(rows.count) if nulls is None else np.flatnonzero(~nulls).tolist(), fault)
             continue
         columns[key] = column
-        if isinstance(column, ListColumn):  # other column classes hold only scalars
+        if isinstance(column, ListColumn):  # other column classes hold only scalars and vectors
             wrong |= {row: f"`{key}`: {reason}" for row, reason in _no_properties(column.items)}
     if isinstance(rows, NodeRows):
         codes = rows.labels.codes

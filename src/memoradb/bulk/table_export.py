@@ -1,7 +1,7 @@
 """Export a graph as Parquet or Arrow IPC files, one per label combination and per relationship type.
 
-Columns are named as in CSV. Numbers, booleans, strings, bytes, dates, local times, local datetimes and simple lists use
-Arrow types if they fit. Other values are written as text, in the type that the column name declares.
+Columns are named as in CSV. Numbers, booleans, strings, bytes, dates, local times, local datetimes, vectors and simple
+lists use Arrow types if they fit. Other values are written as text, in the type that the column name declares.
 """
 
 from __future__ import annotations
@@ -10,10 +10,14 @@ import os
 from collections.abc import Callable
 from typing import Any, Final
 
+import numpy as np
+
 from memoradb.core.calendar import DAY_NS
 from memoradb.core.columns import Column, TypedColumn
 from memoradb.core.temporal import Date, LocalDateTime, LocalTime
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn
+from memoradb.core.vectors import Vector
 from memoradb.storage.view import Element
 
 from .graph_export import Batch, Exported, Group, Progress, Report, Selection, half_a_pair, write_groups
@@ -87,6 +91,7 @@ class TableExport:
             "long": arrow.int64,
             "double": arrow.float64,
             "bytes": arrow.binary,
+            "vector": lambda: arrow.list_(arrow.float32()),
             "date": arrow.date32,
             "localtime": lambda: arrow.time64("ns"),
             "localdatetime": lambda: arrow.timestamp("ns"),
@@ -104,6 +109,13 @@ class TableExport:
             if (COLUMN_TYPES[column.kind], False) != (type, is_list):
                 return self._arrow.nulls(count, self._type(slot))
             return self._arrow.array(column.data, self._type(slot), mask=column.mask)
+        if isinstance(column, VectorColumn) and _types(column) == {(type, is_list)} and column.others is None:
+            cells: list[Any] = [None] * count
+            for block, positions, rows in column.by_block():
+                matrix = block.read(rows).astype(np.float64 if is_list else np.float32, copy=False)
+                for position, numbers in zip(positions.tolist(), matrix, strict=True):
+                    cells[position] = numbers
+            return self._arrow.array(cells, self._type(slot))
         values = [v if v is not None and _type_of(v) == (type, is_list) else None for v in column.values()]
         return self._arrow.array([None if v is None else _cell(v, type, is_list) for v in values], self._type(slot))
 
@@ -111,6 +123,8 @@ class TableExport:
 def _types(column: Column) -> set[tuple[str, bool]]:
     if isinstance(column, TypedColumn):
         return {(COLUMN_TYPES[column.kind], False)}
+    if isinstance(column, VectorColumn) and column.others is None:
+        return {_type_of(block.value(0)) for block, _, _ in column.by_block()}
     return {_type_of(value) for value in column.values() if value is not None}
 
 
@@ -124,6 +138,8 @@ def _type_of(value: Value) -> tuple[str, bool]:
         if len(kinds) == 1 and (of := kinds.pop()) in _ITEMS:
             return _ITEMS[of], True
         return "json", False
+    if kind is Vector:
+        return "vector", False
     if kind is bytes:
         return "bytes", False
     if _native(value) is not None:
@@ -149,6 +165,8 @@ def _native(value: Value) -> int | None:
 def _cell(value: Value, type: str, is_list: bool) -> Any:
     if is_list or type in ("boolean", "long", "double", "string", "bytes"):
         return value
+    if type == "vector":
+        return list(value)
     native = _native(value)
     if native is not None:
         return native

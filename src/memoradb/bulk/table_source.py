@@ -11,6 +11,9 @@ import numpy as np
 
 from memoradb.core.columns import Column, IntArray, ListColumn, lift
 from memoradb.core.errors import ArgumentError, MemoraDBError
+from memoradb.core.packed_vectors import FLOAT32_LIST, VECTOR, Layout
+from memoradb.core.vector_columns import Block, VectorColumn
+from memoradb.core.vectors import Vector, as_floats
 from memoradb.storage.arrow import column_of
 
 from . import tables
@@ -130,6 +133,12 @@ def _part(
 def _property(field: Field, array: Any, wrong: dict[int, str]) -> Column:
     """Convert a property column. If its header declares a type, parse strings as in CSV."""
     column = _readable(lambda part: column_of(part, field.name), array, field, wrong)
+    is_vector = field.type == "vector" and not field.array
+    if is_vector and isinstance(column, VectorColumn):
+        if column.others is None and all(layout.tag == FLOAT32_LIST for layout in column.layouts()):
+            blocks = {n: Block(Layout(VECTOR, b.layout.dimensions), b.matrix) for n, b in column.blocks.items()}
+            return VectorColumn(blocks, column.references)
+        column = ListColumn(column.values())
     if not isinstance(column, ListColumn) or field.type is None or (field.type == "string" and not field.array):
         return column
     read, read_item = reader_of(field, ARRAY_DELIMITER), parser_of(field.type, field.options)
@@ -138,6 +147,8 @@ def _property(field: Field, array: Any, wrong: dict[int, str]) -> Column:
         try:
             if type(value) is str:
                 found[row] = read(value)
+            elif type(value) is list and is_vector:
+                found[row] = Vector(tuple(as_floats(value, "A vector")))
             elif type(value) is list and field.array and field.type != "string":
                 found[row] = [read_item(item) if type(item) is str else item for item in value]
         except (MemoraDBError, ValueError) as problem:

@@ -37,6 +37,7 @@ from memoradb.core.temporal_parse import (
     parse_zone,
 )
 from memoradb.core.values import Value
+from memoradb.core.vectors import Vector, parse_elements
 
 from .typed_json import dumps, from_json, loads, to_json
 
@@ -44,7 +45,7 @@ Parser: TypeAlias = Callable[[str], Value]
 
 TYPES: Final = (
     *("int", "long", "short", "byte", "float", "double", "boolean", "string", "char"),
-    *("point", "date", "localtime", "time", "localdatetime", "datetime", "duration", "bytes", "json"),
+    *("point", "date", "localtime", "time", "localdatetime", "datetime", "duration", "bytes", "vector", "json"),
 )
 BLANK_TYPES: Final = frozenset((None, "string", "char", "bytes"))
 """Types for which a quoted empty field is a value rather than null."""
@@ -87,6 +88,8 @@ def parser_of(type: str, options: Mapping[str, str]) -> Parser:
             return lambda text: parse_duration(text.strip())
         case "bytes":
             return _parse_bytes
+        case "vector":
+            return lambda text: Vector(tuple(parse_elements(text)))
         case "json":
             return _parse_json
         case _:

@@ -2,10 +2,12 @@
 
 from typing import Any
 
+import numpy as np
 import pytest
 
 import memoradb
-from memoradb.server.client import WireClient
+from memoradb.server.client import WireClient, wire_client
+from memoradb.server.wire import listener, messages
 from tests.server.served import LONG, Served, eventually
 
 
@@ -24,3 +26,21 @@ def test_ctrl_c_cancels_the_statement_and_keeps_the_connection(served: Served, m
         monkeypatch.setattr(client, "_receive", receive)
         assert client.execute("RETURN 5").value() == 5
     eventually(lambda: served.running == 0)
+
+
+@pytest.mark.parametrize("old", [None, "client", "server"])
+def test_float_lists_are_packed_only_for_a_peer_that_reads_them(
+    served: Served, monkeypatch: pytest.MonkeyPatch, old: str | None
+) -> None:
+    if old == "client":
+        monkeypatch.setattr(wire_client, "Hello", lambda *fields, packed_lists: messages.Hello(*fields))
+    if old == "server":
+        monkeypatch.setattr(listener, "Welcome", lambda name, packed_lists: messages.Welcome(name))
+    sizes, decode = [], messages.decode
+    monkeypatch.setattr(messages, "decode", lambda data, **how: sizes.append(len(data)) or decode(data, **how))
+    given = np.linspace(0, 1, 100, dtype=np.float32)
+    with memoradb.connect(served.wire_url) as client:
+        assert client.execute("RETURN $e + [0.1]", {"e": given}).value() == [*given.tolist(), 0.1]
+        assert sizes == {None: [402, 810], "client": [402], "server": [810]}[old]
+        for long in ([0.5] * 20_000, [given.tolist()] * 300):
+            assert client.execute("RETURN $long", {"long": long}).value() == long

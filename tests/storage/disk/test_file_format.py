@@ -1,4 +1,4 @@
-"""Every file reader rejects both older and newer format versions."""
+"""Every file reader rejects the format versions before and after those that it reads."""
 
 import struct
 from collections.abc import Callable
@@ -10,12 +10,15 @@ import pytest
 import memoradb
 from memoradb.core.errors import ForeignDirectory
 from memoradb.storage.log.segment import MAGIC, VERSION
+from memoradb.storage.opening.directory import FORMATS_READ
 
 
 def the_identity(directory: Path, step: int) -> None:
     path = directory / "memoradb.json"
     fields = msgspec.json.decode(path.read_bytes())
-    path.write_bytes(msgspec.json.encode({"format": fields["format"] + step, "uuid": fields["uuid"]}))
+    path.write_bytes(
+        msgspec.json.encode({"format": (max if step > 0 else min)(FORMATS_READ) + step, "uuid": fields["uuid"]})
+    )
 
 
 def a_segment(directory: Path, step: int) -> None:
