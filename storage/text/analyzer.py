@@ -1,127 +1,119 @@
-"""Text analysis: tokenising, case folding and stemming.
-
-A word is a run of letters, digits and marks. Identifiers are also split at underscores and capitals, so that
-``parse_date`` and ``parseDate`` match both *parse* and *date*. Words are NFKC-normalised and case-folded, and the
-English analyzer stems them with Snowball.
-"""
+"""The named analyzers, which include all of Neo4j's, and their fingerprints."""
 
 from __future__ import annotations
 
-import itertools
-import re
-import threading
 import unicodedata
-from collections.abc import Callable, Iterator
-from functools import lru_cache
+from collections.abc import Callable, Iterable, Sequence
+from functools import lru_cache, partial
+from typing import Final
 
-from memoradb.core.cancellation import check_cancelled
+from msgspec import Struct
+
 from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError
+from memoradb.core.pieces import checked
 from memoradb.core.serde import encode
 
-from ..view import ANALYZERS
+from .analysis import AddressAnalyzer, Analyzer, ConversationAnalyzer, KeywordAnalyzer, VerbatimAnalyzer
+from .stemming import snowball_version
+from .stop_words import STOP_LISTS
+from .tokens import Tokenizer, tokens
 
-_WORD = re.compile(r"\w+(?:['\u2019]\w+)*")
-_RUNS = re.compile(r"[^\W\d_]+(?:['\u2019][^\W\d_]+)*|\d+")
-_ENGLISH_STOP = frozenset(
-    "a an and are as at be but by for if in into is it no not of on or such that the their then there these they this "
-    "to was will with".split()
+RULES: Final = 2
+"""Increase this when any analyzer's output changes, so that stored indexes are rebuilt."""
+
+_WORDS: Final = Tokenizer(r"\w", "<run>(?:'<run>)*")
+_ELIDED_WORDS: Final = Tokenizer(r"\w")
+"""Splits at apostrophes, as in *l'école*."""
+_ADDRESSES: Final = Tokenizer(
+    r"\w", r"""[A-Za-z]{2,16}://[^\s<>"]*[\w/]|(?:\w[\w.+-]{0,63}@[\w-]+(?:\.[\w-]+)+)|<run>(?:['.]<run>)*"""
 )
 
-
-_SPECIMEN = (
-    "Adding, added: the emergencies of two universities, universally organized; an organization's internal intervals "
-    "interfering internationally. Generously dying flies happily ran by national relational conditions; hopefulness, "
-    "sensibilities, adjustable replacements, controlled rolling, skies, news, early, proceed, exceeding, pasted, "
-    "agreed, hopping, hoping, feudalism, communism, arsenal, generic, university's parse_date parseISODate utf8 42nd "
-    "\u00c4rger stra\u00dfe \u0130stanbul \u2167 \ufb01nal e\u0301clair \u03a3\u03af\u03c3\u03c5\u03c6\u03bf\u03c2"
-)
-"""Sample text whose terms reveal differences between stemmer releases."""
+_SNOWBALL: Final = (
+    "arabic armenian basque catalan czech danish dutch esperanto estonian finnish french german greek hindi hungarian "
+    "indonesian irish italian lithuanian nepali norwegian persian polish portuguese romanian russian serbian sesotho "
+    "spanish swedish tamil turkish yiddish"
+).split()
+_FOLDING: Final = "catalan dutch french german greek italian portuguese russian spanish".split()
+"""The languages whose accents are ignored. In the others, they make different letters."""
 
 
-class _Stemmers(threading.local):
-    """Per-thread stemmers, because Snowball stemmers are stateful."""
+class Recipe(Struct, frozen=True):
+    """How to make a named analyzer from stop words, and the stop lists that it has by default."""
 
-    def __init__(self) -> None:
-        import snowballstemmer
-
-        self.english = snowballstemmer.stemmer("english")
-
-
-@lru_cache(maxsize=1)
-def _stemmers() -> _Stemmers:
-    return _Stemmers()
+    description: str
+    make: Callable[[Iterable[str]], Analyzer]
+    stop_lists: tuple[str, ...] = ()
 
 
-@lru_cache(maxsize=65_536)
-def _stem(word: str) -> str:
-    check_cancelled()
-    return _stemmers().english.stemWord(word)
+def _stemming(language: str, stop_list: str | None = None) -> Recipe:
+    split = _WORDS if language == "english" else _ELIDED_WORDS
+    make = partial(Analyzer, split, language=language, folds=language in _FOLDING)
+    return Recipe(f"Stems words with Snowball's {language.title()} stemmer.", make, (stop_list or language,))
 
 
-LONG_TEXT = 4_096
-"""Characters above which a text is split word by word, so that other threads run and a statement can stop."""
+def _unstemmed(*stop_lists: str) -> Recipe:
+    return Recipe("Lowercases words, without stemming.", partial(Analyzer, _WORDS), stop_lists)
 
 
-def _checked_words(text: str) -> Iterator[str]:
-    for found in _WORD.finditer(text):
-        check_cancelled()
-        yield found.group()
+ANALYZERS: Final[dict[str, Recipe]] = {
+    **{language: _stemming(language) for language in ("english", *_SNOWBALL)},
+    "brazilian": _stemming("portuguese"),
+    "galician": _stemming("portuguese", "galician"),
+    **{language: _unstemmed(language) for language in ("bulgarian", "latvian")},
+    **dict.fromkeys(("standard", "classic", "stop", "cjk", "chinese", "japanese", "korean"), _unstemmed("english")),
+    **dict.fromkeys(("simple", "standard-no-stop-words", "thai", "sorani", "bengali", "telugu"), _unstemmed()),
+    "standard-folding": Recipe(
+        "Lowercases words and strips their accents.", partial(Analyzer, _WORDS, folds=True), ("english",)
+    ),
+    **dict.fromkeys(
+        ("url_or_email", "url", "email"),
+        Recipe("Keeps URLs and email addresses whole.", partial(AddressAnalyzer, _ADDRESSES), ("english",)),
+    ),
+    **dict.fromkeys(
+        ("whitespace", "unicode_whitespace"),
+        Recipe("Splits at white space and preserves case.", partial(VerbatimAnalyzer, str.split)),
+    ),
+    "keyword": Recipe("Takes the whole text as one term.", partial(KeywordAnalyzer, str.split)),
+    "conversation": Recipe(
+        "Stems English, German, French, Spanish and Russian, and detects which it is.",
+        partial(ConversationAnalyzer, tokens),
+        ("conversation", "russian"),
+    ),
+}
 
 
-def _words(text: str) -> list[str]:
-    found: list[str] = []
-    text = unicodedata.normalize("NFKC", text)
-    for word in _WORD.findall(text) if len(text) <= LONG_TEXT else _checked_words(text):
-        folded = word.casefold()
-        found.append(folded)
-        parts = [part for run in _RUNS.findall(word) for part in _at_capitals(run)] if _is_compound(word) else ()
-        if len(parts) > 1:
-            found.extend(part.casefold() for part in parts)
-    return found
+def analyzer(name: str, stop_words: str | Sequence[str] | None = None) -> Analyzer:
+    """Return the named analyzer. ``stop_words`` replaces its own: the name of a stop list, or the words.
 
+    Raises:
+        ArgumentError: the analyzer or the stop list is unknown.
 
-def _is_compound(word: str) -> bool:
-    """Return whether a word may be an identifier: it has a non-letter, or a capital after its first letter."""
-    return not word.isalpha() or word[1:] != word[1:].lower()
-
-
-def _at_capitals(run: str) -> list[str]:
-    """Split a run of letters at camel-case word boundaries.
-
-    >>> _at_capitals("parseISODate"), _at_capitals("naïve")
-    (['parse', 'ISO', 'Date'], ['naïve'])
+    >>> analyzer("conversation")("She plans Ann's party"), analyzer("english", ["she"])("She plans a party")
+    (['plan', 'ann', 'parti'], ['plan', 'a', 'parti'])
     """
-    cuts = [
-        i
-        for i in range(1, len(run))
-        if run[i].isupper() and (not run[i - 1].isupper() or (i + 1 < len(run) and run[i + 1].islower()))
-    ]
-    return [run[a:b] for a, b in itertools.pairwise((0, *cuts, len(run)))]
+    return _shared(name, stop_words if stop_words is None or isinstance(stop_words, str) else tuple(stop_words))
 
 
-def origin_of_words(name: str) -> str:
-    """Return a fingerprint of an analyzer's output, which depends on the Snowball and Unicode versions.
+@lru_cache(maxsize=128)
+def _shared(name: str, stop_words: str | tuple[str, ...] | None) -> Analyzer:
+    if name not in ANALYZERS:
+        raise ArgumentError(
+            f"There is no text analyzer {name!r}.", hint="See db.index.fulltext.listAvailableAnalyzers."
+        )
+    recipe = ANALYZERS[name]
+    if isinstance(stop_words, tuple):
+        return recipe.make(checked(stop_words))
+    if stop_words is not None and stop_words not in STOP_LISTS:
+        raise ArgumentError(f"There is no stop list {stop_words!r}; there are {', '.join(STOP_LISTS)}.")
+    lists = recipe.stop_lists if stop_words is None else (stop_words,)
+    return recipe.make(word for one in lists for word in STOP_LISTS[one].split())
+
+
+def origin_of_words(name: str, stop_words: str | Sequence[str] | None = None) -> str:
+    """Return a fingerprint of what determines an analyzer's output.
 
     An index built with a different fingerprint may lack the terms that a query produces.
     """
-    return f"{unicodedata.unidata_version} {digest(encode(analyzer(name)(_SPECIMEN)))[:8].hex()}"
-
-
-def analyzer(name: str) -> Callable[[str], list[str]]:
-    """Return the named analyzer, a function from text to terms.
-
-    Raises:
-        ArgumentError: the name is unknown.
-    """
-    match name:
-        case "english":
-            return lambda text: [_stem(w) for w in _words(text) if w not in _ENGLISH_STOP]
-        case "standard":
-            return lambda text: [w for w in _words(text) if w not in _ENGLISH_STOP]
-        case "simple":
-            return _words
-        case "keyword":
-            return lambda text: [text]
-        case _:
-            raise ArgumentError(f"There is no text analyzer {name!r}; there are {', '.join(ANALYZERS)}.")
+    stopped = digest(encode(sorted(analyzer(name, stop_words).stop_words)))[:8].hex()
+    return f"{name}, rules {RULES}, Snowball {snowball_version()}, Unicode {unicodedata.unidata_version}, {stopped}"

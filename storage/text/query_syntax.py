@@ -6,24 +6,32 @@
     name:parse              in one property only        (a OR b) AND c    grouping
     date^2                  double weight
 
-A malformed query, such as one with an unclosed quote, raises an ArgumentError that gives the position.
+The mode ``plain`` reads no operators. In ``syntax``, a malformed query is an error. ``auto`` reads the operators of a
+well-formed query that does not end in a question mark, and takes anything else as plain text.
 """
 
 from __future__ import annotations
 
 import re
-from typing import TypeAlias
+from collections.abc import Container
+from contextlib import suppress
+from typing import Final, Literal, NamedTuple, TypeAlias
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError
 
+from .tokens import PIECE
+from .unspaced import UNSPACED
+
 DEPTH_MAX = 50
+BOOST_MAX = 1e9
 
 
 class Term(Struct, frozen=True):
-    """A word, prefix or phrase to search for in ``field``, or in all fields if that is None."""
+    """Plain text, a prefix or a phrase to search for in ``field``, or in all fields if that is None."""
 
     text: str
     field: str | None = None
@@ -42,102 +50,125 @@ class Group(Struct, frozen=True):
 
 Query: TypeAlias = Term | Group
 
-_TOKEN = re.compile(
-    r"\s*(?:(?P<phrase>\"[^\"]*\")|(?P<mark>[()+])|(?P<minus>-(?=\S))|(?P<field>\w+:(?=\S))"
-    r"|(?P<word>[^\s()\"]+))"
+_OPERATORS: Final = (*'"()+-*:^', "AND", "OR", "NOT")
+_BOOST: Final = r"\^\d{1,9}(?:\.\d+)?"
+_TOKEN: Final = re.compile(
+    r'\s*+(?:(?P<phrase>"[^"]*+")|(?P<quote>")|(?P<bracket>[()])|(?<![")])(?P<sign>[+-])(?=\S)'
+    rf'|(?<=[")])(?P<boost>{_BOOST})|(?P<field>(?!\d)\w{{1,{PIECE}}}+:)(?=[^\s:\\])(?!//)|(?P<word>[^\s()"]++))'
 )
+_BOOSTED: Final = re.compile(f"(.{{1,{PIECE}}})({_BOOST})")
 
 
-def parse(text: str) -> Group:
-    """Parse a full-text query; raise ArgumentError if it is malformed.
+class _Token(NamedTuple):
+    kind: str | None
+    text: str
+    start: int
+
+    def error(self, what: str) -> ArgumentError:
+        return ArgumentError(
+            f"The `{self.text}` at character {self.start + 1} of a full-text query {what}.",
+            hint="PLAIN searches for the words and reads no operators.",
+        )
+
+
+def parse(text: str, mode: Literal["auto", "plain", "syntax"] = "auto", fields: Container[str] | None = None) -> Group:
+    """Parse a full-text query. In the mode ``auto``, one that names a field outside ``fields`` is plain text.
+
+    Raises:
+        ArgumentError: the mode is ``syntax`` and the query is malformed.
 
     >>> group = parse("+date -time")
     >>> [t.text for t in group.must], [t.text for t in group.must_not]
     (['date'], ['time'])
     """
-    tokens = _tokens(text)
-    query, end = _group(tokens, 0, 0)
-    if end < len(tokens):
-        raise ArgumentError(f"A full-text query has a `)` too many at character {tokens[end][2] + 1}.")
-    return query
+    if mode != "plain" and any(map(text.__contains__, _OPERATORS)):
+        if mode == "syntax":
+            return _Parser(text, None).query()
+        if not text.rstrip().rstrip("!").endswith(("?", "\uff1f", "\u061f")):
+            with suppress(ArgumentError):
+                return _Parser(text, fields).query()
+    return Group(should=(Term(text),))
 
 
-def _tokens(text: str) -> list[tuple[str, str, int]]:
-    found = []
-    position = 0
-    text = text.rstrip()
-    while position < len(text):
+class _Parser:
+    """A recursive-descent parser with one token of lookahead."""
+
+    def __init__(self, text: str, fields: Container[str] | None) -> None:
+        self._fields = fields
+        self._tokens = _TOKEN.finditer(text.rstrip())
+        self._last = self._next = _Token(None, "", 0)
+        self._take()
+
+    def _take(self) -> _Token:
         check_cancelled()
-        token = _TOKEN.match(text, position)
-        if token is None or token.end() == position:
-            raise ArgumentError(
-                f"A full-text query has an open quote at character {position + 1}.", hint='Close it with ".'
-            )
-        kind = token.lastgroup
-        assert kind is not None
-        found.append((kind, token.group(kind), token.start(kind)))
-        position = token.end()
-    return found
+        self._last, found = self._next, next(self._tokens, None)
+        kind = found and found.lastgroup
+        self._next = _Token(kind, found[kind], found.start(kind)) if found and kind else _Token(None, "", 0)
+        return self._last
+
+    def query(self) -> Group:
+        group = self._group(None, 0)
+        if self._next.kind:
+            raise self._next.error("closes nothing")
+        return group
+
+    def _group(self, field: str | None, depth: int) -> Group:
+        if depth > DEPTH_MAX:
+            raise ArgumentError("A full-text query nests too deep.")
+        signed: dict[str, list[Query]] = {"+": [], "": [], "-": []}
+        sign = None
+        while self._next.text not in ("", ")"):
+            both = sign is not None and self._next.text in ("AND", "OR") and self._take().text == "AND"
+            if both and sign == "":
+                signed["+"].append(_whole(signed[""].pop()))
+            sign = "+" if both else ""
+            if self._next.kind == "sign" or self._next.text == "NOT":
+                sign = "+" if self._take().text == "+" else "-"
+            item = self._item(field, depth)
+            signed[sign].append(_whole(item) if sign else item)
+        return Group(tuple(signed["+"]), tuple(signed[""]), tuple(signed["-"]))
+
+    def _item(self, field: str | None, depth: int) -> Query:
+        if self._next.kind == "field":
+            field = self._take().text[:-1]
+            if self._fields is not None and field not in self._fields:
+                raise self._last.error("names no indexed property")
+        if self._next.text in ("", ")"):
+            raise self._last.error("is followed by no term")
+        is_operand = self._last.kind in ("field", "sign")  # as in state:OR
+        token = self._take()
+        if token.kind == "word" and (is_operand or token.text not in ("AND", "OR", "NOT", "+")):
+            return _word(token.text, field)
+        if token.kind == "phrase":
+            item = Term(token.text[1:-1], field, phrase=True)
+        elif token.text == "(":
+            item = self._group(field, depth + 1)
+            if not self._take().kind:
+                raise token.error("is never closed")
+        else:
+            raise token.error("is never closed" if token.kind == "quote" else "stands where a term is expected")
+        return _boosted(item, float(self._take().text[1:])) if self._next.kind == "boost" else item
 
 
-def _group(tokens: list[tuple[str, str, int]], at: int, depth: int) -> tuple[Group, int]:
-    if depth > DEPTH_MAX:
-        raise ArgumentError("A full-text query nests too deep.")
-    items: list[list[object]] = []  # [operator before, sign, query]
-    operator = "OR"
-    while at < len(tokens):
-        check_cancelled()
-        kind, value, where = tokens[at]
-        if kind == "mark" and value == ")":
-            break
-        if kind == "word" and value in ("AND", "OR") and items:
-            operator = value
-            at += 1
-            continue
-        sign = ""
-        if kind == "word" and value == "NOT":
-            sign = "-"
-            at += 1
-        while at < len(tokens) and (tokens[at][0] == "minus" or (tokens[at][1] == "+" and tokens[at][0] == "mark")):
-            sign = "-" if tokens[at][0] == "minus" else "+"
-            at += 1
-        if at >= len(tokens):
-            raise ArgumentError(f"A full-text query ends after `{value}` at character {where + 1}.")
-        query, at = _item(tokens, at, depth)
-        if operator == "AND" and items and items[-1][1] == "":
-            items[-1][1] = "+"
-        if operator == "AND" and sign == "":
-            sign = "+"
-        items.append([operator, sign, query])
-        operator = "OR"
-    must = tuple(q for _, s, q in items if s == "+")
-    should = tuple(q for _, s, q in items if s == "")
-    must_not = tuple(q for _, s, q in items if s == "-")
-    return Group(must, should, must_not), at  # pyright: ignore[reportArgumentType]
-
-
-def _item(tokens: list[tuple[str, str, int]], at: int, depth: int) -> tuple[Query, int]:
-    kind, value, where = tokens[at]
-    field = None
-    if kind == "field":
-        field = value[:-1]
-        at += 1
-        if at >= len(tokens) or tokens[at][0] not in ("word", "phrase"):
-            raise ArgumentError(f"`{value}` at character {where + 1} is followed by no term.")
-        kind, value, where = tokens[at]
-    if kind == "mark" and value == "(":
-        group, end = _group(tokens, at + 1, depth + 1)
-        if end >= len(tokens):
-            raise ArgumentError(f"The `(` at character {where + 1} of a full-text query is never closed.")
-        return group, end + 1
-    if kind == "phrase":
-        return Term(value[1:-1], field, phrase=True), at + 1
-    if kind != "word":
-        raise ArgumentError(f"A full-text query cannot have `{value}` at character {where + 1}.")
+def _word(text: str, field: str | None) -> Term:
     boost = 1.0
-    boosted = re.fullmatch(r"(.+)\^(\d+(?:\.\d+)?)", value)
-    if boosted:
-        value, boost = boosted.group(1), float(boosted.group(2))
-    if value.endswith("*") and len(value) > 1:
-        return Term(value[:-1], field, prefix=True, boost=boost), at + 1
-    return Term(value, field, boost=boost), at + 1
+    if boosted := _BOOSTED.fullmatch(text):
+        text, boost = boosted[1], float(boosted[2][1:])
+    prefix = text.endswith("*") and "*" not in text[:-1] and 1 < len(text) <= PIECE
+    return Term(text[:-1] if prefix else text, field, prefix=prefix, boost=boost)
+
+
+def _boosted(query: Query, boost: float) -> Query:
+    check_cancelled()
+    if isinstance(query, Term):
+        return replace(query, boost=min(query.boost * boost, BOOST_MAX))
+    must, should = (tuple(_boosted(part, boost) for part in parts) for parts in (query.must, query.should))
+    return Group(must, should, query.must_not)
+
+
+def _whole(query: Query) -> Query:
+    """Make phrases of required or excluded words in unspaced scripts, which any one character would match otherwise."""
+    check_cancelled()
+    if isinstance(query, Group):
+        return replace(query, should=tuple(map(_whole, query.should)))
+    return replace(query, phrase=True) if not query.prefix and UNSPACED.search(query.text, 0, PIECE) else query

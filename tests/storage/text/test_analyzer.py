@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from memoradb.storage.text.analyzer import ANALYZERS, analyzer
+from memoradb.storage.text.analyzer import analyzer
 
 
 @pytest.mark.parametrize(
@@ -15,7 +15,7 @@ from memoradb.storage.text.analyzer import ANALYZERS, analyzer
         ("english", "Parsing parsed parses", ["pars", "pars", "pars"]),
         ("simple", "parseISODate x_y2", ["parseisodate", "parse", "iso", "date", "x_y2", "x", "y", "2"]),
         ("keyword", "As It Is", ["As It Is"]),
-        ("simple", "日本 straße", ["日本", "strasse"]),
+        ("simple", "日本 straße", ["日", "日本", "本", "strasse"]),
         ("simple", " ... ", []),
     ],
 )
@@ -32,4 +32,4 @@ def test_stemming_in_several_threads_gives_the_same() -> None:
         thread.start()
     for thread in threads:
         thread.join()
-    assert found == [expected] * 4 and set(ANALYZERS) == {"english", "standard", "simple", "keyword"}
+    assert found == [expected] * 4

@@ -1,0 +1,260 @@
+"""The kinds of analyzers, which turn text into terms.
+
+A token has *terms*, whose order phrases rely on, and may have *variants*: looser forms that only help to find it. A
+text's variants follow all its terms. Both are cached by token, so a known word costs no Python call.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable
+from itertools import chain
+from typing import Final, TypeAlias, TypeVar
+
+from memoradb.core.pieces import checked
+
+from . import stemming
+from .detection import LANGUAGES, leading, votes_of
+from .stop_words import STOP_LISTS
+from .tokens import PIECE, fold, identifier_parts, lower, normalized, pieces
+from .unspaced import UNSPACED, grams, korean_stems, topic_grams
+
+T = TypeVar("T")
+Terms: TypeAlias = tuple[str, ...]
+
+_CACHED_MAX: Final = 131_072
+"""Maximum entries in a token cache; about 25 MB."""
+
+
+class _Cache(dict[str, T]):
+    """The results of a function of tokens. Long tokens, such as Chinese sentences, seldom recur and are not kept."""
+
+    def __init__(self, compute: Callable[[str], T]) -> None:
+        self._compute = compute
+
+    def __missing__(self, token: str) -> T:
+        found = self._compute(token)
+        if len(token) <= (4 if _is_unspaced(token) else 30):
+            if len(self) >= _CACHED_MAX:
+                self.clear()
+            self[token] = found
+        return found
+
+
+def _is_unspaced(token: str) -> bool:
+    return not token.isascii() and UNSPACED.search(token) is not None
+
+
+def _looked_up(cache: _Cache[Terms], found: Iterable[str]) -> Iterable[str]:
+    return chain.from_iterable(map(cache.__getitem__, found))
+
+
+class Analyzer:
+    """Splits text into tokens, folds their case, drops stop words and stems the rest.
+
+    Args:
+        split: the tokenizer.
+        stop_words: the words to drop, in any case.
+        language: the name of a Snowball stemmer.
+        folds: whether accents are ignored.
+    """
+
+    def __init__(
+        self,
+        split: Callable[[str], list[str]],
+        stop_words: Iterable[str],
+        language: str | None = None,
+        folds: bool = False,
+    ) -> None:
+        self._split, self._language, self._folds = split, language, folds
+        self._root = stemming.ROOTS.get(language or "")
+        self.stop_words = frozenset(self._lower(normalized(word)) for word in stop_words)
+        self._terms, self._variants = _Cache(self._terms_of), _Cache(self._variants_of)
+
+    def __call__(self, text: str) -> list[str]:
+        """Return what an index holds of a text: its terms in order, then its variants."""
+        terms, variants = self._analysed(text)
+        terms += variants
+        return terms
+
+    def phrase(self, text: str) -> list[str]:
+        """Return the terms that are adjacent in every text that contains this one."""
+        return self._analysed(text)[0]
+
+    def prefix(self, text: str) -> str | None:
+        """Return the start of a word as terms spell it, or None if it must be searched as a phrase."""
+        text = self._lower(normalized(text))
+        return None if _is_unspaced(text) else fold(text) if self._folds else text
+
+    def query(self, text: str) -> list[str]:
+        """Return the terms and variants to search for plain text."""
+        searched = (self.searched(self._split(piece)) for piece in pieces(text))
+        return [term for some in searched for _, terms, variants in some for term in dict.fromkeys(terms + variants)]
+
+    def searched(self, asked: list[str]) -> list[tuple[str, Terms, Terms]]:
+        """Return the tokens of a query that are worth searching, each with its terms and variants."""
+        topic = [
+            (token, terms, self._variants[token])
+            for token in checked(asked)
+            if (terms := self._by_script(token, topic_grams) if _is_unspaced(token) else self._terms[token])
+        ]
+        return topic or [(token, terms, ()) for token in checked(asked) if (terms := self._terms[token])]
+
+    def _analysed(self, text: str) -> tuple[list[str], list[str]]:
+        if len(text) <= PIECE:
+            found = self._split(text)
+            return list(_looked_up(self._terms, found)), self._variants_in(text, found)
+        whole: tuple[list[str], list[str]] = [], []
+        shared = _Cache(str)  # one object per distinct term, or 10 MB of Chinese would take 500 MB
+        for piece in pieces(text):
+            for so_far, more in zip(whole, self._analysed(piece), strict=True):
+                so_far.extend(more if piece.isascii() else map(shared.__getitem__, more))
+        return whole
+
+    def _variants_in(self, text: str, found: list[str]) -> list[str]:
+        return [] if self._root is None and text.isascii() else list(_looked_up(self._variants, found))
+
+    def _terms_of(self, token: str) -> Terms:
+        if _is_unspaced(token):
+            return () if token in self.stop_words else self._by_script(token, grams)
+        words = map(self._lower, (token, *self._parts(token)))
+        return tuple([self._stem(word) for word in words if word not in self.stop_words])
+
+    def _by_script(self, token: str, cut: Callable[[str], list[str]]) -> Terms:
+        """Cut a token's runs of unspaced scripts, and treat what lies between them as words."""
+        found: list[str] = []
+        for place, run in enumerate(re.split(f"({UNSPACED.pattern})", token)):
+            if run.strip("_'"):
+                found += cut(run) if place % 2 else self._terms[run.strip("_'")]
+        return tuple(found)
+
+    def _variants_of(self, token: str) -> Terms:
+        if len(token) > stemming.WORD_MAX or self._lower(token) in self.stop_words:
+            return ()
+        if _is_unspaced(token):
+            return tuple(korean_stems(token))
+        root = self._root and self._root(token)
+        return (root,) if root and root not in self._terms[token] else ()
+
+    def _lower(self, token: str) -> str:
+        return lower(token.replace("I", "\u0131") if self._language == "turkish" else token)
+
+    def _parts(self, token: str) -> list[str]:
+        return identifier_parts(token)
+
+    def _stem(self, word: str) -> str:
+        stem = word if self._language is None else stemming.snowball(self._language, word)
+        return fold(stem) if self._folds else stem
+
+
+class AddressAnalyzer(Analyzer):
+    """Does not split the URLs and email addresses that its tokenizer finds."""
+
+    def _parts(self, token: str) -> list[str]:
+        return []
+
+
+class VerbatimAnalyzer(Analyzer):
+    """Takes tokens as they are written."""
+
+    def prefix(self, text: str) -> str:
+        return text
+
+    def query(self, text: str) -> list[str]:
+        return self(text)
+
+    def _terms_of(self, token: str) -> Terms:
+        return () if lower(token) in self.stop_words else (token,)
+
+    def _variants_of(self, token: str) -> Terms:
+        return ()
+
+
+class KeywordAnalyzer(VerbatimAnalyzer):
+    """Takes a whole text as one term. Plain text is searched both whole and word by word."""
+
+    def query(self, text: str) -> list[str]:
+        words = list(chain.from_iterable(map(self._split, pieces(text))))
+        return words if words == [text] else [text, *words]
+
+    def _analysed(self, text: str) -> tuple[list[str], list[str]]:
+        return list(self._terms[text]) if len(text) <= PIECE else [text], []
+
+
+_PARTS: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
+_PART_LENGTH_MIN: Final = 3
+
+
+class ConversationAnalyzer(Analyzer):
+    """Analyses conversations whose language is not declared.
+
+    Cyrillic words are stemmed as Russian and all others as English, so a word always finds its own spelling. A text
+    that looks German, French or Spanish also gets that language's stems as variants, tagged as in ``haus/g``. A query
+    may be too short to tell its language, and tries all that it could be in. English texts have no tagged terms, so
+    these attempts do not affect them.
+    """
+
+    def __init__(self, split: Callable[[str], list[str]], stop_words: Iterable[str]) -> None:
+        super().__init__(split, stop_words, folds=True)
+        self._votes = _Cache(votes_of)
+        self._russian = Analyzer(split, (), "russian", folds=True)
+        self._tagged = {vote: _tagged_stems(language, vote) for vote, language in LANGUAGES.items()}
+
+    def searched(self, asked: list[str]) -> list[tuple[str, Terms, Terms]]:
+        found = super().searched(asked)
+        votes = leading("".join(map(self._votes.__getitem__, checked(asked))))
+        if votes == "e":
+            return found
+        caches = [self._tagged[vote] for vote in votes.lstrip("e")]
+        stems = {token: tuple(stem for cache in caches for stem in cache[token]) for token, _, _ in checked(found)}
+        # A token that votes but has no stem is a stop word. It is kept if the query may as well be English.
+        return [
+            (token, terms, variants + stems[token])
+            for token, terms, variants in checked(found)
+            if stems[token] or "e" in votes or not self._votes[token]
+        ] or found
+
+    def _variants_in(self, text: str, found: list[str]) -> list[str]:
+        variants = super()._variants_in(text, found)
+        votes = "".join(map(self._votes.__getitem__, found))
+        if votes and 2 * votes.count("e") <= len(votes):
+            leaders = leading(votes)
+            if "e" not in leaders:
+                for vote in leaders:
+                    variants += _looked_up(self._tagged[vote], found)
+        return variants
+
+    def _variants_of(self, token: str) -> Terms:
+        if _is_cyrillic(token) and self._terms[token]:
+            return self._russian._variants_of(token)
+        return super()._variants_of(token)
+
+    def _lower(self, token: str) -> str:
+        return fold(token)
+
+    def _parts(self, token: str) -> list[str]:
+        if not token[0].islower() or token.islower():  # a name such as GitHub is one word
+            return []
+        parts = [part for part in _PARTS.findall(token) if len(part) >= _PART_LENGTH_MIN]
+        return parts if len(parts) > 1 else []
+
+    def _stem(self, word: str) -> str:
+        return stemming.snowball("russian", word) if _is_cyrillic(word) else stemming.light_english(word)
+
+
+def _is_cyrillic(token: str) -> bool:
+    return "\u0400" <= token < "\u0500"
+
+
+def _tagged_stems(language: str, tag: str) -> _Cache[Terms]:
+    """Return a cache of the tagged stem and root of each word in Latin letters."""
+    stop_words = frozenset(STOP_LISTS[language].split())
+
+    def stems(token: str) -> Terms:
+        word = lower(token)
+        if word in stop_words or len(word) > stemming.WORD_MAX or not (word.isalpha() and fold(word).isascii()):
+            return ()
+        forms = fold(stemming.snowball(language, word)), stemming.ROOTS[language](word)
+        return tuple(f"{form}/{tag}" for form in dict.fromkeys(forms))
+
+    return _Cache(stems)

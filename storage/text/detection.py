@@ -1,0 +1,51 @@
+"""Guess whether a text is German, French or Spanish rather than English.
+
+Each token votes for the languages in which it is a common word, or else for those whose spelling it has.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from .stemming import WORD_MAX
+from .stop_words import STOP_LISTS
+
+LANGUAGES: Final = {"g": "german", "f": "french", "s": "spanish"}
+"""The languages by the letter that stands for a vote. ``e`` is a vote for English."""
+
+_COMMON: Final = {
+    vote: frozenset(f"{STOP_LISTS[name]} {more}".split())
+    for vote, name, more in (
+        ("e", "conversation", "all out like new now one get got hey hi thanks yes son ton plus era"),
+        ("g", "german", "heute gestern morgen gern gerne immer oft viel viele zwei drei alle jeden neue alte mag gibt"),
+        ("f", "french", "hier demain souvent toujours beaucoup deux trois chaque bien aime adore fait veut"),
+        ("s", "spanish", "hoy ayer siempre nunca mucho muchos dos tres cada bien gusta tiene tengo quiero quiere"),
+    )
+}
+_SPELLING: Final = re.compile(
+    r"(?P<g>.*[äöüß].*|.{3,}(?:ungen|[hk]eit|lich|isch|iert|cht)(?:e[nmrs]?)?|sch[lmnrw].+)"
+    r"|(?P<f>.*[àâçèêëîôùûœ].*|.{2,}(?:aux|eux|aient|ée?s|ée))"
+    r"|(?P<s>.*[áíóúñ].*|.{3,}(?:[aei]mos|ieron|aron|iendo|ciones))"
+    r"|(?P<fs>.*é.*)"
+)
+
+
+def votes_of(token: str) -> str:
+    """Return a letter for each language that a token suggests.
+
+    >>> votes_of("la"), votes_of("Häuser"), votes_of("table")
+    ('fs', 'g', '')
+    """
+    word = token[:WORD_MAX].lower()
+    if votes := "".join([vote for vote, words in _COMMON.items() if word in words]):
+        return votes
+    spelling = _SPELLING.fullmatch(word)
+    return (spelling and spelling.lastgroup) or ""
+
+
+def leading(votes: str) -> str:
+    """Return the letters of the languages that have the most votes; all of them if there is no vote."""
+    counts = list(map(votes.count, "egfs"))
+    most = max(counts)
+    return "".join([vote for vote, count in zip("egfs", counts, strict=True) if count == most])

@@ -1,0 +1,105 @@
+"""Split text into tokens, and normalise their spelling."""
+
+from __future__ import annotations
+
+import itertools
+import re
+import unicodedata
+from collections.abc import Iterator
+from functools import cached_property
+from typing import Final
+
+from memoradb.core.cancellation import check_cancelled
+
+PIECE: Final = 2_048
+"""Characters analysed between checks for cancellation. A longer word is cut."""
+
+_PIECE: Final = re.compile(rf"(?s).{{1,{PIECE}}}(?:\Z|(?<=[\s。]))|.{{1,{PIECE}}}(?<=\W)|.{{1,{PIECE}}}")
+_EMOJI: Final = (
+    "[\U0001f1e6-\U0001f1ff]{2}"  # a flag
+    "|[\u231a\u231b\u23e9-\u23fa\u2600-\u27bf\u2b05-\u2b55\U0001f000-\U0001faff]"
+)
+_IGNORED: Final = re.compile(
+    "[\u00ad\u200d\u2060\ufe00-\ufe0f\U000e0100-\U000e01ef"  # soft hyphen, joiners, variation selectors
+    "\u0591-\u05bd\u05c1\u05c2\u0640\u064b-\u0652"  # optional signs of Hebrew and Arabic
+    "\U0001f3fb-\U0001f3ff]"  # skin tones
+)
+_ACCENTS: Final = re.compile("(?<=[a-z\u03b1-\u03c9\u0435])[\u0300-\u036f]+")
+_PLAIN_LETTERS: Final = str.maketrans({"æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", "\u0131": "i"})
+_RUNS: Final = re.compile(r"[^\d_']+(?:'[^\d_']+)*|\d+")
+
+
+def pieces(text: str) -> Iterator[str]:
+    """Yield a text in pieces that end between words, checking for cancellation."""
+    for found in _PIECE.finditer(text):
+        check_cancelled()
+        yield found[0]
+
+
+def normalized(text: str) -> str:
+    """Return the NFKC form of a text, with straight apostrophes and without characters that search ignores."""
+    return unicodedata.normalize("NFKC", _IGNORED.sub("", text)).replace("\u2019", "'")
+
+
+class Tokenizer:
+    """Finds emoji, and the words that match ``pattern``, in which ``<run>`` stands for a run of ``letter``."""
+
+    def __init__(self, letter: str, pattern: str = "<run>") -> None:
+        self._letter, self._pattern = letter, pattern
+
+    @cached_property
+    def _ascii(self) -> re.Pattern[str]:
+        return re.compile(self._pattern.replace("<run>", f"{self._letter}+"), re.ASCII)
+
+    @cached_property
+    def _unicode(self) -> re.Pattern[str]:
+        # ``re`` does not treat combining marks as letters, and would split the words of Indic scripts at them.
+        marks = "".join(sign for sign in map(chr, range(0x300, 0x1E00)) if unicodedata.category(sign)[0] == "M")
+        run = f"{self._letter}+(?:[{marks}]+{self._letter}*)*"
+        return re.compile(f"{self._pattern.replace('<run>', run)}|{_EMOJI}")
+
+    def __call__(self, text: str) -> list[str]:
+        """Return the normalised tokens of a text, preserving case."""
+        if len(text) > PIECE:
+            return list(itertools.chain.from_iterable(map(self, pieces(text))))
+        return self._ascii.findall(text) if text.isascii() else self._unicode.findall(normalized(text))
+
+
+tokens: Final = Tokenizer(r"[^\W_]")
+"""Splits text into runs of letters and digits, and emoji."""
+
+
+def lower(token: str) -> str:
+    """Fold a token's case. The Turkish dotted capital becomes a plain i."""
+    return token.replace("İ", "i").casefold()
+
+
+def fold(token: str) -> str:
+    """Fold a token's case, and strip the accents from Latin and Greek letters and from ё.
+
+    >>> fold("Café"), fold("Straße"), fold("ЁЛКОЙ")
+    ('cafe', 'strasse', 'елкой')
+    """
+    if token.isascii():
+        return token.lower()
+    bare = _ACCENTS.sub("", unicodedata.normalize("NFD", token.casefold()))
+    return unicodedata.normalize("NFC", bare).translate(_PLAIN_LETTERS)
+
+
+def identifier_parts(token: str) -> list[str]:
+    """Split a token at underscores, digits and capitals. An ordinary word has no parts.
+
+    >>> identifier_parts("parseISODate_2"), identifier_parts("Naïve")
+    (['parse', 'ISO', 'Date', '2'], [])
+    """
+    if token.isalpha() and token[1:] == token[1:].lower():
+        return []
+    parts = [part for run in _RUNS.findall(token) for part in _at_capitals(run)]
+    return parts if len(parts) > 1 else []
+
+
+def _at_capitals(run: str) -> list[str]:
+    cuts = [
+        i for i in range(1, len(run)) if run[i].isupper() and (not run[i - 1].isupper() or run[i + 1 : i + 2].islower())
+    ]
+    return [run[a:b] for a, b in itertools.pairwise((0, *cuts, len(run)))]
