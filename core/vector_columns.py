@@ -217,7 +217,7 @@ def concat_vectors(columns: Sequence[VectorColumn]) -> VectorColumn:
     return VectorColumn({number: block for block, number in numbers.items()}, references, others)
 
 
-def matrix_of(column: Column, dimensions: int, dtype: DTypeLike = None) -> tuple[IntArray, NDArray[Any]]:
+def matrix_of(column: Column, dimensions: int, dtype: DTypeLike | None = None) -> tuple[IntArray, NDArray[Any]]:
     """Return the ascending positions of the vectors and lists of ``dimensions`` finite numbers, and their matrix.
 
     Without ``dtype`` the matrix is exact: float32 or float64. It may be a view of stored data, so the caller must not

@@ -163,7 +163,7 @@ def norm(a: Value, metric: Value = "EUCLIDEAN") -> float:
     if metric == "EUCLIDEAN":
         return _length(x)
     if metric == "MANHATTAN":
-        return _sum(abs, x)
+        return _sum(math.fabs, x)
     raise ArgumentError(f"vector_norm() knows EUCLIDEAN and MANHATTAN, not {reprlib.repr(metric)}.")
 
 
@@ -180,7 +180,7 @@ def distance(a: Value, b: Value, metric: Value = "EUCLIDEAN") -> float:
         case "EUCLIDEAN_SQUARED":
             return _squares(_difference(x, y))
         case "MANHATTAN":
-            return _sum(abs, _difference(x, y))
+            return _sum(math.fabs, _difference(x, y))
         case "COSINE":
             return 2.0 - 2.0 * cosine_similarity(a, b)
         case "DOT":

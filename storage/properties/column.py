@@ -624,7 +624,8 @@ class PropertyColumn(ReadLater):
         has_others = False
 
         def move(start: int, values: VectorColumn) -> None:
-            rows = np.array([row for row in np.flatnonzero(values.references) if not data.is_changed(start + row)])
+            held = np.flatnonzero(values.references).tolist()
+            rows = np.array([row for row in held if not data.is_changed(start + row)])
             if len(rows):
                 self.overwrite(start + rows, values.take(rows))
 

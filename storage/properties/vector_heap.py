@@ -27,7 +27,6 @@ from memoradb.core.values import Value
 from memoradb.core.vector_columns import ROW_BITS, ROW_MASK, Block, VectorColumn, block_rows
 
 from ..disk.section import ReadLater, Section
-from ..graph.bitmaps import bitmap_of
 
 LAYOUTS_MAX: Final = 32
 """Maximum layouts per property. Each needs files of its own, so lists of further lengths are not packed."""
@@ -191,7 +190,7 @@ class VectorHeap(ReadLater):
 
     def _bury(self, references: IntArray) -> None:
         """Mark rows as dead, and drop the blocks that are now mostly dead."""
-        self._dead |= bitmap_of(references)
+        self._dead.update(references.tolist())
         compacted = 0
         for number in distinct(references >> ROW_BITS).tolist():
             block, first = self._blocks[number], number << ROW_BITS
