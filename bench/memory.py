@@ -30,7 +30,7 @@ from memory_data import Conversation, Message, beam, locomo
 from report import Row, calibration, publish
 
 import memoradb
-from memoradb.memory.recall.words import tokens, words_of
+from memoradb.storage.text.analyzer import analyzer
 
 FOUND = 50
 """Memories requested per question."""
@@ -60,14 +60,14 @@ class PlainBM25:
 
     def __init__(self, messages: Sequence[Message]) -> None:
         self._messages = messages
-        self._bags = [Counter(words_of(tokens(message.text))) for message in messages]
+        self._bags = [Counter(analyzer("conversation")(message.text)) for message in messages]
         self._mean = statistics.fmean(bag.total() for bag in self._bags)
         self._holding = Counter(chain(*self._bags))
 
     def find(self, question: str) -> list[tuple[str, int]]:
         """Return the ids of the best messages, each with its length in words."""
         scores = [0.0] * len(self._bags)
-        for word in dict.fromkeys(words_of(tokens(question))):
+        for word in dict.fromkeys(analyzer("conversation")(question)):
             holding = self._holding[word]
             idf = math.log(1 + (len(self._bags) - holding + 0.5) / (holding + 0.5))
             for place, bag in enumerate(self._bags):

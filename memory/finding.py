@@ -1,12 +1,13 @@
-"""Run a recall query and fetch the properties of its hits."""
+"""Rank memories and read the properties of the hits, all within the calling statement."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
 
+from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 
 from .call import Call
@@ -14,10 +15,7 @@ from .schema import CURRENT
 from .selection import check_period
 
 if TYPE_CHECKING:
-    from numpy.typing import NDArray
-
-    from .recall.filters import Filters
-    from .recall.ranking import Hit, Recalled
+    from .recall.ranking import Hit
 
 
 class Found(msgspec.Struct):
@@ -39,14 +37,10 @@ class Found(msgspec.Struct):
     passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
 
 
-_SHOWN: Final = """\
-MATCH (m:Memory) WHERE id(m) IN $nodes
-RETURN id(m), m.id, m.content, [label IN labels(m) WHERE label <> 'Memory'], m.at, m.speaker,
-  [(m)-[:IN_SESSION]->(s) | s.id], m.status, m.source, m.trust"""
+_SHOWN: Final = ("id", "content", "at", "speaker", "status", "source", "trust")
 _PINNED: Final = """\
 MATCH (m:Memory) WHERE m.pinned AND m.status IN $statuses AND coalesce(m.space, '') = coalesce($space, '')
-RETURN id(m)"""
-_SESSION: Final = "MATCH (s:Session {id: $session}) RETURN id(s)"
+RETURN id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1]"""
 
 
 def find(
@@ -57,79 +51,42 @@ def find(
     from .recall.ranking import recall
 
     check_period(selection)
-    index = call.layer.indexes(call.context).of(call.context.view, selection.get("space"))
-    filters = _filters(call, selection)
-    if filters is None:
-        return []
-    recalled = recall(index, question, skip + count, filters, now=call.now, embed=_embed(call))
-    return _shown(call, recalled, recalled.hits[skip:]) if recalled.fit >= fit_min else []
+    recalled = recall(call, question, skip + count, selection)
+    return _shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else []
 
 
 def pinned(call: Call, space: str | None) -> list[Found]:
     """Return the current pinned memories of a space."""
-    nodes = [node for (node,) in call.rows(_PINNED, space=space, statuses=list(CURRENT))]
-    from .recall.ranking import Hit, Recalled
+    from memoradb.storage.view import Element
 
-    return _shown(call, Recalled(1.0, []), [Hit(node, slice(None), 0.0, {}, "pinned") for node in nodes])
+    from .recall.ranking import Hit
 
-
-def _filters(call: Call, selection: Mapping[str, Any]) -> Filters | None:
-    """Convert a selection to index filters. Return None if it names an unknown session."""
-    from .recall.filters import Filters
-
-    session = selection.get("session")
-    node = None
-    if session is not None:
-        found = call.rows(_SESSION, session=session)
-        if not found:
-            return None
-        ((node,),) = found
-    types = selection.get("types")
-    return Filters(
-        types=[type.capitalize() for type in types] if types else None,
-        speaker=selection.get("speaker"),
-        session=node,
-        since=selection.get("since"),
-        until=selection.get("until"),
-        statuses=tuple(map(str, selection.get("statuses") or CURRENT)),
-        importance_min=selection.get("importance"),
-        confidence_min=selection.get("confidence"),
-    )
+    hits: list[Hit] = []
+    for ids in call.rows(_PINNED, space=space, statuses=list(CURRENT)):
+        slot, session = (-1 if id is None else call.context.view.slot_of_id(Element.NODE, id) for id in ids)
+        hits.append(Hit(slot, session, slice(None), 0.0, {}, "pinned"))
+    return _shown(call, 1.0, hits)
 
 
-def _embed(call: Call) -> Callable[[str], NDArray[Any] | None] | None:
-    """Return a function that embeds a question, or None if no embedder is configured."""
-    embedder = call.layer.embedder
-    if embedder is None:
-        return None
+def _shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
+    from memoradb.storage.view import Element
 
-    def embed(text: str) -> NDArray[Any] | None:
-        try:
-            return embedder.embed_many([text])[0]
-        except Exception:  # third-party code may raise anything; recall then ranks by words alone
-            return None
-
-    return embed
-
-
-def _shown(call: Call, recalled: Recalled, hits: list[Hit]) -> list[Found]:
-    known = {row[0]: row[1:] for row in call.rows(_SHOWN, nodes=[hit.memory for hit in hits])} if hits else {}
-    found: list[Found] = []
-    for hit in hits:
-        id, content, labels, at, speaker, sessions, status, source, trust = known[hit.memory]
-        passage = content[hit.passage]
+    view, node, found = call.context.view, Element.NODE, list[Found]()
+    for hit in checked(hits):
+        id, content, at, speaker, status, source, trust = [view.item(node, hit.slot, key) for key in _SHOWN]
+        passage, types = content[hit.passage], [label for label in view.node_labels(hit.slot) if label != "Memory"]
         found.append(
             Found(
                 id=id,
                 content=passage,
                 score=round(hit.score, 3),
-                fit=round(recalled.fit, 3),
+                fit=round(fit, 3),
                 why=hit.why,
                 parts={name: round(part, 3) for name, part in hit.parts.items()},
-                type=labels[0].lower() if labels else "observation",
+                type=types[0].lower() if types else "observation",
                 at=at,
                 speaker=speaker,
-                session=sessions[0] if sessions else None,
+                session=None if hit.session < 0 else view.item(node, hit.session, "id"),
                 status=status or "active",
                 source=source,
                 trust=trust or 3,

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
 
     from .embed.embedder import Embedder
-    from .recall.following import RecallIndexes
+    from .recall.stand_in import StandIn
 
 
 class MemoryLayer:
@@ -27,19 +27,11 @@ class MemoryLayer:
     def __init__(self, embedder: Embedder | None = None) -> None:
         self.embedder = embedder
         """The embedder passed to ``memoradb.open``, if any."""
-        self._indexes: RecallIndexes | None = None
+        self.stand_in: StandIn | None = None
+        """The temporary index of the last state that was searched, if that state has no index of its own."""
         self.ids = Ids()
         self.schema_seen: int | None = None
         """The last ``schema_version`` known to include all of the layer's indexes."""
-
-    def indexes(self, context: Context) -> RecallIndexes:
-        """Return the recall indexes, creating them on first use."""
-        if self._indexes is None:
-            from .recall.following import RecallIndexes
-
-            assert context.past is not None, "memories are in a database"
-            self._indexes = RecallIndexes(context.past.history, self.embedder)
-        return self._indexes
 
     def procedures(self) -> Iterator[Procedure]:
         """Return a procedure for every operation."""

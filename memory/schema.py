@@ -5,11 +5,14 @@ Memories form an ordinary graph that MemQL can query; see ``docs/memory/index.md
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, Final
 
 from .fields import Choice, Level
 
 if TYPE_CHECKING:
+    from memoradb.storage.view import GraphView, IndexDefinition
+
     from .call import Call
 
 
@@ -104,6 +107,17 @@ class Relation(Choice):
     )
 
 
+TEXT_INDEX: Final = "memory_text"
+TEXT_OPTIONS: Final[dict[str, Any]] = {
+    "analyzer": "conversation",
+    "passages": True,
+    "neighbours": {"type": "NEXT", "before": [0.7, 0.3], "after": [0.4]},
+    "partition": "space",
+    "stored": ["status", "speaker", "role"],
+}
+"""The options of the full-text index that recall needs, as its statement in ``SCHEMA`` sets them."""
+VECTOR_INDEX: Final = "memory_embedding"
+
 SCHEMA: Final = {
     "memory_id": "CREATE CONSTRAINT memory_id IF NOT EXISTS FOR (m:Memory) REQUIRE m.id IS UNIQUE",
     "memory_key": "CREATE INDEX memory_key IF NOT EXISTS FOR (m:Memory) ON (m.key)",
@@ -113,6 +127,11 @@ SCHEMA: Final = {
     "memory_entity": "CREATE CONSTRAINT memory_entity IF NOT EXISTS FOR (e:Entity) REQUIRE e.key IS UNIQUE",
     "memory_concept": "CREATE CONSTRAINT memory_concept IF NOT EXISTS FOR (c:Concept) REQUIRE c.key IS UNIQUE",
     "memory_predicate": "CREATE CONSTRAINT memory_predicate IF NOT EXISTS FOR (p:Predicate) REQUIRE p.name IS UNIQUE",
+    TEXT_INDEX: """\
+CREATE FULLTEXT INDEX memory_text IF NOT EXISTS FOR (m:Memory) ON EACH [m.content] OPTIONS {indexConfig: {
+  `fulltext.analyzer`: 'conversation', `fulltext.passages`: true,
+  `fulltext.neighbours`: {type: 'NEXT', before: [0.7, 0.3], after: [0.4]},
+  `fulltext.partition`: 'space', `fulltext.stored`: ['status', 'speaker', 'role']}}""",
 }
 """The statement that creates each index or constraint, by name."""
 
@@ -127,3 +146,22 @@ def make_schema(call: Call) -> None:
         if name not in there:
             call.rows(statement)
     layer.schema_seen = view.schema_version
+
+
+def vector_index(view: GraphView) -> IndexDefinition | None:
+    """Return the vector index on the embeddings of memories, whatever its name."""
+    place = "VECTOR", "NODE", ("Memory",), ("embedding",)
+    return next((i for i in view.indexes() if (i.kind.value, i.element.value, i.labels, i.keys) == place), None)
+
+
+def vector_schema(view: GraphView, dimensions: int) -> Iterator[str]:
+    """Yield the statements that give embeddings of this length an index. A user's own index is left alone."""
+    index = vector_index(view)
+    if index is not None:
+        if index.name != VECTOR_INDEX or dict(index.options)["dimensions"] == dimensions:
+            return
+        yield f"DROP INDEX {VECTOR_INDEX} IF EXISTS"
+    yield (
+        f"CREATE VECTOR INDEX {VECTOR_INDEX} IF NOT EXISTS FOR (m:Memory) ON (m.embedding) "
+        f"OPTIONS {{indexConfig: {{`vector.dimensions`: {dimensions}}}}}"
+    )

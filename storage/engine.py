@@ -50,6 +50,7 @@ from .store.graph_store import GraphStore
 from .store.index_builder import IndexBuilder
 from .store.replay import Replay
 from .store.snapshot import Snapshot
+from .text.fulltext import FulltextIndex
 from .transactions.disk_space import DiskSpace
 from .transactions.gil_handoff import GilHandoff
 from .transactions.new_indexes import NewIndexes
@@ -423,7 +424,7 @@ class Engine:
         that position is committed; see ``publish``.
         """
         overlay = transaction.overlay
-        number = None
+        number, analysing = None, ()
         try:
             changeset = overlay.changeset()
             # Even without changes, the result depends on the state that was read, so wait for that to commit.
@@ -436,6 +437,10 @@ class Engine:
                 if changeset.create_indexes and not changeset.size:
                     indexes = NewIndexes(overlay.base, changeset)
                 payload = b"" if isinstance(self._sequencer, MemorySequencer) else encode(changeset)
+                if len(payload) >= PACED_BYTES_MIN or not payload:
+                    analysing = [index for index in self.store.indexes.values() if type(index) is FulltextIndex]
+                    for index in analysing:
+                        index.prepare(changeset)
                 prepared_ns = self._clock.monotonic_ns() - began
                 token = CURRENT.get() if len(payload) >= PACED_BYTES_MIN else None
                 must_lock = not transaction.keep_lock()
@@ -451,6 +456,8 @@ class Engine:
                     if must_lock:
                         self.writer_lock.release()
         finally:
+            for index in analysing:
+                index.prepare(None)
             transaction.end()
         return Committed(position, number, overlay.counters)
 

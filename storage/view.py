@@ -30,6 +30,7 @@ from .distributions import DegreeSummary, ValueSummary
 
 if TYPE_CHECKING:
     from .index.condition import Condition
+    from .text.reader import TextReader
 
 Number = TypeVar("Number", np.int64, np.float64)
 """The numeric types that ``neighbour_sums`` supports."""
@@ -101,7 +102,7 @@ class IndexState(Struct, frozen=True):
 ONLINE = IndexState()
 
 
-ANALYZERS: Final = ("english", "standard", "simple", "keyword")
+ANALYZERS: Final = ("english", "standard", "simple", "keyword", "conversation")
 """Names of the full-text analyzers (see ``text.analyzer``). The first is the default."""
 
 
@@ -121,6 +122,19 @@ class IndexDefinition(Struct, frozen=True):
     labels: tuple[str, ...]
     keys: tuple[str, ...]
     options: tuple[tuple[str, Value], ...] = ()
+
+    def __hash__(self) -> int:
+        return hash((self.name, self.keys))  # options may hold lists and maps
+
+    @property
+    def fields(self) -> tuple[str, ...]:
+        """The keys that are searched. In ``keys`` they are followed by the ``grouping_keys``."""
+        return self.keys[: len(self.keys) - len(grouping_keys(dict(self.options)))]
+
+
+def grouping_keys(options: Mapping[str, Value]) -> tuple[str, ...]:
+    """Return the properties that a full-text index keeps without searching them."""
+    return *([options["partition"]] if "partition" in options else ()), *options.get("stored", ())
 
 
 def definition_to_value(definition: IndexDefinition) -> Value:
@@ -551,6 +565,10 @@ class GraphView(Protocol):
         self, name: str, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None
     ) -> TextHits:
         """Return BM25-ranked hits for a query in the Lucene-like syntax of ``text.query_syntax``."""
+        ...
+
+    def text_reader(self, name: str) -> TextReader:
+        """Return a full-text index as this view sees it, for rankings beyond ``text_search``. Valid until a write."""
         ...
 
     def text_terms(self, name: str, slot: int | None = None) -> list[TextTerm]:

@@ -23,6 +23,7 @@ from memoradb.core.packed_vectors import VECTOR, Layout, Packed
 from memoradb.core.vector_columns import vector_column
 from memoradb.storage.view import Element, GraphView
 
+from ..schema import vector_schema
 from .embedder import Embedder, checked_vectors
 
 if TYPE_CHECKING:
@@ -85,6 +86,7 @@ class VectorUpkeep:
             return min(2.0 ** (self._failures - 1), PAUSE_SECONDS_MAX)
         if vectors:
             self._write(texts, vectors)
+            self._index()
         self._take(ids)
         self._failures = 0
         return 0.0
@@ -108,6 +110,13 @@ class VectorUpkeep:
                 view.set_property(Element.NODE, slots, "embedder", ConstantColumn(self._embedder.name, len(ids)))
                 transaction.commit()
 
+    def _index(self) -> None:
+        """Create or replace the vector index that recall searches."""
+        view = self._database.storage.snapshot()
+        dimensions = self._embedder.dimensions if view.nodes_with_label("Memory") else 0
+        for statement in vector_schema(view, dimensions) if dimensions else ():
+            self._database.execute(statement, {})
+
     def _take(self, ids: Iterable[int]) -> None:
         for id in ids:
             self._new.discard(id)
@@ -124,6 +133,8 @@ class VectorUpkeep:
             except HistoryUnavailable:
                 self._position = None
         if self._position is None:
+            if "embedding" in past.snapshot().property_keys():
+                self._index()
             missing = self._database.execute(_MISSING, {"embedder": self._embedder.name}).rows
             self._new.update([id for (id,) in missing])
         self._position = newest

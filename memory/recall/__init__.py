@@ -1,15 +1,8 @@
-"""Search over memories: an in-memory passage index and the ranking formula. Start with ``ranking``.
+"""Ranking of memories on the engine's full-text and vector indexes. Start with ``ranking``.
 
-- Text analysis: ``words``, ``passages`` and ``patterns``.
+- ``space`` gives the passages that may be searched; ``stand_in`` indexes them if the database has no index.
 - Query analysis: ``question``, ``dates`` and ``speakers``.
-- The index: ``index``, built on ``postings`` and ``vectors``. ``reading`` loads it from the graph and ``following``
-  keeps it up to date.
-- Retrieval: ``search`` computes BM25, ``filters`` restricts the hits and ``why`` explains them.
+- ``candidates`` chooses the passages to rank, within the ``filters``.
+- Score components: ``sessions``, ``times``, ``meaning`` and ``patterns``. ``why`` explains them.
+- ``likeness`` is the simpler ranking of ``similar``.
 """
-
-from .filters import Filters
-from .following import RecallIndexes
-from .index import Memory, RecallIndex
-from .ranking import Hit, Recalled, Weights, recall
-
-__all__ = ["Filters", "Hit", "Memory", "RecallIndex", "RecallIndexes", "Recalled", "Weights", "recall"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime as dt
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final, TypeAlias
 
 from .patterns import MONTHS
@@ -28,26 +28,26 @@ _NEAR: Final = re.compile(rf"\b(today|yesterday|(?:on|last) (?:{'|'.join(_WEEKDA
 _EPOCH: Final = dt.date(1970, 1, 1).toordinal()
 
 
-def dates_in(question: str, today: int | None, years: range) -> list[Days]:
+def dates_in(question: str, today: int | None, years: Callable[[], range]) -> list[Days]:
     """Return the date ranges mentioned in a question.
 
     Args:
         question: English text, or any text with ISO dates.
         today: days since 1970-01-01, or None to ignore relative dates.
-        years: candidate years for a month given without one.
+        years: returns the candidate years for a month given without one.
 
-    >>> dates_in("on 3 June, 2023, or in July", None, range(2023, 2024))
+    >>> dates_in("on 3 June, 2023, or in July", None, lambda: range(2023, 2024))
     [(19511, 19511), (19539, 19569)]
-    >>> dates_in("What did I do last week, and what two days ago?", 1000, range(0))
+    >>> dates_in("What did I do last week, and what two days ago?", 1000, lambda: range(0))
     [(998, 998), (993, 1000)]
     """
-    text = question.lower()
+    text, known = question.lower(), None
     found = [days for match in _ISO.finditer(text) for days in _days(int(match[1]), int(match[2]), match[3])]
     for match in _NAMED.finditer(text):
         day, month, year = match[1] or match[3], match[2], match[4]
         if month == "may" and not day and not year and not _IN_MAY.search(text):
             continue
-        for possible in (int(year),) if year else years:
+        for possible in (int(year),) if year else (known := known or years()):
             found += _days(possible, _MONTH_NUMBERS[month], day)
     return found if today is None else [*found, *_relative(text, today)]
 

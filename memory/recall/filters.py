@@ -1,55 +1,73 @@
-"""Filters that restrict which memories recall may return."""
+"""Apply the filters of a ``Selection`` to passages. ``Space`` applies ``space`` and ``statuses``."""
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final, TypeAlias
 
 import numpy as np
-from msgspec import Struct
 
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.temporal import DateTime
+from memoradb.core.arrays import distinct
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import BoolArray, Column, IntArray, Kind, TypedColumn
+from memoradb.storage.view import Element
 
-from ..schema import CURRENT
-from .index import NO_TIME, RecallIndex
+from ..schema import MEDIUM
+from .sessions import sessions_of
+from .space import Space
+from .times import on_side
+
+Filter: TypeAlias = Callable[[IntArray], BoolArray]
+"""Takes passages and returns a mask of those that may be recalled."""
+
+_STEP_ROWS: Final = 1 << 14
 
 
-class Filters(Struct, frozen=True):
-    """A conjunction of conditions. A field that is None does not filter."""
+def filters_of(space: Space, selection: Mapping[str, Any]) -> Iterator[Filter]:
+    """Yield a filter for each condition that is given."""
+    view, slots = space.view, space.version.slots
+    if (speaker := selection.get("speaker")) is not None:
+        yield lambda rows: space.said_by(speaker).take(space.group_of(rows))
+    if types := selection.get("types"):
+        yield lambda rows: np.any([view.has_label(slots.take(rows), type.capitalize()) for type in types], axis=0)
+    for name in ("since", "until"):
+        if selection.get(name) is not None:
+            yield lambda rows, name=name: on_side(space.property(rows, "at"), selection[name], before=name == "until")
+    for name in ("importance", "confidence"):
+        if selection.get(name) is not None:
+            yield lambda rows, name=name: _levels(space.property(rows, name)) >= selection[name]
+    if (session := selection.get("session")) is not None:
+        yield lambda rows: _in_session(space, rows, session)
 
-    types: Collection[str] | None = None
-    speaker: str | None = None
-    session: int | None = None
-    since: DateTime | None = None
-    """Inclusive lower bound on the memory's time."""
-    until: DateTime | None = None
-    """Exclusive upper bound on the memory's time."""
-    statuses: Collection[str] | None = CURRENT
-    """Memories with any other status are ignored entirely, and add nothing to their neighbours' scores."""
-    importance_min: int | None = None
-    confidence_min: int | None = None
-    ids: Collection[int] | None = None
 
-    def allowed(self, index: RecallIndex, rows: IntArray) -> BoolArray:
-        """Return a mask of the rows that pass. ``statuses`` is applied separately, by ``RecallIndex.only``."""
-        allowed = np.ones(len(rows), np.bool_)
-        if self.types is not None:
-            types = frozenset(self.types)
-            allowed &= index.holds("labels", rows, lambda labels: not types.isdisjoint(labels))
-        if self.session is not None:
-            allowed &= index.holds("session", rows, self.session.__eq__)
-        if self.speaker is not None:
-            allowed &= index.column("speaker")[rows] == index.speakers.find(self.speaker)
-        if self.since is not None or self.until is not None:
-            at = index.column("at")[rows]
-            allowed &= at != NO_TIME
-            if self.since is not None:
-                allowed &= at >= self.since.utc_ns() // 1000
-            if self.until is not None:
-                allowed &= at < self.until.utc_ns() // 1000
-        for name, least in (("importance", self.importance_min), ("confidence", self.confidence_min)):
-            if least is not None:
-                allowed &= index.column(name)[rows] >= least
-        if self.ids is not None:
-            allowed &= np.isin(index.column("memory")[rows], np.fromiter(self.ids, np.int64))
-        return allowed
+def passing(rows: IntArray, filters: list[Filter]) -> IntArray:
+    """Return the passages that pass all filters."""
+    for test in filters:
+        kept = [rows[:0]]
+        for start in range(0, len(rows), _STEP_ROWS):
+            check_cancelled()
+            some = rows[start : start + _STEP_ROWS]
+            kept.append(some.compress(test(some)))
+        rows = np.concatenate(kept)
+    return rows
+
+
+def are_memories(space: Space, rows: IntArray) -> BoolArray:
+    """Return a mask of the passages for which ``Space.text`` is not None."""
+    pairs = zip(space.property(rows, "id").values(), space.property(rows, "content").values(), strict=True)
+    return np.array([type(id) is str and type(content) is str for id, content in pairs])
+
+
+def _levels(column: Column) -> IntArray:
+    if isinstance(column, TypedColumn) and column.kind is Kind.INTEGER and column.mask is None:
+        levels = column.data
+    else:
+        levels = np.array([value if type(value) is int else 0 for value in column.values()])
+    return np.where((levels >= 1) & (levels <= 5), levels, int(MEDIUM))
+
+
+def _in_session(space: Space, rows: IntArray, name: str) -> BoolArray:
+    sessions = sessions_of(space, rows)
+    known = distinct(sessions.compress(sessions >= 0))
+    names = space.view.property(Element.NODE, known, "id").values()
+    return np.isin(sessions, known.compress([other == name for other in names]))

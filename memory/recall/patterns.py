@@ -5,25 +5,30 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from memoradb.storage.text.analyzer import analyzer
+from memoradb.storage.text.tokens import tokens
+
 MONTHS: Final = "january february march april may june july august september october november december".split()
 _TIMES: Final = frozenset(
     "yesterday today tonight tomorrow ago last next recently just since week weeks weekend month months year years "
     "monday tuesday wednesday thursday friday saturday sunday birthday holiday".split()
 ) | (frozenset(MONTHS) - {"may"} | frozenset(map(str, range(1900, 2100))))
 _PART_OF_DAY_OR_YEAR: Final = re.compile(r"\bthis (?:morning|summer|fall|autumn|winter|spring)\b", re.IGNORECASE)
-_STANDING_SIGNS: Final = frozenset(("always", "never", "whenever", "now", "time", "prefer", "like"))
+STANDING_TERMS: Final = analyzer("conversation").phrase("always never whenever now time prefer like")
+"""Every standing preference contains one of these terms."""
 _STANDING: Final = re.compile(
     r"\b(?:always|never|whenever|from now on|every time|I(?:'d| would)? prefer|I (?:don't )?like)\b", re.IGNORECASE
 )
 
 
-def names_time(lowered: set[str], text: str) -> bool:
-    """Return whether a passage contains a time expression. ``lowered`` holds its lower-case tokens."""
+def names_time(text: str) -> bool:
+    """Return whether a passage contains a time expression."""
+    lowered = tokens(text.lower())
     if not _TIMES.isdisjoint(lowered):
         return True
     return "this" in lowered and _PART_OF_DAY_OR_YEAR.search(text) is not None
 
 
-def is_standing(lowered: set[str], text: str) -> bool:
+def is_standing(text: str) -> bool:
     """Return whether a passage states a lasting habit, preference or instruction."""
-    return not _STANDING_SIGNS.isdisjoint(lowered) and _STANDING.search(text) is not None
+    return _STANDING.search(text) is not None

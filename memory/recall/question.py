@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
+from itertools import compress
 from typing import Final
 
 from msgspec import Struct
 
+from memoradb.storage.text.analyzer import analyzer
+from memoradb.storage.text.tokens import fold, tokens
+
 from .dates import Days, dates_in
-from .index import RecallIndex
-from .words import fold, tokens, words_of
+from .space import Space
+from .speakers import named_in
 
 QUESTION_MAX: Final = 50_000
 """Characters of a question that are analysed; the rest is ignored."""
@@ -25,11 +30,9 @@ _REPLIES: Final = re.compile(
 
 
 _ASKING: Final = frozenset(
-    words_of(
-        tokens(
-            "mention describe summary summarize overview explain provide tell discuss talk conversation chat detail "
-            "remember recall know throughout across between through within"
-        )
+    analyzer("conversation").phrase(
+        "mention describe summary summarize overview explain provide tell discuss talk conversation chat detail "
+        "remember recall know throughout across between through within"
     )
 )
 """Words that phrase a request but do not indicate its topic. They are searched only if no other terms remain."""
@@ -41,8 +44,8 @@ class Question(Struct, frozen=True):
 
     words: dict[str, str]
     """Search terms, each mapped to its original token."""
-    speaker: int | None
-    """Code of the speaker, if the question names exactly one."""
+    speaker: str | None
+    """The speaker, if the question names exactly one."""
     dates: list[Days]
     wants_time: bool
     wants_replies: bool
@@ -51,29 +54,36 @@ class Question(Struct, frozen=True):
     """The question without speaker names, as passed to the embedder."""
 
 
-def understand(text: str, index: RecallIndex, today: int | None) -> Question:
-    """Analyse a question against an index. ``today`` is in days since 1970-01-01; see ``dates_in``."""
+def understand(text: str, space: Space, today: int, years: Callable[[], range]) -> Question:
+    """Analyse a question about a space. For ``today`` and ``years``, see ``dates_in``."""
     text = text[:QUESTION_MAX]
     asked = tokens(text)
-    named = index.speakers.named_in(asked, index.speaks)
+    speakers = (speaker for speaker, _ in space.voices.values() if speaker)
+    named = named_in(asked, speakers, lambda name: len(space.rows_in(space.said_by(name))) > 0)
     names = frozenset[str]().union(*named.values())
     # A speaker's name is not a search term: texts that contain it usually just address that person.
     rest = [token for token in asked if fold(token) not in names]
-    words = _written(rest) or _written(asked)
+    words = _written(rest, space) or _written(asked, space)
     topic = {word: token for word, token in words.items() if word not in _ASKING}
     return Question(
         words=topic or words,
         speaker=next(iter(named)) if len(named) == 1 else None,
-        dates=dates_in(text, today, index.years),
+        dates=list(dict.fromkeys(dates_in(text, today, years))),
         wants_time=_WHEN.search(text) is not None,
         wants_replies=_REPLIES.search(text) is not None,
         nameless=" ".join(_TOKEN.sub(lambda token: "" if fold(token[1]) in names else token[0], text).split()) or text,
     )
 
 
-def _written(asked: list[str]) -> dict[str, str]:
+def _written(asked: list[str], space: Space) -> dict[str, str]:
+    """Map search terms to their tokens. Variants are guesses, so those that the space lacks must not lower ``fit``."""
+    searched, vocabulary = space.reader.settings.analyze.searched(asked), space.version.vocabulary
+    known = set[str]()
+    if any(variant in vocabulary for _, _, variants in searched for variant in variants):
+        every = [term for _, terms, variants in searched for term in terms + variants]
+        known.update(compress(every, space.corpus.documents(every)))
     found: dict[str, str] = {}
-    for token in asked:
-        for word in words_of([token]):
-            found.setdefault(word, token)
+    for token, terms, variants in searched:
+        for term in terms if known.isdisjoint(variants) else filter(known.__contains__, terms + variants):
+            found.setdefault(term, token)
     return found

@@ -2,13 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-
-import numpy as np
-
-from memoradb.core.columns import IntArray
-
-from .postings import Postings32
+from collections.abc import Mapping, Sequence
 
 _REASONS = {
     "session": "its session is about this",
@@ -18,21 +12,8 @@ _REASONS = {
     "assistant": "said by an assistant, so it counts less",
     "meaning": "near in meaning",
 }
-_SESSION_MIN = 0.75
-_DATE_MIN = 0.5
-_MEANING_MIN = 2.0
+_LEAST = {"session": 0.75, "date": 0.5, "meaning": 2.0}
 """Thresholds above which a score component is mentioned."""
-
-
-def words_at(rows: IntArray, found: Iterable[tuple[str, Postings32]]) -> list[list[str]]:
-    """Return the terms that each row contains. ``found`` pairs each term with its posting list."""
-    said: list[list[str]] = [[] for _ in rows]
-    for word, (places, _) in found:
-        at = np.searchsorted(places, rows)
-        for number, (start, row) in enumerate(zip(at.tolist(), rows.tolist(), strict=True)):
-            if start < len(places) and places[start] == row and word not in said[number]:
-                said[number].append(word)
-    return said
 
 
 def why(words: Sequence[str], speaker: str | None, shares: Mapping[str, float]) -> str:
@@ -53,6 +34,5 @@ def why(words: Sequence[str], speaker: str | None, shares: Mapping[str, float]) 
         reasons.append("stands beside what says it")
     if speaker is not None:
         reasons.append(f"said by {speaker}")
-    least = {"session": _SESSION_MIN, "date": _DATE_MIN, "meaning": _MEANING_MIN}
-    reasons += [reason for part, reason in _REASONS.items() if shares.get(part, 0.0) > least.get(part, 0.0)]
+    reasons += [_REASONS[part] for part, share in shares.items() if part in _REASONS and share > _LEAST.get(part, 0.0)]
     return "; ".join(reasons)

@@ -6,7 +6,7 @@ from typing import Final
 
 from memoradb.core.errors import SemanticError, UnsupportedFeature
 from memoradb.core.property_type import PropertyType
-from memoradb.storage.view import Element, IndexDefinition, IndexKind
+from memoradb.storage.view import Element, IndexDefinition, IndexKind, grouping_keys
 
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
@@ -56,7 +56,12 @@ def index_definition(command: a.CreateIndex) -> IndexDefinition:
         raise SemanticError(
             f"A {kind.value} index has one property.", span=command.span, hint="RANGE ones may have several."
         )
-    return IndexDefinition(name, kind, element, command.labels, keys, index_options(command, kind))
+    options = dict(index_options(command, kind))
+    if unknown := options.get("weights", {}).keys() - keys:
+        raise SemanticError(f"`fulltext.weights` names `{min(unknown)}`, which is not indexed.", span=command.span)
+    if "neighbours" in options and element is Element.RELATIONSHIP:
+        raise SemanticError("Only an index on nodes can have `fulltext.neighbours`.", span=command.span)
+    return IndexDefinition(name, kind, element, command.labels, keys + grouping_keys(options), tuple(options.items()))
 
 
 def _lookup(command: a.CreateIndex, name: str, element: Element) -> IndexDefinition:

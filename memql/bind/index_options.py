@@ -47,6 +47,28 @@ def _is_graph_setting(value: Value) -> bool:
     return type(value) is int and 2 <= value <= 512
 
 
+def _is_name(value: Value) -> bool:
+    return type(value) is str and value != ""
+
+
+def _are_names(value: Value) -> bool:
+    return type(value) is list and all(map(_is_name, value))
+
+
+def _are_weights(value: Value) -> bool:
+    return type(value) is dict and all(type(one) in (int, float) and 0.001 <= one <= 1_000 for one in value.values())
+
+
+def _are_neighbours(value: Value) -> bool:
+    if type(value) is not dict or not _is_name(value.get("type")) or not value.keys() <= {"type", "before", "after"}:
+        return False
+    return all(
+        type(shares) is list and len(shares) <= 4 and all(type(one) in (int, float) and 0 < one <= 1 for one in shares)
+        for shares in (value.get("before", []), value.get("after", []))
+    )
+
+
+_NEIGHBOURS: Final = "a map like {type: 'NEXT', before: [0.7], after: [0.4]} with up to 4 shares in (0, 1] each way"
 _TRUTH: Final = _Setting("true or false", _is_boolean)
 _EXTENT: Final = _Setting("a list of numbers", lambda value: type(value) is list)
 _ANALYZERS: Final = f"{', '.join(map(repr, ANALYZERS[:-1]))} or {ANALYZERS[-1]!r}"
@@ -63,6 +85,11 @@ _SETTINGS: Final[dict[IndexKind, dict[str, _Setting]]] = {
     IndexKind.FULLTEXT: {
         "fulltext.analyzer": _Setting(_ANALYZERS, lambda value: value in ANALYZERS, "analyzer", ANALYZERS[0]),
         "fulltext.eventually_consistent": _TRUTH,
+        "fulltext.weights": _Setting("a map from properties to numbers from 0.001 to 1000", _are_weights, "weights"),
+        "fulltext.passages": _Setting("true or false", _is_boolean, "passages"),
+        "fulltext.neighbours": _Setting(_NEIGHBOURS, _are_neighbours, "neighbours"),
+        "fulltext.partition": _Setting("the name of a property", _is_name, "partition"),
+        "fulltext.stored": _Setting("a list of property names", _are_names, "stored"),
     },
     IndexKind.POINT: {
         f"spatial.{system}.{end}": _EXTENT
@@ -101,7 +128,7 @@ def index_options(command: Command, kind: IndexKind) -> tuple[tuple[str, Value],
         if name in config and not setting.accepts(value):
             raise _not_taken(name, value, setting, command)
         if setting.option is not None and value is not None:
-            found.append((setting.option, value.lower() if type(value) is str else value))
+            found.append((setting.option, value.lower() if setting.option == "similarity" else value))
     return tuple(found)
 
 

@@ -47,7 +47,7 @@ def index_row(number: int, index: IndexDefinition, state: IndexState) -> dict[st
         "type": shown,
         "entityType": index.element.value,
         "labelsOrTypes": list(index.labels) or None,
-        "properties": list(index.keys) or None,
+        "properties": list(index.fields) or None,
         "indexProvider": f"{shown.lower()}-1.0",
         "owningConstraint": index.name if index.kind.is_constraint else None,
         "lastRead": None,
@@ -75,6 +75,7 @@ def constraint_row(number: int, index: IndexDefinition) -> dict[str, Value]:
 
 
 _SETTINGS: Final = {
+    **{name: f"fulltext.{name}" for name in ("weights", "passages", "neighbours", "partition", "stored")},
     "dimensions": "vector.dimensions",
     "similarity": "vector.similarity_function",
     "m": "vector.hnsw.m",
@@ -87,6 +88,14 @@ def _settings(index: IndexDefinition) -> dict[str, Value]:
     return {_SETTINGS[name]: value for name, value in index.options if name in _SETTINGS}
 
 
+def _literal(value: Value) -> str:
+    from ..syntax.print_expressions import print_name
+
+    if type(value) is dict:
+        return "{" + ", ".join(f"{print_name(key)}: {_literal(item)}" for key, item in value.items()) + "}"
+    return str(value).lower() if type(value) is bool else repr(value)
+
+
 def create_statement(index: IndexDefinition) -> str:
     """Return the CREATE statement for an index or constraint."""
     from ..syntax.print_expressions import print_name  # imported lazily: cached statements do not need it
@@ -96,7 +105,7 @@ def create_statement(index: IndexDefinition) -> str:
     labels = "|".join(map(print_name, index.labels))
     named = f"{variable}:{labels}" if labels else variable
     target = f"({named})" if node else f"()-[{named}]-()"
-    keys = ", ".join(f"{variable}.{print_name(key)}" for key in index.keys)
+    keys = ", ".join(f"{variable}.{print_name(key)}" for key in index.fields)
     if index.kind.is_constraint:
         required = keys if len(index.keys) == 1 else f"({keys})"
         rule = {
@@ -110,7 +119,7 @@ def create_statement(index: IndexDefinition) -> str:
         IndexKind.LOOKUP: f"EACH {'labels' if node else 'type'}({variable})",
         IndexKind.FULLTEXT: f"EACH [{keys}]",
     }.get(index.kind, f"({keys})")
-    settings = ", ".join(f"`{name}`: {value!r}" for name, value in _settings(index).items())
+    settings = ", ".join(f"`{name}`: {_literal(value)}" for name, value in _settings(index).items())
     options = f" OPTIONS {{indexConfig: {{{settings}}}}}" if settings else ""
     return f"CREATE {index.kind.value} INDEX {print_name(index.name)} FOR {target} ON {what}{options}"
 

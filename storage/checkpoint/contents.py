@@ -118,6 +118,9 @@ def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False
         yield partial(store.relationships.installed, rows, first, first + _ROWS_A_STEP)
     for i, (type, adjacency, _) in enumerate(pin.types):
         yield partial(adjacency.installed, pin.bases[type], sections[f"edges/adjacency-{i}"])
+    for i, index in enumerate(pin.indexes.values()):
+        if isinstance(index, FulltextIndex):
+            yield partial(index.installed, sections, _index_section(index.definition, i))
     yield store.refresh
 
 

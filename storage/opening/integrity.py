@@ -117,11 +117,13 @@ def _index(store: GraphStore, index: Index) -> Iterator[str]:
         yield f"holds {sizes[0]} elements, and its columns {sizes[1]}"
     if isinstance(index, (RangeIndex, CompositeIndex)):
         yield from _sought(index, slots, values, store.position)
-    elif isinstance(index, FulltextIndex) and isinstance(fresh, FulltextIndex):
-        held, expected = index.documents(store.position), fresh.documents(store.position)
+    elif isinstance(index, FulltextIndex):
+        held, expected = index.contents(), fresh.contents()
         if held != expected:
             wrong = next(slot for slot in sorted({*held, *expected}) if held.get(slot) != expected.get(slot))
             yield f"does not hold the words of the node with id {_id(store, wrong)}"
+        elif not index.is_consistent():
+            yield "has postings that differ from its words"
     elif isinstance(index, VectorIndex) and isinstance(fresh, VectorIndex):
         held_vectors, expected_vectors = index.vectors(store.position), fresh.vectors(store.position)
         if held_vectors != expected_vectors:

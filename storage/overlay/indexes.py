@@ -2,8 +2,8 @@
 
 A lookup merges the snapshot's still-valid hits with those of a private index, which holds the elements that the
 transaction created or modified. An index created in the transaction is entirely private. Each lookup first applies
-the writes since the previous one to the private index; a rollback rebuilds it. The two parts compute full-text term
-statistics separately, so rankings are final only after commit.
+the writes since the previous one to the private index; a rollback rebuilds it. A private full-text index begins as a
+copy-on-write fork of the snapshot's and answers alone, so its scores are those that the commit will give.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import EntityNotFound
-from memoradb.core.pieces import ITEMS
+from memoradb.core.pieces import ITEMS, checked
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import below, contained
@@ -28,8 +28,9 @@ from ..index.index import Index
 from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
 from ..text.fulltext import FulltextIndex
+from ..text.reader import TextReader
 from ..vector.vector_index import VectorIndex
-from ..view import Element, IndexDefinition, RangeBound, Scored
+from ..view import Element, IndexDefinition, IndexKind, RangeBound, Scored
 
 if TYPE_CHECKING:
     from .view import OverlayView
@@ -65,14 +66,15 @@ class _Private(Struct):
 
     def update(self, view: OverlayView, stale: BitMap) -> None:
         """Replace the entries of ``stale`` with the current values."""
-        index, rows = self.index, self.rows
+        index, rows, is_fork = self.index, self.rows, isinstance(self.index, FulltextIndex)
         while self.added:
             check_cancelled()
             rows.update(_rows(*self.added.pop()))
         for slots in np.array_split(slots_of(stale), 1 + len(stale) // ITEMS):
             check_cancelled()
             current = _rows(*_entries(view, index.definition, slots))
-            updates = [(s, rows.pop(s, None), current.get(s)) for s in slots.tolist() if s in rows or s in current]
+            changed = [s for s in slots.tolist() if is_fork or s in rows or s in current]
+            updates = [(s, rows.pop(s, None), current.get(s)) for s in changed]
             rows.update(current)
             if isinstance(index, RangeIndex):
                 index.replace_all(updates, 0)
@@ -184,25 +186,24 @@ class OwnIndexes:
             parts.append(_clean(known, private.dirty))
         return _best(parts, k)
 
-    def text_search(self, view: OverlayView, name: str, query: str, k: int | None, candidates: BitMap | None) -> Scored:
-        """Run ``GraphView.text_search``, including uncommitted changes."""
+    def text_reader(self, view: OverlayView, name: str) -> TextReader:
+        """Run ``GraphView.text_reader``, including uncommitted changes."""
         if _untouched(view):
-            return view.base.text_search(name, query, k, candidates)
-        private = self._own(view, name)
-        if not isinstance(private.index, FulltextIndex):
+            return view.base.text_reader(name)
+        index = self._own(view, name).index
+        if not isinstance(index, FulltextIndex):
             raise EntityNotFound(f"`{name}` is no full-text index.", detail="IndexNotFound")
-        parts = [private.index.search(query, k, 0, candidates)]
-        if not _is_own(view, name):
-            wanted = None if k is None else k + len(private.dirty)
-            known = view.base.text_search(name, query, wanted, candidates)
-            parts.append(_clean(known, private.dirty))
-        return _best(parts, k)
+        return index.reader(0, view.text_graph())
 
 
 def _built(view: OverlayView, definition: IndexDefinition) -> _Private:
     """Build a private index of the snapshot's elements, and subscribe it to the writes that affect it."""
     changes, element, dirty = view.changes, definition.element, _dirty(view, definition)
     private = _Private(view.base.store.make_index(definition), changes.rollbacks, dirty, changes.chunks(element).base)
+    if definition.kind is IndexKind.FULLTEXT and not _is_own(view, definition.name):
+        private.index = view.base.text_fork(definition.name)
+        for slot in checked(dirty):
+            private.index.replace(slot, None, None, 0)
     private.add(view, _older(view, definition) if _is_own(view, definition.name) else slots_of(dirty))
     labels = definition.labels if element is Element.NODE else ()
     for subject in (element, *labels, *((element, key) for key in definition.keys)):

@@ -23,6 +23,7 @@ from memoradb.core.values import Value
 from ..index.condition import Condition, between
 from ..store.constraints import check_view
 from ..store.statistics import ViewStatistics
+from ..text.reader import TextReader, TextSearches
 from ..vector.vector_index import VectorIndex
 from ..view import (
     Counters,
@@ -35,8 +36,6 @@ from ..view import (
     RangeBound,
     Scored,
     Statistics,
-    TextHits,
-    TextQuery,
 )
 from .overlay import Overlay
 from .read_set import ReadSet
@@ -45,7 +44,7 @@ SCORE_MARGIN: Final = 1e-6
 """Tolerance for rounding: a vector's score varies slightly with the batch in which it is computed."""
 
 
-class Recorder:
+class Recorder(TextSearches):
     """A ``GraphWriter`` that forwards to an overlay and records each read."""
 
     is_writable = True
@@ -325,11 +324,16 @@ class Recorder:
             self._index_scan(name)
         return found
 
-    def text_search(
-        self, name: str, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None
-    ) -> TextHits:
-        self._index_scan(name)
-        return self._overlay.text_search(name, query, k, candidates)
+    def text_reader(self, name: str) -> TextReader:
+        if (definition := self._definition(name)) is not None:
+            self.text_scan(definition)
+        return self._overlay.text_reader(name)
+
+    def text_scan(self, definition: IndexDefinition) -> None:
+        """Record a read of everything that the scores of a full-text index depend on."""
+        self._reads.index_scan(definition)
+        if neighbours := dict(definition.options).get("neighbours"):
+            self._reads.relationship_scan([neighbours["type"]])
 
     def _index_scan(self, name: str) -> None:
         definition = self._definition(name)

@@ -31,6 +31,8 @@ from ..index.condition import Condition
 from ..properties.overwrites import replaced
 from ..store.snapshot import Snapshot
 from ..store.statistics import ViewStatistics
+from ..text.links import Graph
+from ..text.reader import TextReader, TextSearches
 from ..view import (
     ONLINE,
     Counters,
@@ -44,8 +46,6 @@ from ..view import (
     RangeBound,
     Scored,
     Statistics,
-    TextHits,
-    TextQuery,
     part_of,
     schema_number,
     sums_of,
@@ -55,7 +55,7 @@ from .changes import Changes, copied
 from .indexes import OwnIndexes
 
 
-class OverlayView:
+class OverlayView(TextSearches):
     """The ``GraphView`` methods of ``Overlay``. Not thread-safe."""
 
     is_writable = True
@@ -461,11 +461,13 @@ class OverlayView:
     def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
         return self._indexes.vector_search(self, name, query, k, candidates)
 
-    def text_search(
-        self, name: str, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None
-    ) -> TextHits:
-        found = self._indexes.text_search(self, name, query if isinstance(query, str) else query.text, k, candidates)
-        return TextHits(found.slots, found.scores)
+    def text_graph(self) -> Graph:
+        """Return the relationships along which full-text indexes find neighbours."""
+        changes = self.changes
+        return Graph(self, changes.relationships.top, self.base.deleted_relationships | changes.dead_relationships)
+
+    def text_reader(self, name: str) -> TextReader:
+        return self._indexes.text_reader(self, name)
 
 
 _NONE = BitMap()

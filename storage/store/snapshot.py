@@ -19,6 +19,8 @@ from ..index.index import Index
 from ..index.range_index import RangeIndex, between
 from ..index.rebuilt import RebuiltIndex
 from ..text.fulltext import FulltextIndex
+from ..text.links import Graph
+from ..text.reader import TextReader, TextSearches
 from ..vector.vector_index import VectorIndex
 from ..view import (
     Element,
@@ -27,15 +29,13 @@ from ..view import (
     RangeBound,
     Scored,
     Statistics,
-    TextHits,
-    TextQuery,
 )
 from .elements import Elements
 from .state_hash import state_hash
 from .statistics import SnapshotStatistics
 
 
-class Snapshot(Elements):
+class Snapshot(Elements, TextSearches):
     """An immutable ``GraphView``, created by ``GraphStore``. Readers may share it."""
 
     is_writable = False
@@ -162,12 +162,23 @@ class Snapshot(Elements):
         self.check_undo()
         return found
 
-    def text_search(
-        self, name: str, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None
-    ) -> TextHits:
+    def _fulltext_index(self, name: str) -> FulltextIndex:
         index = self._index(name)
         if not isinstance(index, FulltextIndex):
             raise EntityNotFound(f"`{name}` is no full-text index.", detail="IndexNotFound")
-        found = index.search(query if isinstance(query, str) else query.text, k, self.position, candidates)
+        return index
+
+    def text_graph(self) -> Graph:
+        """Return the relationships along which full-text indexes find neighbours."""
+        return Graph(self, self.relationships_top, self.deleted_relationships)
+
+    def text_reader(self, name: str) -> TextReader:
+        reader = self._fulltext_index(name).reader(self.position, self.text_graph())
         self.check_undo()
-        return TextHits(found.slots, found.scores)
+        return reader
+
+    def text_fork(self, name: str) -> FulltextIndex:
+        """Return a private copy of a full-text index, for a transaction to change."""
+        fork = self._fulltext_index(name).forked(self.position, self.text_graph())
+        self.check_undo()
+        return fork

@@ -1,5 +1,9 @@
-"""Full-text search with BM25F ranking.
+"""Full-text search with BM25F ranking. Start with ``fulltext``, the index, and ``reader``, which answers queries.
 
-Start with ``fulltext``, which holds the index and scores queries. ``analyzer`` turns text into terms, ``postings``
-stores the inverted lists of one field, and ``query_syntax`` parses search strings.
+- Storage: ``table`` holds the rows, ``segment`` their tokens and postings, and ``dictionaries`` the terms and
+  partitions. ``settings`` makes rows from values, cutting long texts into ``passages``.
+- Search: ``query_syntax`` parses a query, ``corpus`` gives postings and statistics, ``links`` the neighbours of rows,
+  and ``scoring`` finds the best ones.
+- Analysis: ``analyzer`` names the analyzers of ``analysis``, which use ``tokens``, ``unspaced``, ``stop_words``,
+  ``stemming`` and ``detection``.
 """

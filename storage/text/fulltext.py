@@ -1,61 +1,58 @@
-"""The full-text index, ranked by BM25F (Robertson and Zaragoza 2009).
-
-As in the vector index, each document version is a row that is visible between two log positions. Following BM25F, term
-frequencies are normalised by field length and summed over the fields before saturation. New postings are appended to
-lists and converted to arrays when searched. Ties go to the lower slot.
-"""
+"""The full-text index as the store sees it: changes, compaction and checkpoints. ``reader`` searches it."""
 
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from operator import call
-from typing import TYPE_CHECKING, Any
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
-from numpy.typing import NDArray
-from pyroaring import BitMap
+from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled, uninterrupted
-from memoradb.core.columns import Column, FloatArray, IntArray
-from memoradb.core.footprint import ENTRY_BYTES, array_bytes
-from memoradb.core.growth import grown
+from memoradb.core.cancellation import uninterrupted
+from memoradb.core.columns import Column, IntArray
+from memoradb.core.footprint import array_bytes
+from memoradb.core.pieces import ITEMS, paced
+from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
 
+from ..changeset import Changeset
 from ..disk.section import Section
 from ..index.rebuilt import Fill, RunBuild, differences
-from ..view import ONLINE, IndexDefinition, IndexState, Scored
-from .analyzer import analyzer, origin_of_words
-from .postings import FieldPostings
-from .query_syntax import Group, Query, Term, parse
+from ..view import ONLINE, Element, IndexDefinition, IndexState
+from .links import Graph
+from .reader import Cached, TextReader
+from .settings import Analysed, Settings, text_of
+from .table import COPIED_ROWS, LATEST, Row, Table, dumped
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
 
-K1 = 1.2
-B = 0.75
-ALIVE = np.iinfo(np.int64).max
+PREPARED_CHARACTERS: Final = 1 << 24
+"""Characters of a commit that are analysed ahead of the writer lock. Their terms are held until it ends."""
+
+
+class _Prepared(threading.local):
+    """The analysed texts of the changeset that a thread is committing."""
+
+    texts: Mapping[str, Analysed] = MappingProxyType({})
 
 
 class FulltextIndex:
-    """A full-text index on one or more labels. Each indexed property key is a field."""
+    """A full-text index on one or more labels or types."""
 
     def __init__(self, definition: IndexDefinition) -> None:
         self.definition = definition
-        self._analyzer = str(dict(definition.options).get("analyzer", "english"))
-        self._analyze = analyzer(self._analyzer)
-        self._fields = definition.keys
-        self._postings = [FieldPostings() for _ in self._fields]
-        self.count = 0
-        self._slots: IntArray = np.zeros(0, np.int64)
-        self._born: IntArray = np.zeros(0, np.int64)
-        self._died: IntArray = np.zeros(0, np.int64)
-        self._lengths: list[IntArray] = [np.zeros(0, np.int64) for _ in self._fields]
-        self._row: dict[int, int] = {}
-        self._pending: Section | None = None
-        """The checkpoint section that is still to be loaded."""
-        self._origin: Section | None = None
-        """The checkpoint section, kept until the index changes so that the next checkpoint can reuse it."""
+        self._settings = Settings(definition)
+        self._cached = Cached(Table(len(definition.fields)))
+        self._prepared = _Prepared()
+        self._compaction: Generator[None, None, Table] | None = None
+        self._dumped: Table | None = None
+        """The table that the checkpoint in progress holds."""
+        self._pending: list[Section] = []
+        """The checkpoint sections that are still to be loaded."""
         self._fill: Fill | None = None
         """Supplies the data for a rebuild on first use, if no checkpoint matches the current analyzer."""
         self._run_build: RunBuild = call
@@ -69,138 +66,123 @@ class FulltextIndex:
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
-        rows = array_bytes(self._slots, self._born, self._died, *self._lengths)
-        return rows + ENTRY_BYTES * len(self._row) + sum(postings.memory_bytes for postings in self._postings)
+        cached = self._cached
+        return cached.table.memory_bytes + sum(array_bytes(one.before, one.after, one.last) for one in cached.links)
+
+    def reader(self, position: int, graph: Graph | None = None) -> TextReader:
+        """Return the index as of ``position``, where the relationships are those of ``graph``."""
+        self.settle()
+        return TextReader(self._settings, self._cached, position, graph)
+
+    def forked(self, position: int, graph: Graph | None = None) -> FulltextIndex:
+        """Return a private index that starts from the state at ``position``. It is changed and read at position 0."""
+        reader, fork = self.reader(position, graph), FulltextIndex(self.definition)
+        links = reader.links()
+        fork._cached = Cached(Table.forked(reader.version), links=(links,) if links else ())
+        return fork
 
     # --- changes
 
+    def prepare(self, changeset: Changeset | None) -> None:
+        """Analyse the texts that this thread will commit, while it blocks no writer. None discards them."""
+        texts, room = dict[str, Analysed](), PREPARED_CHARACTERS
+        self._prepared.texts = texts
+        for column in () if changeset is None else self._written(changeset):
+            for text in map(text_of, paced(column.values())):
+                if text is not None and text not in texts:
+                    texts[text] = self._settings.analysed(text)
+                    if (room := room - len(text) - 100) < 0:
+                        return
+
+    def _written(self, changeset: Changeset) -> list[Column]:
+        element, labels, fields = self.definition.element, set(self.definition.labels), self._settings.fields
+        if element is Element.NODE:
+            created = [new.properties for new in changeset.new_nodes if not labels.isdisjoint(new.labels)]
+        else:
+            created = [new.properties for new in changeset.new_relationships if new.type in labels]
+        changed = [put.values for put in changeset.properties if put.element is element and put.key in fields]
+        return [properties[key] for properties in created for key in fields if key in properties] + changed
+
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         self.settle()
-        self._add(slots, values, position)
+        self._cached.table.extend(self._rows(slots, values, position))
+        self._changed(len(slots))
 
-    def _add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
-        lists = [column.values() for column in values]
-        for i, slot in enumerate(slots.tolist()):
-            check_cancelled()
-            self._insert(slot, [items[i] for items in lists], position)
-
-    def _insert(self, slot: int, values: Sequence[Value], position: int) -> None:
-        self._origin = None
-        texts = [_text(v) for v in values]
-        if all(t is None for t in texts):
-            return
-        row = self.count
-        self._slots = grown(self._slots, row + 1, row)
-        self._born = grown(self._born, row + 1, row)
-        self._died = grown(self._died, row + 1, row)
-        self._slots[row], self._born[row], self._died[row] = slot, position, ALIVE
-        for field, text in enumerate(texts):
-            terms = [] if text is None else self._analyze(text)
-            self._lengths[field] = grown(self._lengths[field], row + 1, row)
-            self._lengths[field][row] = len(terms)
-            self._postings[field].add(row, terms)
-        self._row[slot] = row
-        self.count = row + 1
+    def _rows(self, slots: IntArray, values: Sequence[Column], position: int) -> Iterator[Row]:
+        for start in range(0, len(slots), ITEMS):
+            stop = min(start + ITEMS, len(slots))
+            lists = [column.slice(start, stop).values() for column in values]
+            for slot, *own in zip(paced(slots[start:stop].tolist()), *lists, strict=True):
+                yield from self._settings.rows(slot, own, position, self._prepared.texts)
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
         self.settle()
-        self._origin = None
-        row = self._row.pop(slot, None)
-        if row is not None:
-            self._died[row] = position
+        table = self._cached.table
+        table.remove(slot, position)
         if new is not None:
-            self._insert(slot, new, position)
+            table.extend(self._settings.rows(slot, new, position, self._prepared.texts))
+        self._changed(1)
 
     def prune(self, oldest: int | None) -> None:
-        return None
+        """Begin a compaction if most rows are dead for every reader. The following changes carry it out."""
+        table, oldest = self._cached.table, LATEST if oldest is None else oldest
+        if self._compaction is None and 2 * table.extent(oldest)[1] > table.count + COPIED_ROWS:
+            self._compaction = table.compacted(oldest)
+            self._changed(1)
+
+    def _changed(self, elements: int) -> None:
+        """Advance a compaction faster than the table grows."""
+        self._cached.release()
+        if self._compaction is not None:
+            try:
+                for _ in range(1 + 2 * elements // COPIED_ROWS):
+                    next(self._compaction)
+            except StopIteration as end:
+                self._cached, self._compaction = Cached(end.value), None
 
     def seal(self) -> None:
         return None
 
+    # --- checks
+
     def contents(self) -> dict[Any, Any]:
-        """Return the term positions of every live document, keyed by slot."""
-        return dict(self.documents(ALIVE - 1))
+        """Return the rows of every live element, keyed by slot."""
+        version, found = self.reader(LATEST).version, dict[int, list[Row]]()
+        for row in map(version.row, np.flatnonzero(version.alive()).tolist()):
+            found.setdefault(row.slot, []).append(replace(row, born=0, group=list(map(equivalence_key, row.group))))
+        return found
 
     def verify(self, store: GraphStore) -> list[str]:
         """Return the differences from an index rebuilt from the store's columns."""
-        fresh = store.make_index(self.definition)
+        fresh, name = store.make_index(self.definition), self.definition.name
         store.fill_index(fresh, store.position)
-        return differences(self.contents(), fresh.contents(), self.definition.name)
+        return differences(self.contents(), fresh.contents(), name)
 
-    # --- search
-
-    def search(self, query: str, k: int | None, position: int, candidates: BitMap | None = None) -> Scored:
-        """Return the top ``k`` matching documents that are visible at ``position``, best first.
-
-        Raises:
-            ArgumentError: the query is malformed; see ``query_syntax``.
-        """
-        self.settle()
-        count = self.count
-        parsed = parse(query)
-        visible = (self._born[:count] <= position) & (self._died[:count] > position)
-        slots = self._slots[:count]
-        if not visible.any():
-            return Scored(np.zeros(0, np.int64), np.zeros(0))
-        matches, scores = _Search(self, visible).run(parsed)
-        matches &= visible
-        if candidates is not None:
-            # Filter after scoring, because inverse document frequency must be based on all documents.
-            matches &= np.isin(slots, np.asarray(candidates.to_array(), np.int64))
-        rows = np.flatnonzero(matches)
-        found, found_scores = slots.take(rows), scores.take(rows)
-        order = np.lexsort((found, -found_scores))
-        if k is not None:
-            order = order[: max(k, 0)]
-        return Scored(found.take(order), found_scores.take(order))
-
-    def documents(self, position: int) -> dict[int, list[dict[str, tuple[int, ...]]]]:
-        """Return each visible document's term positions by slot and field. Scans the whole index; for checks."""
-        self.settle()
-        rows = np.flatnonzero((self._born[: self.count] <= position) & (self._died[: self.count] > position)).tolist()
-        slots = self._slots
-        found: dict[int, list[dict[str, tuple[int, ...]]]] = {
-            int(slots[row]): [{} for _ in self._postings] for row in rows
-        }
-        live = frozenset(rows)
-        for number, postings in enumerate(self._postings):
-            for term in postings.terms_with_prefix(""):
-                for row, places in postings.places(term).items():
-                    if row in live:
-                        found[int(slots[row])][number][term] = places
-        return found
-
-    def field_number(self, name: str | None) -> list[int]:
-        """Return the numbers of the fields to search: the named one, or all if ``name`` is None."""
-        if name is None:
-            return list(range(len(self._fields)))
-        return [i for i, f in enumerate(self._fields) if f == name]
+    def is_consistent(self) -> bool:
+        """Return whether the postings agree with the ``contents``."""
+        return all(segment.is_consistent() for segment in self._cached.table.segments)
 
     # --- checkpoints
 
     def dump(self, prefix: str, position: int | None = None) -> list[Section]:
-        """Return the index at ``position`` (default: latest) as a section, so opening need not analyse again."""
-        origin = self._origin
-        if origin is not None and origin.name == prefix:
-            return [origin]
-        if self._pending is None and self._fill is not None:
-            return []  # the deferred build has not run yet
+        """Return the index at ``position`` (default: latest). Unchanged segments keep their files."""
+        pending, self._dumped = self._pending, None
+        if pending[-1].name == prefix if pending else self._fill is not None:
+            return pending
         self.settle()
-        count = self.count
-        at = ALIVE - 1 if position is None else position
-        alive = np.flatnonzero((self._born[:count] <= at) & (self._died[:count] > at))
-        rank = np.full(count, -1, np.int64)
-        rank[alive] = np.arange(len(alive))
-        arrays: dict[str, NDArray[Any]] = {"slots": self._slots[:count].take(alive)}
-        for field, postings in enumerate(self._postings):
-            arrays[f"lengths-{field}"] = self._lengths[field][:count].take(alive)
-            arrays |= {f"{name}-{field}": array for name, array in postings.dump(rank).items()}
-        metadata = {"fields": list(self._fields), "words": origin_of_words(self._analyzer)}
-        return [Section(prefix, arrays, metadata)]
+        table = self._dumped = self._cached.table
+        return list(table.dump(prefix, LATEST if position is None else position, self._settings.origin))
+
+    def installed(self, sections: Mapping[str, Section], prefix: str) -> None:
+        """Replace segments in memory with the files written for the last ``dump``. Writer only."""
+        table, self._dumped = self._dumped, None
+        if table is not None:
+            table.installed(dumped(sections, prefix))
+            self._cached.release()
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
-        self._pending = self._origin = sections.get(prefix)
-        return self._pending is not None
+        self._pending = dumped(sections, prefix)
+        return bool(self._pending)
 
     def fill_later(self, fill: Fill, run: RunBuild = call) -> None:
         """Register ``fill`` to build the index on first use, unless a checkpoint matches the current analyzer."""
@@ -209,133 +191,20 @@ class FulltextIndex:
     @property
     def is_settled(self) -> bool:
         """Whether the index has been loaded or built."""
-        return self._pending is None and self._fill is None
+        return not self._pending and self._fill is None
 
     def settle(self) -> None:
-        """Load the checkpoint section or rebuild the index. The writer calls this before changing indexed data."""
+        """Map the checkpoint's sections or rebuild the index. The writer calls this before changing indexed data."""
         if not self.is_settled:
             self._run_build(self._build)
 
     def _build(self) -> None:
         with uninterrupted(), self._settling:
-            kept, fill = self._pending, self._fill
-            if kept is not None and (fill is None or kept.metadata.get("words") == origin_of_words(self._analyzer)):
-                self._read(kept.arrays)
+            kept, fill, table = self._pending, self._fill, Table(len(self._settings.fields))
+            if kept and (fill is None or kept[-1].metadata.get("words") == self._settings.origin):
+                table.load(kept)
             elif fill is not None:
-                self._add(*fill(), 0)
-            self._pending = self._fill = None
-
-    def _read(self, arrays: Mapping[str, NDArray[Any]]) -> None:
-        self._slots = arrays["slots"]
-        count = len(self._slots)
-        self._born = np.zeros(count, np.int64)
-        self._died = np.full(count, ALIVE)
-        self._row = {slot: i for i, slot in enumerate(self._slots.tolist())}
-        for field in range(len(self._fields)):
-            self._lengths[field] = arrays[f"lengths-{field}"]
-            names = ("terms", "sizes", "rows", "frequencies", "places")
-            self._postings[field] = FieldPostings.load({name: arrays[f"{name}-{field}"] for name in names})
-        self.count = count
-
-
-def _text(value: Value) -> str | None:
-    """Return the text to index for a string or a list of strings, or None for other values."""
-    if type(value) is str:
-        return value
-    if type(value) is list and value and all(type(v) is str for v in value):
-        return "\n".join(value)
-    return None
-
-
-class _Search:
-    """Evaluates and scores one query against the visible rows of an index."""
-
-    def __init__(self, index: FulltextIndex, visible: NDArray[np.bool_]) -> None:
-        self._index = index
-        self._visible = visible
-        self._count = len(visible)
-        self._documents = int(visible.sum())
-        lengths = [items[: self._count].astype(np.float64) for items in index._lengths]
-        self._norms = [
-            1.0 - B + B * length / max(1e-9, float(length.compress(visible).mean()) or 1.0) for length in lengths
-        ]
-
-    def run(self, query: Query) -> tuple[NDArray[np.bool_], FloatArray]:
-        """Return a mask of the rows that match ``query``, and every row's score."""
-        check_cancelled()
-        if isinstance(query, Term):
-            return self._term(query)
-        return self._group(query)
-
-    def _group(self, group: Group) -> tuple[NDArray[np.bool_], FloatArray]:
-        scores = np.zeros(self._count)
-        any_match = np.zeros(self._count, np.bool_)
-        for part in group.should:
-            matches, part_scores = self.run(part)
-            any_match |= matches
-            scores += part_scores
-        result = np.ones(self._count, np.bool_) if group.must or not group.should else any_match
-        for part in group.must:
-            matches, part_scores = self.run(part)
-            result &= matches
-            scores += part_scores
-        for part in group.must_not:
-            result &= ~self.run(part)[0]
-        if not group.must and not group.should and not group.must_not:
-            result = np.zeros(self._count, np.bool_)
-        return result, np.where(result, scores, 0.0)
-
-    def _term(self, term: Term) -> tuple[NDArray[np.bool_], FloatArray]:
-        index = self._index
-        if term.prefix:
-            prefix = term.text.casefold()
-            found = {t for f in index.field_number(term.field) for t in index._postings[f].terms_with_prefix(prefix)}
-            words = [[w] for w in sorted(found)]
-            return self._any(words, term)
-        words = index._analyze(term.text)
-        if not words:
-            return np.zeros(self._count, np.bool_), np.zeros(self._count)
-        if term.phrase and len(words) > 1:
-            return self._phrase(words, term)
-        return self._any([[w] for w in dict.fromkeys(words)], term)
-
-    def _any(self, groups: list[list[str]], term: Term) -> tuple[NDArray[np.bool_], FloatArray]:
-        matches = np.zeros(self._count, np.bool_)
-        scores = np.zeros(self._count)
-        for (word,) in groups:
-            check_cancelled()
-            frequency = self._frequency(word, term.field)
-            hit = frequency > 0
-            matches |= hit
-            scores += self._score(frequency, hit) * term.boost
-        return matches, scores
-
-    def _frequency(self, word: str, field: str | None) -> FloatArray:
-        total = np.zeros(self._count)
-        for number in self._index.field_number(field):
-            rows, frequencies = self._index._postings[number].find(word)
-            inside = rows < self._count
-            if not inside.all():
-                rows, frequencies = rows.compress(inside), frequencies.compress(inside)
-            total[rows] += frequencies / self._norms[number].take(rows)
-        return total
-
-    def _score(self, frequency: FloatArray, hit: NDArray[np.bool_]) -> FloatArray:
-        holding = int((hit & self._visible).sum())
-        idf = np.log(1.0 + (self._documents - holding + 0.5) / (holding + 0.5))
-        return idf * frequency * (K1 + 1.0) / (frequency + K1)
-
-    def _phrase(self, words: list[str], term: Term) -> tuple[NDArray[np.bool_], FloatArray]:
-        total = np.zeros(self._count)
-        for number in self._index.field_number(term.field):
-            tables = [self._index._postings[number].places(word) for word in words]
-            for row, starts in tables[0].items():
-                check_cancelled()
-                if row >= self._count:
-                    continue
-                others = [set(t.get(row, ())) for t in tables[1:]]
-                hits = sum(all(start + i + 1 in o for i, o in enumerate(others)) for start in starts)
-                if hits:
-                    total[row] += hits / float(self._norms[number][row])
-        hit = total > 0
-        return hit, self._score(total, hit) * term.boost
+                table.extend(self._rows(*fill(), 0))
+            else:
+                return
+            self._cached, self._fill, self._pending = Cached(table), None, []

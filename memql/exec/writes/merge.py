@@ -149,7 +149,7 @@ class Merge(Operator):
 
     def _check(self, batch: Batch, context: Context) -> None:
         for evaluate, variable in self._checks:
-            if evaluate(batch, context).nulls() is not None:
+            if (nulls := evaluate(batch, context).nulls()) is not None and nulls.any():
                 raise MemQLError(
                     f"Cannot merge: a property of `{show_variable(variable)}` is null.",
                     kind="SemanticError",

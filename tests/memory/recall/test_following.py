@@ -1,28 +1,33 @@
 """After any writes, the incrementally updated index equals one built from scratch."""
 
 import random
+from types import SimpleNamespace
 from typing import Any
+from unittest.mock import patch
 
 import numpy as np
 import pytest
 
 import memoradb
-from memoradb.memory.recall import Filters, RecallIndexes, recall
+from memoradb.memory.layer import MemoryLayer
+from memoradb.memory.recall.space import Space
+from memoradb.memory.schema import vector_schema
 from memoradb.storage.view import GraphView
+from tests.memory.recall.stores import EVERYTHING, recall, stored
 
-EVERYTHING = Filters(statuses=None)
 QUESTIONS = ("ski trip", "When did Ann see the dog?", "lake guitar dog", "Did you like the vet?")
 WORDS = "ski trip lake dog vet guitar lesson always yesterday the of not".split()
 
 STORE = """
     MERGE (s:Session {id: $session})
-    CREATE (m:Memory:Fact {key: $key, content: $text, speaker: $speaker, space: $space})
+    CREATE (m:Memory:Fact {id: toString($key), key: $key, content: $text, speaker: $speaker, space: $space})
     CREATE (m)-[:IN_SESSION]->(s) WITH m, s
     MATCH (s)<-[:IN_SESSION]-(before:Memory) WHERE before.key < m.key AND NOT (before)-[:NEXT]->()
     WITH m, before ORDER BY before.key DESC LIMIT 1 CREATE (before)-[:NEXT]->(m)"""
 WRITES = (
     *[STORE] * 8,
-    "CREATE (:Memory {key: $key, content: $text, space: $space}), (:Memory {key: -$key, content: 7}), (:Other)",
+    "CREATE (:Memory {id: toString($key), key: $key, content: $text, space: $space}),"
+    "(:Memory {key: -$key, content: 7}), (:Other)",
     "MATCH (m:Memory {key: $old}) SET m.content = $text",
     "MATCH (m:Memory {key: $old}) SET m.status = 'archived', m.checked = true",
     "MATCH (m:Memory {key: $old}) SET m.space = $space",
@@ -33,7 +38,7 @@ WRITES = (
     "MATCH (:Memory {key: $old})-[r:NEXT]->() DELETE r",
     "MATCH (:Memory {key: $old})-[r:IN_SESSION]->() DELETE r",
     "MATCH (s:Session {id: $session}) DETACH DELETE s",
-    "UNWIND range(1, 3) AS i CREATE (m:Memory {key: $key, content: $text + ' ' + i})",
+    "UNWIND range(1, 3) AS i CREATE (m:Memory {id: toString($key), key: $key, content: $text + ' ' + i})",
 )
 
 
@@ -53,16 +58,21 @@ def view_of(transaction: Any) -> GraphView:
     return transaction._storage.view
 
 
-def answers(indexes: RecallIndexes, view) -> list:
-    spaces = [indexes.of(view, space) for space in (None, "work")]
-    return [recall(index, question, 50, EVERYTHING) for index in spaces for question in QUESTIONS]
+def answers(layer: MemoryLayer, view) -> list:
+    selections = [dict(EVERYTHING, space=space) for space in (None, "work")]
+    return [recall(view, question, 50, selection, layer=layer) for selection in selections for question in QUESTIONS]
+
+
+def from_scratch(view) -> list:
+    with patch("memoradb.memory.recall.space.TEXT_INDEX", "none"):
+        return answers(MemoryLayer(), view)
 
 
 @pytest.mark.parametrize("seed", range(4))
 def test_an_index_follows_every_write_also_in_a_transaction_and_as_of_the_past(seed):
     chance = random.Random(seed)
-    with memoradb.open(None) as db:
-        followed = RecallIndexes(db.storage.history)
+    with stored([]) if seed else memoradb.open(None) as db:
+        followed = MemoryLayer()
         number, seen = 0, {}
         for _ in range(12):
             with db.transaction() as tx:
@@ -71,13 +81,13 @@ def test_an_index_follows_every_write_also_in_a_transaction_and_as_of_the_past(s
                     tx.execute(chance.choice(WRITES), parameters(chance, number))
                     if chance.random() < 0.5:
                         view = view_of(tx)
-                        assert answers(followed, view) == answers(RecallIndexes(db.storage.history), view)
+                        assert answers(followed, view) == from_scratch(view)
                 if chance.random() < 0.2:
                     tx.rollback()
             if chance.random() < 0.7:
                 view = db.storage.snapshot()
                 seen[view.position] = answers(followed, view)
-                assert seen[view.position] == answers(RecallIndexes(db.storage.history), view)
+                assert seen[view.position] == from_scratch(view)
         for position, found in seen.items():
             assert answers(followed, db.storage.history.at(position)) == found
 
@@ -94,15 +104,16 @@ class Toy:
         return np.array([[1.0, 0.0] if "dog" in text else [0.0, 1.0] for text in texts], np.float32)
 
 
-def test_vectors_are_found_once_they_are_there_and_those_of_other_embedders_never():
-    def found(indexes):
-        return recall(
-            indexes.of(db.snapshot()), "a dog", embed=lambda text: indexes.embedder.embed_many([text])[0]
-        ).hits
+@pytest.mark.parametrize("is_indexed", [True, False])
+def test_vectors_are_found_once_they_are_there_and_those_of_other_embedders_never(is_indexed):
+    def found(layer):
+        return recall(db, "a dog", layer=layer).hits
 
     with memoradb.open(None) as db:
+        if is_indexed:
+            db.execute(*vector_schema(db.snapshot(), 2))
         db.execute("UNWIND range(1, 9) AS i CREATE (:Memory {id: 'g' + i, content: 'garden ' + i, key: i})")
-        mine, others = (RecallIndexes(db.storage.history, Toy(name)) for name in ("mine", "other"))
+        mine, others = (MemoryLayer(Toy(name)) for name in ("mine", "other"))
         assert found(mine) == []
         db.execute("MATCH (m:Memory) SET m.embedding = [0.0, 1.0], m.embedder = 'mine'")
         db.execute("MATCH (m:Memory {key: 7}) SET m.embedding = [1.0, 0.0]")
@@ -113,21 +124,21 @@ def test_vectors_are_found_once_they_are_there_and_those_of_other_embedders_neve
 
 
 def test_what_a_failed_statement_wrote_is_not_found():
-    with memoradb.open(None) as db, db.transaction() as tx:
-        indexes = RecallIndexes(db.storage.history)
+    with stored([]) as db, db.transaction() as tx:
         tx.execute("CREATE (:Memory {id: 'x', content: 'a ski trip'})")
-        assert len(recall(indexes.of(view_of(tx)), "ski").hits) == 1
+        assert len(recall(view_of(tx), "ski").hits) == 1
         with pytest.raises(memoradb.MemoraDBError):
-            tx.execute("UNWIND [1, 0] AS i CREATE (m:Memory {content: 'ski again', n: 1 / i})")
-        assert len(recall(indexes.of(view_of(tx)), "ski").hits) == 1
+            tx.execute("UNWIND [1, 0] AS i CREATE (m:Memory {id: 'y', content: 'ski again', n: 1 / i})")
+        assert len(recall(view_of(tx), "ski").hits) == 1
 
 
-def test_a_recall_in_a_serializable_transaction_is_a_read():
-    with memoradb.open(None) as db:
-        indexes = RecallIndexes(db.storage.history)
+@pytest.mark.parametrize("is_indexed", [True, False])
+def test_a_recall_in_a_serializable_transaction_is_a_read(is_indexed):
+    with stored([]) if is_indexed else memoradb.open(None) as db:
         for noted in (True, False):
             tx = db.begin()
-            indexes.of(view_of(tx), noted=noted)
+            call: Any = SimpleNamespace(context=SimpleNamespace(view=view_of(tx)), layer=MemoryLayer())
+            Space(call, None, ["active"], noted=noted)
             tx.execute("CREATE (:Decision)")
             db.execute("CREATE (:Memory {id: 'x', content: 'a ski trip'})")
             if noted:

@@ -4,7 +4,10 @@ import numpy as np
 import pytest
 
 from memoradb.core.temporal import DateTime
-from memoradb.memory.recall import Memory, RecallIndex, recall
+from memoradb.memory.embed.embedder import FunctionEmbedder
+from memoradb.memory.embed.upkeep import VectorUpkeep
+from memoradb.memory.layer import MemoryLayer
+from tests.memory.recall.stores import Memory, recall, stored
 
 
 def said(*lines: str, speaker: str = "Ann", session: int | None = 1, first: int = 1, day: int = 0) -> list[Memory]:
@@ -18,14 +21,14 @@ def said(*lines: str, speaker: str = "Ann", session: int | None = 1, first: int 
 
 def best(question: str, *memories: Memory, now: DateTime | None = None) -> str:
     """Return the text of the top hit."""
-    hit = recall(RecallIndex().changed(memories), question, now=now).hits[0]
-    return next(memory.text for memory in memories if memory.id == hit.memory)[hit.passage]
+    hit = recall(stored(memories), question, now=now).hits[0]
+    return next(memory.text for memory in memories if memory.id == hit.slot)[hit.passage]
 
 
 def test_an_answer_is_found_by_the_question_before_it():
     memories = said("What is your dog called?", "Rex!", "Nice weather.", "Indeed.")
-    hits = recall(RecallIndex().changed(memories), "How is the dog called?").hits
-    assert [(hit.memory, round(hit.parts["text"], 3)) for hit in hits] == [(1, 1.0), (2, 0.7), (3, 0.3)]
+    hits = recall(stored(memories), "How is the dog called?").hits
+    assert [(hit.slot, round(hit.parts["text"], 3)) for hit in hits] == [(1, 1.0), (2, 0.7), (3, 0.3)]
     assert hits[1].why == "stands beside what says it; its session is about this"
 
 
@@ -57,13 +60,13 @@ def test_the_one_who_is_named_comes_first_and_a_name_alone_finds_what_they_said(
     memories = [*said("I like tea."), *said("I like tea too.", speaker="Bo Li", first=2, session=2)]
     assert best("Does Ann like tea?", *memories) == "I like tea."
     assert best("does bo like tea?", *memories) == "I like tea too."
-    assert [hit.memory for hit in recall(RecallIndex().changed(memories), "What of Bo?").hits] == [2]
+    assert [hit.slot for hit in recall(stored(memories), "What of Bo?").hits] == [2]
 
 
 def test_a_name_that_is_a_word_counts_as_a_name_only_with_a_capital():
     memories = [*said("The plan is ready.", speaker="Will"), *said("The plan is ready now.", first=2, session=2)]
-    assert "speaker" in recall(RecallIndex().changed(memories), "What did Will plan?").hits[0].parts
-    assert "speaker" not in recall(RecallIndex().changed(memories), "what will be the plan?").hits[0].parts
+    assert "speaker" in recall(stored(memories), "What did Will plan?").hits[0].parts
+    assert "speaker" not in recall(stored(memories), "what will be the plan?").hits[0].parts
 
 
 def test_people_count_more_than_assistants_unless_the_question_is_about_answers():
@@ -102,8 +105,8 @@ def test_what_holds_from_then_on_comes_before_what_was_once():
 )
 def test_words_are_found_in_any_script_and_in_names_of_code(text, question):
     memories = said("Something else altogether.", text, "その他のこと", session=None)
-    found = recall(RecallIndex().changed(memories), question)
-    assert found.hits[0].memory == 2
+    found = recall(stored(memories), question)
+    assert found.hits[0].slot == 2
     assert found.fit == 1.0
 
 
@@ -114,17 +117,18 @@ def test_with_an_embedder_a_text_is_found_by_its_meaning_alone():
 
     asked: list[str] = []
     texts = ["A hound barks.", *(f"Number {i} of the garden." for i in range(9))]
-    memories = [Memory(i, text, "Ann", vector=embed(text)) for i, text in enumerate(texts)]
-    index = RecallIndex().changed(memories[:5]).changed(memories[5:])
-    RecallIndex.changed(index, gone=[1]).changed([Memory(20, "Another dog.", vector=embed("dog"))])
-    (hit,) = recall(index, "Ann's dog?", embed=embed).hits[:1]
+    index = stored([Memory(i, text, "Ann") for i, text in enumerate(texts)])
+    embedder = FunctionEmbedder(lambda texts: list(map(embed, texts)))
+    VectorUpkeep(index, embedder).step()
+    assert index.execute("SHOW VECTOR INDEXES YIELD name").value() == "memory_embedding"
+    (hit,) = recall(index, "Ann's dog?", layer=MemoryLayer(embedder)).hits[:1]
     assert asked[-1] == "dog?"
-    assert (hit.memory, hit.why) == (0, "said by Ann; near in meaning")
+    assert (hit.slot, hit.why) == (0, "said by Ann; near in meaning")
     assert hit.parts["meaning"] == pytest.approx(0.3)
     assert recall(index, "the dog?").hits == []
 
 
 def test_fit_tells_what_was_spoken_of_from_what_was_not():
-    index = RecallIndex().changed(said("We went skiing in Norway.", "The dog has a cold.", "Dinner was late again."))
+    index = stored(said("We went skiing in Norway.", "The dog has a cold.", "Dinner was late again."))
     assert recall(index, "Did we like skiing in Norway?").fit > 0.4
     assert recall(index, "Which guitar did the dentist recommend?").fit == 0.0

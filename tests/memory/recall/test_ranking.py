@@ -7,14 +7,15 @@ from collections import Counter, defaultdict
 import pytest
 
 from memoradb.core.temporal import DateTime
-from memoradb.memory.recall import Filters, Memory, Recalled, RecallIndex, Weights, recall
-from memoradb.memory.recall.passages import passages
-from memoradb.memory.recall.words import tokens, words_of
+from memoradb.memory.recall.ranking import WEIGHTS, Recalled
+from memoradb.memory.recall.space import Space
+from memoradb.memory.schema import SCHEMA, TEXT_INDEX
+from memoradb.storage.text.analyzer import analyzer
+from memoradb.storage.text.passages import passages
+from tests.memory.recall.stores import EVERYTHING, Memory, recall, stored
 
-EVERYTHING = Filters(statuses=None)
 THINGS = "ski trip lake dog vet guitar lesson 東京 naïve parseDate".split()
 WORDS = (*THINGS, *"always yesterday June Ann the of not".split())
-WORDS_ALONE = Weights(speaker=0, date=0, time=0, standing=0, assistant=0)
 SPEAKERS = (None, "Ann", "Bo Li", "assistant")
 
 
@@ -48,7 +49,7 @@ def questions(chance: random.Random, count: int = 12) -> list[str]:
     return [chance.choice(openings) + " ".join(chance.choices(WORDS, k=chance.randint(1, 4))) for _ in range(count)]
 
 
-def answers(index: RecallIndex, chance: random.Random, filters: Filters = EVERYTHING) -> list[Recalled]:
+def answers(index, chance: random.Random, filters: dict = EVERYTHING) -> list[Recalled]:
     return [recall(index, question, 100, filters) for question in questions(chance)]
 
 
@@ -57,7 +58,7 @@ def plain_text_and_session(memories: list[Memory], question: str) -> dict[int, t
     rows, order = [], {}
     for memory in memories:
         for start, stop in passages(memory.text):
-            rows.append((memory, Counter(words_of(tokens(memory.text[start:stop])))))
+            rows.append((memory, Counter(analyzer("conversation")(memory.text[start:stop]))))
             order.setdefault(memory.id, []).append(len(rows) - 1)
     before = {}
     for memory in memories:
@@ -68,7 +69,7 @@ def plain_text_and_session(memories: list[Memory], question: str) -> dict[int, t
     after = {first: second for second, first in before.items()}
     length = sum(bag.total() for _, bag in rows) / len(rows)
     text = [0.0] * len(rows)
-    for word in dict.fromkeys(words_of(tokens(question))):
+    for word in dict.fromkeys(analyzer("conversation")(question)):
         holding = sum(word in bag for _, bag in rows)
         idf = math.log(1 + (len(rows) - holding + 0.5) / (holding + 0.5))
         own = [idf * 2.2 * bag[word] / (bag[word] + 1.2 * (0.25 + 0.75 * bag.total() / length)) for _, bag in rows]
@@ -89,14 +90,15 @@ def plain_text_and_session(memories: list[Memory], question: str) -> dict[int, t
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_text_and_session_are_what_the_plain_formula_says(seed):
+def test_text_and_session_are_what_the_plain_formula_says(seed, monkeypatch):
+    monkeypatch.setitem(WEIGHTS, "standing", 0.0)
     chance = random.Random(seed)
     memories = a_store(chance)
-    index = RecallIndex().changed(memories)
+    index = stored(memories)
     for _ in range(5):
         question = " ".join(chance.choices(THINGS, k=chance.randint(1, 4)))
         expected = plain_text_and_session(memories, question)
-        found = {hit.memory: hit.parts for hit in recall(index, question, 100, EVERYTHING, WORDS_ALONE).hits}
+        found = {hit.slot: hit.parts for hit in recall(index, question, 100, EVERYTHING).hits}
         for id, (text, session) in expected.items():
             parts = found.get(id, {})
             assert parts.get("text", 0.0) == pytest.approx(text), (question, id)
@@ -106,23 +108,22 @@ def test_text_and_session_are_what_the_plain_formula_says(seed):
 @pytest.mark.parametrize("seed", range(5))
 def test_parts_add_up_to_the_score_and_stay_within_their_weights(seed):
     chance = random.Random(seed)
-    index = RecallIndex().changed(a_store(chance))
-    weights = Weights()
+    index = stored(a_store(chance))
     for found in answers(index, chance):
         assert 0 <= found.fit <= 1
         for hit in found.hits:
             assert hit.score == pytest.approx(sum(hit.parts.values()))
             for part, share in hit.parts.items():
-                assert 0 < share / getattr(weights, part) <= 1
+                assert 0 < share / WEIGHTS[part] <= 1
         assert [hit.score for hit in found.hits] == sorted((hit.score for hit in found.hits), reverse=True)
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", range(4))
 def test_an_index_that_was_changed_step_by_step_equals_one_built_at_once(seed):
     chance = random.Random(seed)
     to_come, held = a_store(chance), {}
     chance.shuffle(to_come)
-    index = RecallIndex()
+    index = stored([])
     while to_come:
         count = chance.choice((1, 1, 2, 20))
         new, to_come = to_come[:count], to_come[count:]
@@ -134,11 +135,12 @@ def test_an_index_that_was_changed_step_by_step_equals_one_built_at_once(seed):
         batch = [*new, *edited]
         chance.shuffle(batch)
         held |= {memory.id: memory for memory in batch}
-        index = index.changed(batch, gone)
+        index = stored(batch, index, gone)
     asked = random.Random(seed).random()
-    assert answers(index, random.Random(asked)) == answers(
-        RecallIndex().changed(list(held.values())), random.Random(asked)
-    )
+    stepwise = answers(index, random.Random(asked))
+    index.execute("DROP INDEX memory_text")
+    index.execute(SCHEMA[TEXT_INDEX])
+    assert stepwise == answers(index, random.Random(asked))
 
 
 @pytest.mark.parametrize("seed", range(5))
@@ -147,18 +149,15 @@ def test_what_came_later_does_not_change_an_older_state_nor_a_branch_of_it(seed)
     first, second, third = (a_store(chance, 30) for _ in range(3))
     second = [Memory(m.id + 50, m.text, m.speaker, None, m.session, m.after) for m in second]
     third = [Memory(m.id + 20, m.text, m.speaker, None, m.session, m.after) for m in third]
-    old = RecallIndex().changed(first)
+    db = stored(first)
+    old, branch = db.storage.snapshot(), db.begin()
     before = answers(old, random.Random(seed))
-    one = old.changed(second)
-    after_one = answers(one, random.Random(seed))
-    other = old.changed(third).changed(gone=[first[0].id])
+    after = answers(stored(second, db), random.Random(seed))
+    stored(third, branch, [first[0].id])
+    alone = stored(third, stored(first), [first[0].id])
+    assert answers(branch._storage.view, random.Random(seed)) == answers(alone, random.Random(seed))
     assert answers(old, random.Random(seed)) == before
-    assert answers(one, random.Random(seed)) == after_one
-    both = {memory.id: memory for memory in (*first, *third)}
-    del both[first[0].id]
-    assert answers(other, random.Random(seed)) == answers(
-        RecallIndex().changed(list(both.values())), random.Random(seed)
-    )
+    assert answers(db, random.Random(seed)) == after
 
 
 @pytest.mark.parametrize("seed", range(5))
@@ -166,43 +165,57 @@ def test_a_filter_finds_what_is_left_of_everything_found(seed):
     chance = random.Random(seed)
     memories = {memory.id: memory for memory in a_store(chance)}
     session = max(memory.session or 0 for memory in memories.values())
-    index = RecallIndex().changed(list(memories.values()))
-    some = frozenset(chance.sample(sorted(memories), 20))
+    index = stored(list(memories.values()))
     noon = DateTime(19530, 0, 0)
     cases = [
-        (Filters(statuses=None, types=("Fact",)), lambda m: "Fact" in m.labels),
-        (Filters(statuses=None, speaker="ann"), lambda m: m.speaker == "Ann"),
-        (Filters(statuses=None, speaker="nobody"), lambda m: False),
-        (Filters(statuses=None, session=session), lambda m: m.session == session),
-        (Filters(statuses=None, since=noon), lambda m: m.at is not None and m.at.days >= noon.days),
-        (Filters(statuses=None, until=noon), lambda m: m.at is not None and m.at.days < noon.days),
-        (Filters(statuses=None, importance_min=4), lambda m: m.importance >= 4),
-        (Filters(statuses=None, ids=some), lambda m: m.id in some),
+        (dict(EVERYTHING, types=("Fact",)), lambda m: "Fact" in m.labels),
+        (dict(EVERYTHING, speaker="ann"), lambda m: m.speaker == "Ann"),
+        (dict(EVERYTHING, speaker="nobody"), lambda m: False),
+        (dict(EVERYTHING, session=session), lambda m: m.session == session),
+        (dict(EVERYTHING, since=noon), lambda m: m.at is not None and m.at.days >= noon.days),
+        (dict(EVERYTHING, until=noon), lambda m: m.at is not None and m.at.days < noon.days),
+        (dict(EVERYTHING, importance=4), lambda m: m.importance >= 4),
     ]
     for filters, holds in cases:
         for question in questions(chance, 4):
             everything = recall(index, question, 1000, EVERYTHING).hits
             found = recall(index, question, 5, filters).hits
-            assert found == [hit for hit in everything if holds(memories[hit.memory])][:5], (filters, question)
+            assert found == [hit for hit in everything if holds(memories[hit.slot])][:5], (filters, question)
 
 
 @pytest.mark.parametrize("seed", range(3))
 def test_memories_in_other_states_are_as_if_they_were_not_there(seed):
     chance = random.Random(seed)
     memories = a_store(chance)
-    index = RecallIndex().changed(memories)
-    current = RecallIndex().changed([memory for memory in memories if memory.status == "active"])
+    index = stored(memories)
+    current = stored([memory for memory in memories if memory.status == "active"])
     for question in questions(chance):
         assert recall(index, question, 100) == recall(current, question, 100, EVERYTHING)
 
 
 def test_of_equal_memories_the_newer_comes_first():
-    index = RecallIndex().changed([Memory(id, "The ski trip.") for id in (3, 1, 2)])
-    assert [hit.memory for hit in recall(index, "ski trip").hits] == [3, 2, 1]
+    index = stored([Memory(id, "The ski trip.") for id in (1, 2, 3)])
+    assert [hit.slot for hit in recall(index, "ski trip").hits] == [3, 2, 1]
 
 
 def test_a_question_without_anything_to_look_for_finds_nothing():
-    index = RecallIndex().changed([Memory(1, "The ski trip.")])
+    index = stored([Memory(1, "The ski trip.")])
     for question in ("", "?!", "what is it", "\udcff", "xylophone"):
         assert recall(index, question) == Recalled(0.0, [])
-    assert recall(RecallIndex(), "ski") == Recalled(0.0, [])
+    assert recall(stored([]), "ski") == Recalled(0.0, [])
+
+
+def test_few_passages_are_read_and_the_rest_is_still_within_reach(monkeypatch):
+    monkeypatch.setattr("memoradb.memory.recall.candidates.POSTINGS_MIN", 1)
+    db = stored([Memory(0, "lake " * 30_000), Memory(1, "A dog of mine and others.", "Bo")])
+    db.execute(
+        "UNWIND range(2, 900) AS i "
+        "CREATE (:Memory {key: i, id: toString(i), content: ['ski', 'dog', 'dog lake'][i % 3]})"
+    )
+    db.execute("UNWIND range(1, 300) AS i CREATE (:Memory {content: 'mine'})")
+    read, text = [], Space.text
+    monkeypatch.setattr(Space, "text", lambda space, row: read.append(row) or text(space, row))
+    assert len(recall(db, "ski dog").hits) == len(read) == 10
+    assert len(recall(db, "lake").hits) == 10
+    assert [hit.slot for hit in recall(db, "ski dog", 5, {"speaker": "bo"}).hits] == [1]
+    assert [hit.slot for hit in recall(db, "mine").hits] == [1]

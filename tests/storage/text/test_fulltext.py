@@ -15,8 +15,9 @@ from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.opening.check import check
 from memoradb.storage.text.analyzer import origin_of_words
-from memoradb.storage.text.fulltext import K1, B, FulltextIndex
-from memoradb.storage.view import Element, IndexDefinition, IndexKind
+from memoradb.storage.text.corpus import K1, B
+from memoradb.storage.text.fulltext import FulltextIndex
+from memoradb.storage.view import Element, IndexDefinition, IndexKind, TextQuery
 from tests.storage.internals import encode_section
 from tests.storage.workload import PATH, commit, index, open_engine
 
@@ -57,20 +58,20 @@ def naive_scores(texts: dict[int, Document], query: list[str]) -> dict[int, floa
 
 @given(documents, st.lists(st.sampled_from(["cat", "dog", "cow", "emu"]), min_size=1, max_size=3))
 def test_scores_are_those_of_the_formula_and_the_best_come_first(texts: list[Document], query: list[str]) -> None:
-    found = an_index(texts).search(" ".join(query), None, 1)
+    found = an_index(texts).reader(1).search(" ".join(query), None)
     expected = naive_scores(dict(enumerate(texts)), query)
     assert dict(zip(found.slots.tolist(), found.scores.tolist(), strict=True)) == pytest.approx(expected)
     keys = list(zip((-found.scores).tolist(), found.slots.tolist(), strict=True))
     assert keys == sorted(keys)
-    assert an_index(texts).search(" ".join(query), 2, 1).slots.tolist() == found.slots.tolist()[:2]
+    assert an_index(texts).reader(1).search(" ".join(query), 2).slots.tolist() == found.slots.tolist()[:2]
 
 
 @given(documents, st.sets(st.integers(0, 9)))
 def test_a_filter_chooses_documents_and_does_not_change_their_scores(texts: list[Document], chosen: set[int]) -> None:
     index = an_index(texts)
-    every = index.search("cat OR dog", None, 1)
+    every = index.reader(1).search("cat OR dog", None)
     scores = dict(zip(every.slots.tolist(), every.scores.tolist(), strict=True))
-    found = index.search("cat OR dog", None, 1, BitMap(chosen))
+    found = index.reader(1).search("cat OR dog", None, BitMap(chosen))
     assert dict(zip(found.slots.tolist(), found.scores.tolist(), strict=True)) == {
         s: v for s, v in scores.items() if s in chosen
     }
@@ -87,7 +88,7 @@ def test_a_snapshot_sees_the_documents_of_its_position(before: list[Document], a
     for slot in list(now)[:2]:
         index.replace(slot, list(now.pop(slot)), None, 3)
     for position, texts in ((1, dict(enumerate(before))), (3, now)):
-        found = index.search("cat OR sat", None, position)
+        found = index.reader(position).search("cat OR sat", None)
         expected = naive_scores(texts, ["cat", "sat"])
         assert dict(zip(found.slots.tolist(), found.scores.tolist(), strict=True)) == pytest.approx(expected)
 
@@ -97,15 +98,15 @@ def test_an_index_is_loaded_as_it_was_dumped(texts: list[Document]) -> None:
     index = an_index(texts)
     if texts:
         index.replace(0, list(texts[0]), ["cow cow", None], 2)
-    (section,) = index.dump("text/index-0")
+    sections = index.dump("text/index-0")
     loaded = FulltextIndex(DEFINITION)
-    assert loaded.load({"text/index-0": decode_section(memoryview(encode_section(section)), "f")}, "text/index-0")
+    assert loaded.load({s.name: decode_section(memoryview(encode_section(s)), "f") for s in sections}, "text/index-0")
     for one in (loaded, loaded):
-        one.add(np.array([50 + one.count]), [ListColumn(["new cow"]), ListColumn([None])], 9)
-    index.add(np.array([50 + index.count]), [ListColumn(["new cow"]), ListColumn([None])], 9)
-    index.add(np.array([50 + index.count]), [ListColumn(["new cow"]), ListColumn([None])], 9)
+        one.add(np.array([50 + one.reader(9).version.count]), [ListColumn(["new cow"]), ListColumn([None])], 9)
+    index.add(np.array([50 + index.reader(9).version.count]), [ListColumn(["new cow"]), ListColumn([None])], 9)
+    index.add(np.array([50 + index.reader(9).version.count]), [ListColumn(["new cow"]), ListColumn([None])], 9)
     for query in ("cow", '"cat sat"', "c*", "new -cat"):
-        one, other = index.search(query, None, 9), loaded.search(query, None, 9)
+        one, other = index.reader(9).search(query, None), loaded.reader(9).search(query, None)
         assert one.scores.tolist() == pytest.approx(other.scores.tolist())
         assert len(one.slots) == len(other.slots)
 
@@ -141,33 +142,33 @@ TEXTS: list[Document] = [
     ],
 )
 def test_the_query_language(query: str, found: set[int]) -> None:
-    assert set(an_index(TEXTS).search(query, None, 1).slots.tolist()) == found
+    assert set(an_index(TEXTS).reader(1).search(TextQuery(query, "syntax"), None).slots.tolist()) == found
 
 
 def test_a_boosted_term_counts_more() -> None:
     index = an_index([("cat", None), ("dog", None)])
-    assert index.search("cat dog^3", None, 1).slots.tolist() == [1, 0]
-    assert index.search("cat^3 dog", None, 1).slots.tolist() == [0, 1]
+    assert index.reader(1).search("cat dog^3", None).slots.tolist() == [1, 0]
+    assert index.reader(1).search("cat^3 dog", None).slots.tolist() == [0, 1]
 
 
 @pytest.mark.parametrize("query", ['"open', "(a", "a)", "title:)", "a AND (b", "+", "(" * 60 + "a"])
 def test_a_malformed_query_is_an_argument_error_that_says_where(query: str) -> None:
     with pytest.raises(ArgumentError, match=r"character|deep"):
-        an_index(TEXTS).search(query, None, 1)
+        an_index(TEXTS).reader(1).search(TextQuery(query, "syntax"), None)
 
 
 def test_lists_of_strings_are_text_and_other_values_are_not() -> None:
     index = FulltextIndex(DEFINITION)
     items: list[Value] = [["cat", "dog"], 5, [1], "cat"]
     index.add(np.arange(4), [ListColumn(items), ListColumn([None] * 4)], 1)
-    assert set(index.search("cat", None, 1).slots.tolist()) == {0, 3} and index.count == 2
+    assert set(index.reader(1).search("cat", None).slots.tolist()) == {0, 3} and index.reader(9).version.count == 2
 
 
 def test_english_finds_words_by_their_stem_and_identifiers_by_their_parts() -> None:
     definition = IndexDefinition("t", IndexKind.FULLTEXT, Element.NODE, ("A",), ("title",), (("analyzer", "english"),))
     index = FulltextIndex(definition)
     index.add(np.arange(3), [ListColumn(["parsing the dates", "parseDate", "parse_date"])], 1)
-    assert set(index.search("parse date", None, 1).slots.tolist()) == {0, 1, 2}
+    assert set(index.reader(1).search("parse date", None).slots.tolist()) == {0, 1, 2}
     with pytest.raises(ArgumentError, match="klingon"):
         FulltextIndex(
             IndexDefinition("t", IndexKind.FULLTEXT, Element.NODE, ("A",), ("t",), (("analyzer", "klingon"),))
@@ -186,12 +187,13 @@ def test_an_index_is_made_again_where_its_words_come_from_another_stemmer(
     """``is_known`` is whether the checkpoint records the analyzer's fingerprint."""
     vfs = MemoryVfs()
     with monkeypatch.context() as patch:
-        patch.setattr("memoradb.storage.text.analyzer._stem", old_stem)
+        patch.setattr("memoradb.storage.text.settings.analyzer", lambda *_: lambda t: [*map(old_stem, t.split())])
+        patch.setattr("memoradb.storage.text.analyzer.snowball_version", lambda: "2")
         engine = open_engine(vfs)
         commit(engine, lambda view: view.create_index(index("words", IndexKind.FULLTEXT, "N", "t", analyzer="english")))
         commit(engine, lambda view: view.create_nodes(2, ["N"], {"t": lift(["a university", "we added"])}))
         if not is_known:
-            patch.setattr("memoradb.storage.text.fulltext.origin_of_words", lambda _: None)
+            patch.setattr("memoradb.storage.text.settings.origin_of_words", lambda *_: None)
         engine.close()
     assert check(PATH, vfs).problems == []
     engine = open_engine(vfs)
@@ -214,7 +216,7 @@ def test_words_have_another_origin_with_another_stemmer_or_other_unicode_tables(
 ) -> None:
     here = origin_of_words("english")
     assert here == origin_of_words("english") != origin_of_words("simple")
-    monkeypatch.setattr("memoradb.storage.text.analyzer._stem", old_stem)
+    monkeypatch.setattr("memoradb.storage.text.analyzer.snowball_version", lambda: "2")
     assert origin_of_words("english") != here
     monkeypatch.undo()
     monkeypatch.setattr("unicodedata.unidata_version", "99.0.0")

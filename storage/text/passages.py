@@ -1,4 +1,4 @@
-"""Split long texts into passages of about 80 words, so that recall can match and return the relevant part."""
+"""Split long texts into passages of about 80 words, so that a search can match and return the relevant part."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Final, TypeAlias
 from memoradb.core.pieces import CHARACTERS
 from memoradb.core.strings import at_word_breaks
 
-from .words import UNSPACED
+from .unspaced import UNSPACED
 
 PASSAGE_WORDS: Final = 80
 """Target words per passage. Recall is equal from 60 to 200; 60 and 80 fit the most evidence into a word budget."""

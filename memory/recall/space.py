@@ -1,0 +1,103 @@
+"""The passages of one space in the full-text index of memories. They are identified by their rows in that index."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from typing import TYPE_CHECKING, Any, Final
+
+from msgspec.structs import replace
+
+from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.storage.overlay.overlay import Overlay
+from memoradb.storage.overlay.recorder import Recorder
+from memoradb.storage.store.snapshot import Snapshot
+from memoradb.storage.text.corpus import idf
+from memoradb.storage.text.reader import TextReader
+from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
+
+from ..schema import TEXT_INDEX, TEXT_OPTIONS
+from .stand_in import StandIn
+
+if TYPE_CHECKING:
+    from ..call import Call
+    from ..layer import MemoryLayer
+
+OTHER_PASSAGES: Final = 1_000
+"""Imaginary passages added to the collection size in ``rarity``, since no word is rare in a tiny store."""
+
+_KEYS: Final = ("content", TEXT_OPTIONS["partition"], *TEXT_OPTIONS["stored"])
+_INDEX: Final = IndexDefinition(
+    TEXT_INDEX, IndexKind.FULLTEXT, Element.NODE, ("Memory",), _KEYS, tuple(sorted(TEXT_OPTIONS.items()))
+)
+
+
+class Space:
+    """The memories of a space that have one of ``statuses``. Others affect neither statistics nor neighbours.
+
+    Unless ``noted``, a serializable transaction does not conflict with concurrent changes to what is read here.
+    """
+
+    def __init__(self, call: Call, name: str | None, statuses: Collection[str], *, noted: bool = True) -> None:
+        view = call.context.view
+        self.view = view.overlay if isinstance(view, Recorder) and not noted else view
+        self.reader = _reader(self.view, call.layer)
+        version = self.version = self.reader.version
+        self.voices: dict[int, tuple[str | None, str | None]] = {}
+        """The speaker and role of each of the index's groups that is searched."""
+        for group in version.groups.of_partition(name):
+            _, status, speaker, role = [value if type(value) is str else None for value in version.groups.values[group]]
+            if (status or "active") in statuses:
+                self.voices[group] = speaker, role
+        self.corpus = self.reader.corpus(tuple(self.voices))
+
+    def groups(self, test: Callable[[str | None, str | None], bool]) -> BoolArray:
+        """Return a mask of the groups whose speaker and role pass a test."""
+        return self.corpus.group_mask([group for group, voice in self.voices.items() if test(*voice)])
+
+    def said_by(self, speaker: str) -> BoolArray:
+        """Return a mask of the groups of a speaker, ignoring case."""
+        return self.groups(lambda name, _: name is not None and name.casefold() == speaker.casefold())
+
+    def group_of(self, rows: IntArray) -> IntArray:
+        """Return the group of each passage."""
+        return self.version.columns["group"].take(rows)
+
+    def rows_in(self, groups: BoolArray) -> IntArray:
+        """Return all passages of the groups in a mask."""
+        return self.corpus.rows_with("group", tuple(groups.nonzero()[0].tolist()))
+
+    def property(self, rows: IntArray, key: str) -> Column:
+        """Read a property of each passage's memory."""
+        return self.view.property(Element.NODE, self.version.slots.take(rows), key)
+
+    def span(self, row: int) -> slice:
+        """Return a passage's range in the text of its memory."""
+        return slice(self.version.columns["start"].item(row), self.version.columns["stop"].item(row))
+
+    def text(self, row: int) -> str | None:
+        """Return a passage, or None if its node has the label ``Memory`` but is not a memory."""
+        slot = self.version.slots.item(row)
+        id, content = self.view.item(Element.NODE, slot, "id"), self.view.item(Element.NODE, slot, "content")
+        return content[self.span(row)] if type(id) is str and type(content) is str else None
+
+    def rarity(self, documents: Any) -> Any:
+        """Return how much a term tells, given the number of passages that have it; also for an array."""
+        return idf(documents, self.corpus.size + OTHER_PASSAGES)
+
+
+def _reader(view: GraphView, layer: MemoryLayer) -> TextReader:
+    plain = view.overlay if isinstance(view, Recorder) else view
+    known = layer.stand_in
+    own = next((index for index in plain.indexes() if index.name == TEXT_INDEX), None)
+    if own and replace(own, options=tuple(sorted(own.options))) == _INDEX and view.index_state(TEXT_INDEX).is_online:
+        layer.stand_in = None
+        return view.text_reader(TEXT_INDEX)
+    if isinstance(view, Recorder):
+        view.text_scan(_INDEX)
+    assert isinstance(plain, Overlay | Snapshot)
+    if isinstance(plain, Overlay) and not plain.counters.contains_updates:
+        plain = plain.base
+    position = plain.position if isinstance(plain, Snapshot) else None
+    if known is None or position is None or known.position != position:
+        known = layer.stand_in = StandIn(_INDEX, plain, position, known)
+    return known.index.reader(0, plain.text_graph())

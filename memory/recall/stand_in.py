@@ -1,0 +1,36 @@
+"""A temporary full-text index for states that lack ``memory_text``, such as past or read-only ones."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.columns import ListColumn
+from memoradb.core.pieces import checked, paced, slices
+from memoradb.core.values import Value
+from memoradb.storage.text.fulltext import FulltextIndex
+from memoradb.storage.view import Element, GraphView, IndexDefinition
+
+
+class StandIn:
+    """An immutable index of one view. Only the nodes that differ from those of ``other`` are analysed."""
+
+    def __init__(
+        self, definition: IndexDefinition, view: GraphView, position: int | None, other: StandIn | None
+    ) -> None:
+        self.position = position
+        """The log position of the view, or None if it has uncommitted changes."""
+        self._values: dict[int, tuple[Value, ...]] = {}
+        if other is None or other.index.reader(0).version.count > 2 * other.index.reader(0).corpus().size:
+            self.index, known = FulltextIndex(definition), {}
+        else:
+            self.index, known = other.index.forked(0), other._values
+        for slots in slices(slots_of(view.nodes_with_label(*definition.labels)).tolist()):
+            columns = [view.property(Element.NODE, np.array(slots), key).values() for key in definition.keys]
+            self._values.update(zip(slots, zip(*columns, strict=True), strict=True))
+        for slot, values in checked(known.items()):
+            if self._values.get(slot) != values:
+                self.index.replace(slot, values, None, 0)
+        for slots in slices([slot for slot, values in paced(self._values.items()) if known.get(slot) != values]):
+            columns = zip(*map(self._values.__getitem__, slots), strict=True)
+            self.index.add(np.array(slots), [ListColumn(list(column)) for column in columns], 0)

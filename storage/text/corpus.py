@@ -1,0 +1,205 @@
+"""A corpus: the rows that one search sees, with their postings and BM25F statistics (Robertson and Zaragoza 2009).
+
+Term frequencies are weighted, normalised by field length and summed over the fields before saturation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+import numpy as np
+from msgspec import Struct
+
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.pieces import slices, spend
+
+from .segment import Numbers
+from .table import Version
+
+K1: Final = 1.2
+B: Final = 0.75
+TERMS_A_STEP: Final = 64
+"""Terms looked up together."""
+COUNTED_MAX: Final = 8_192
+"""Maximum number of cached document frequencies."""
+
+_NO_ROWS: Final = np.zeros(0, np.int32)
+_NO_COUNTS: Final = np.zeros(0, np.uint8)
+_UNKNOWN: Final = -1
+"""The number of a term that no row contains."""
+
+
+class Postings(Struct, gc=False):
+    """The ascending rows that contain a term or phrase. ``documents`` of them are in the corpus.
+
+    A row scores ``weight * Corpus.impacts(rows, values)``, which is at most ``weight``.
+    """
+
+    name: str
+    rows: Numbers
+    values: Numbers
+    documents: int
+    weight: float
+
+
+def idf(documents: Any, total: Any) -> Any:
+    """Return the inverse document frequency of a term in ``documents`` of ``total`` rows, for numbers or arrays."""
+    return np.log((total + 1) / (documents + 0.5))
+
+
+class Corpus:
+    """The live rows in some ``groups`` of one partition, or else in all partitions, each with its own statistics."""
+
+    def __init__(
+        self, version: Version, groups: Sequence[int] | None, weights: Sequence[float], passages: bool
+    ) -> None:
+        self.version, self._weights = version, weights
+        self.visible: BoolArray | None = None
+        """A mask of the corpus's rows, followed by False for the row -1. None if it has all rows."""
+        self._selected: dict[tuple[str, tuple[int, ...]], IntArray] = {}
+        self._counted: dict[str, int] = {}
+        if groups is not None and len(groups) < len(version.groups.values):
+            self.visible = np.append(self.group_mask(groups).take(version.columns["group"]), False)
+            self.visible[version.dead] = False
+        elif len(version.dead):
+            self.visible = np.append(version.alive(), False)
+        self.size = version.count if self.visible is None else int(np.count_nonzero(self.visible))
+        is_mixed = groups is None and len(version.groups.partitions) > 1
+        self._partitions = version.columns["partition"] if is_mixed else None
+        self._sizes = self._total(np.ones(version.count, np.bool_)) if is_mixed else self.size
+        self._slopes: list[Any] = []
+        """For each field, ``B`` divided by its mean length."""
+        for field, lengths in enumerate(version.lengths):
+            rows = self._total(version.columns["field"] == field) if passages and version.fields > 1 else self._sizes
+            self._slopes.append(B * rows / np.maximum(self._total(lengths), 1))
+        self._keeps_counts = version.fields == 1 and not is_mixed
+        """Whether the values of postings are raw counts, so that rows that a search skips cost no arithmetic."""
+
+    def _total(self, values: Numbers) -> Any:
+        """Sum a column over the corpus, by partition if it has several."""
+        if self.visible is not None:
+            values = values * self.visible[:-1]
+        return values.sum() if self._partitions is None else np.bincount(self._partitions, values)
+
+    def group_mask(self, groups: Sequence[int]) -> BoolArray:
+        """Return a mask over all groups that selects these."""
+        mask = np.zeros(len(self.version.groups.values), np.bool_)
+        mask[list(groups)] = True
+        return mask
+
+    def rows(self, mask: BoolArray | None = None) -> IntArray:
+        """Return the corpus's rows, optionally only those that a mask over all rows selects."""
+        if self.visible is not None:
+            mask = self.visible if mask is None else mask & self.visible[:-1]
+        return np.arange(self.size) if mask is None else mask.nonzero()[0]
+
+    def rows_with(self, column: str, values: tuple[int, ...]) -> IntArray:
+        """Return the corpus's rows that have one of a few values in a column. Cached; do not modify the result."""
+        found = self._selected.get((column, values))
+        if found is None:
+            mask = np.isin(self.version.columns[column], values, kind="sort")
+            found = self._selected[column, values] = self.rows(mask)
+        return found
+
+    def among(self, rows: Numbers) -> Numbers:
+        """Return those of ``rows`` that are in the corpus, which -1 never is."""
+        return rows.compress(rows >= 0 if self.visible is None else self.visible.take(rows))
+
+    # --- postings
+
+    def tokens(self, terms: Sequence[str], field: int = 0) -> Numbers:
+        """Return the token of each term in a field; negative for unknown terms."""
+        number, fields = self.version.vocabulary.get, self.version.fields
+        return np.array([number(term, _UNKNOWN) * fields + field for term in terms], np.int32)
+
+    def postings(self, terms: Sequence[str], fields: Sequence[int] = (0,)) -> list[Postings]:
+        """Return the postings of each term in one or more fields."""
+        found: list[Postings] = []
+        for some in slices(terms, TERMS_A_STEP):
+            lists = zip(*(self._lists(self.tokens(some, field)) for field in fields), strict=True)
+            found += [self._weighed(term, fields, own) for term, own in zip(some, lists, strict=True)]
+        return found
+
+    def phrase(self, terms: Sequence[str], fields: Sequence[int]) -> Postings:
+        """Return the postings of consecutive terms in one or more fields."""
+        lists: list[tuple[Numbers, Numbers]] = []
+        for field in fields:
+            tokens = self.tokens(terms, field)
+            rows = np.concatenate([_NO_ROWS, *(segment.phrase(tokens) for segment in self.version.segments)])
+            lists.append(np.unique(rows.compress(rows < self.version.count).astype(np.int32), return_counts=True))
+        return self._weighed(f'"{" ".join(terms)}"', fields, lists)
+
+    def documents(self, terms: Sequence[str]) -> IntArray:
+        """Count the rows that have each term in the first field, if possible without reading their postings."""
+        if self.visible is None and not self._has_newer_rows:
+            bounds = sum(self._bounds(self.tokens(terms)), np.zeros((2, len(terms)), np.int64))
+            return bounds[1] - bounds[0]
+        if len(counted := self._counted) > COUNTED_MAX:
+            counted = self._counted = {}
+        counted.update({p.name: p.documents for p in self.postings([term for term in terms if term not in counted])})
+        return np.array([counted[term] for term in terms], np.int64)
+
+    def containing(self, terms: Sequence[str]) -> tuple[IntArray, Numbers]:
+        """Return the unordered (position in ``terms``, row) pairs of the first field's postings in the corpus."""
+        lists, bounds = [_NO_ROWS], np.array(self._bounds(self.tokens(terms)), np.int64).reshape(-1, 2, len(terms))
+        for segment, (begins, ends) in zip(self.version.segments, bounds.tolist(), strict=True):
+            rows = segment.inverted().rows
+            lists += [rows[begin:end] for begin, end in zip(begins, ends, strict=True) if begin < end]
+        sizes, rows = (bounds[:, 1] - bounds[:, 0]).ravel(), np.concatenate(lists)
+        seen = rows < self.size if self.visible is None else self.visible.take(rows, mode="clip")
+        return (np.arange(len(sizes)) % len(terms)).repeat(sizes).compress(seen), rows.compress(seen)
+
+    @property
+    def _has_newer_rows(self) -> bool:
+        return self.version.count > 0 and self.version.segments[-1].stop > self.version.count
+
+    def _bounds(self, tokens: Numbers) -> list[Numbers]:
+        """Return for each segment where the tokens' postings begin and end, in shape (2, tokens)."""
+        edges = np.array((tokens, tokens + 1))
+        return [(lists := s.inverted()).offsets.take(lists.keys.searchsorted(edges)) for s in self.version.segments]
+
+    def _lists(self, tokens: Numbers) -> list[tuple[Numbers, Numbers]]:
+        """Return the rows and counts of each token."""
+        pieces: list[tuple[list[Numbers], list[Numbers]]] = [([], []) for _ in range(len(tokens))]
+        for segment, bounds in zip(self.version.segments, self._bounds(tokens), strict=True):
+            lists, is_newer = segment.inverted(), segment.stop > self.version.count
+            for (rows, counts), begin, end in zip(pieces, *bounds.tolist(), strict=True):
+                stop = begin + lists.rows[begin:end].searchsorted(self.version.count) if is_newer else end
+                if begin < stop:
+                    rows.append(lists.rows[begin:stop])
+                    counts.append(lists.counts[begin:stop])
+        return [(np.concatenate(r), np.concatenate(c)) if r else (_NO_ROWS, _NO_COUNTS) for r, c in pieces]
+
+    # --- scores
+
+    def _weighed(self, name: str, fields: Sequence[int], lists: Sequence[tuple[Numbers, Numbers]]) -> Postings:
+        """Combine a term's rows and counts in each field."""
+        rows, values = lists[0]
+        spend(len(rows) >> 4)
+        if not self._keeps_counts:
+            check_cancelled()
+            values = np.concatenate([c / self._damping(r, field) for field, (r, c) in zip(fields, lists, strict=True)])
+            if len(values) > len(rows):
+                rows, places = np.unique(np.concatenate([rows for rows, _ in lists]), return_inverse=True)
+                values = np.bincount(places, values)
+            values = values / (values + 1)
+        seen = None if self.visible is None else self.visible.take(rows)
+        documents = len(rows) if seen is None else int(np.count_nonzero(seen))
+        if self._partitions is None or not documents:
+            return Postings(name, rows, values, documents, (K1 + 1) * float(idf(documents, self.size)))
+        partitions = self._partitions.take(rows)
+        rarity = idf(np.bincount(partitions, seen).take(partitions), self._sizes.take(partitions))
+        return Postings(name, rows, values * (rarity / rarity.max()), documents, (K1 + 1) * float(rarity.max()))
+
+    def _damping(self, rows: Numbers, field: int) -> FloatArray:
+        """Return the count at which a term in this field of each row has half its highest score."""
+        slope, scale = self._slopes[field], K1 / self._weights[field]
+        if self._partitions is not None:
+            slope = slope.take(self._partitions.take(rows))
+        return self.version.lengths[field].take(rows) * (scale * slope) + scale * (1 - B)
+
+    def impacts(self, rows: Numbers, values: Numbers) -> FloatArray:
+        """Convert the values of postings to fractions of their weight."""
+        return values / (values + self._damping(rows, 0)) if self._keeps_counts else values

@@ -1,0 +1,70 @@
+"""The append-only dictionaries of a full-text index. Each supports one writer and concurrent readers."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Hashable, Iterable, Sequence
+from typing import Final
+
+from memoradb.core.footprint import ENTRY_BYTES, value_bytes
+from memoradb.core.pieces import ITEMS, paced_sorted, slices
+from memoradb.core.semantics import equivalence_key
+from memoradb.core.values import Value
+
+UNSORTED_MAX: Final = 2_048
+"""Number of new terms that a prefix search scans before it sorts the vocabulary again."""
+
+
+class Vocabulary(dict[str, int]):
+    """Numbers the terms in order of first use. Subscripting adds a term; readers call ``get``."""
+
+    def __init__(self, terms: Sequence[str] = ()) -> None:
+        self.terms = list(terms)
+        self.memory_bytes = 0
+        self._sorted: list[str] = []
+        for some in slices(self.terms):
+            self.update(zip(some, range(len(self), len(self.terms)), strict=False))
+            self.memory_bytes += ENTRY_BYTES * len(some) + sum(map(len, some))
+
+    def __missing__(self, term: str) -> int:
+        self.terms.append(term)
+        self.memory_bytes += ENTRY_BYTES + len(term)
+        number = self[term] = len(self)
+        return number
+
+    def with_prefix(self, prefix: str) -> list[str]:
+        """Return the terms that start with ``prefix``."""
+        known = self._sorted
+        if len(self.terms) - len(known) > UNSORTED_MAX:
+            known = self._sorted = paced_sorted(known + self.terms[len(known) :], str, ITEMS)
+        found = known[bisect_left(known, prefix) : bisect_right(known, prefix, key=lambda term: term[: len(prefix)])]
+        return found + [term for term in self.terms[len(known) :] if term.startswith(prefix)]
+
+
+class Groups:
+    """Numbers the *groups*: the distinct combinations of a partition value and the stored values that follow it."""
+
+    def __init__(self, groups: Iterable[Sequence[Value]] = ()) -> None:
+        self.values: list[Sequence[Value]] = []
+        self.partitions: dict[Hashable, list[int]] = {}
+        """The groups of each partition, by equivalence key. A partition has the number of its first group."""
+        self.memory_bytes = 0
+        self._numbers: dict[Hashable, tuple[int, int]] = {}
+        for values in groups:
+            self.numbers(values)
+
+    def numbers(self, values: Sequence[Value]) -> tuple[int, int]:
+        """Return the numbers of a group and of its partition, adding them if they are new."""
+        key = tuple(map(equivalence_key, values))
+        found = self._numbers.get(key)
+        if found is None:
+            self.values.append(values)
+            self.memory_bytes += 3 * ENTRY_BYTES + sum(map(value_bytes, values))
+            partition = self.partitions.setdefault(key[0], [])
+            partition.append(len(self._numbers))
+            found = self._numbers[key] = partition[-1], partition[0]
+        return found
+
+    def of_partition(self, value: Value) -> tuple[int, ...]:
+        """Return the groups of the partition with this value."""
+        return tuple(self.partitions.get(equivalence_key(value), ()))

@@ -1,0 +1,103 @@
+"""The order of rows: an element's passages in turn, then those of the node that a relationship leads to.
+
+Links are derived from the graph when a search needs them, from the links of another state where there is one. Two nodes
+of one partition are linked if the same relationship is the newest to leave one and the newest to reach the other.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+from msgspec import Struct
+from pyroaring import BitMap
+
+from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import IntArray
+
+from ..view import Direction, GraphView
+from .segment import Numbers
+from .table import Version
+
+LINKED_NODES: Final = 16_384
+"""Nodes linked between cancellation checks."""
+
+
+class Graph(Struct, frozen=True):
+    """A view, with the number of its relationship slots and the deleted ones, which identify its relationships."""
+
+    view: GraphView
+    top: int
+    deleted: BitMap
+
+
+class Links(Struct, frozen=True):
+    """Each row's predecessor and successor, or -1. A spare last entry makes those of -1 be -1 as well."""
+
+    before: Numbers
+    after: Numbers
+    last: Numbers
+    """Each node's last row or -1, by slot, also with a spare entry."""
+    extent: tuple[int, int, int]
+    """The numbers of rows, dead rows and relationship slots that the links reflect."""
+    deleted: BitMap
+
+    def precedes(self, version: Version, graph: Graph) -> bool:
+        """Return whether the links are of this state or an earlier one."""
+        rows, deaths, top = self.extent
+        is_older = self.deleted is graph.deleted or self.deleted <= graph.deleted
+        return is_older and rows <= version.count and deaths <= len(version.dead) and top <= graph.top
+
+
+def linked(version: Version, graph: Graph, type: str, known: Links | None) -> Links:
+    """Return the links along relationships of ``type``. ``known`` are those of the same or an earlier state."""
+    view, extent = graph.view, (version.count, len(version.dead), graph.top)
+    if known is not None and known.extent == extent and len(known.deleted) == len(graph.deleted):
+        return known
+    if known is None or graph.top - known.extent[2] > max(version.count, LINKED_NODES):
+        first, last = 0, version.last_rows(view.nodes_top + 1)
+        before, after = np.full((2, version.count + 1), -1, np.int32)
+        nodes = np.flatnonzero(last >= 0)
+    else:
+        first, deaths, top = known.extent
+        before, after = _longer(known.before, version.count), _longer(known.after, version.count)
+        last, dead = _longer(known.last, view.nodes_top), version.dead[deaths:]
+        born, ended = version.slots[first:], version.slots.take(dead)
+        last[born] = np.arange(first, version.count)
+        last[ended.compress(last.take(ended) == dead)] = -1
+        changed = np.concatenate((np.arange(top, graph.top), slots_of(graph.deleted - known.deleted)))
+        nodes = distinct(np.concatenate((born, ended, *view.endpoints(changed))))
+        nodes = distinct(np.concatenate((nodes, view.far_ends(nodes, (type,), Direction.BOTH))))
+        nodes = nodes.compress(last.take(nodes) >= 0)
+    parts, partitions = version.columns["part"], version.columns["partition"]
+    inner = np.flatnonzero(parts[first:]) + first
+    before[inner], after[inner - 1] = inner - 1, inner
+    for start in range(0, len(nodes), LINKED_NODES):
+        check_cancelled()
+        some = nodes[start : start + LINKED_NODES]
+        own = last.take(some)
+        others = last.take([_partners(view, some, type, direction) for direction in (Direction.IN, Direction.OUT)])
+        others[partitions.take(others) != partitions.take(own)] = -1
+        before[own - parts.take(own)] = others[0]
+        after[own] = np.maximum(others[1] - parts.take(others[1]), -1)
+    return Links(before, after, last, extent, graph.deleted)
+
+
+def newest_neighbours(view: GraphView, nodes: IntArray, type: str, direction: Direction) -> IntArray:
+    """Return the other end of each node's newest relationship of ``type``, or -1."""
+    found, ends = view.expand(nodes, (type,), direction), np.full(len(nodes), -1)
+    ends[found.source_position] = found.node
+    return ends
+
+
+def _partners(view: GraphView, nodes: IntArray, type: str, direction: Direction) -> IntArray:
+    """Return the node that each node is linked to, or -1."""
+    others = newest_neighbours(view, nodes, type, direction)
+    unique, places = np.unique(np.where(others < 0, nodes, others), return_inverse=True)  # expands a hub only once
+    back = newest_neighbours(view, unique, type, direction.reversed).take(places)
+    return np.where((back == nodes) & (others != nodes), others, -1)
+
+
+def _longer(array: Numbers, count: int) -> Numbers:
+    return np.concatenate((array, np.full(max(0, count + 1 - len(array)), -1, np.int32)))

@@ -1,0 +1,230 @@
+"""Answer full-text queries in one state of the graph.
+
+The operators of a query decide which *elements* match, by their own words. Its terms then score their rows.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+import numpy as np
+from msgspec import Struct, field
+from pyroaring import BitMap
+
+from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import IntArray
+from memoradb.core.pieces import ITEMS, checked, paced, paced_sorted
+
+from ..graph.bitmaps import bitmap_of, contained, mask_of
+from ..view import TextHits, TextQuery, TextTerm
+from .corpus import Corpus, Postings
+from .links import Graph, Links, linked
+from .query_syntax import Query, Term, parse
+from .scoring import Neighbourhood, Scorer
+from .settings import Settings
+from .table import Table, Version
+
+CORPORA_MAX: Final = 16
+"""Maximum number of cached corpora. Each may take a byte per row."""
+
+
+class Cached(Struct):
+    """A table and what its readers derived from it. Readers that race compute equal values, so they need no lock."""
+
+    table: Table
+    version: Version | None = None
+    corpora: dict[tuple[Version, tuple[int, ...] | None], Corpus] = field(default_factory=dict)
+    links: tuple[Links, ...] = ()
+    """The links of the newest state that was read, and possibly of an older one."""
+
+    def release(self) -> None:
+        """Drop what refers to the table's former segments."""
+        self.version, self.corpora = None, {}
+
+
+class TextReader:
+    """A full-text index as one view sees it. Without a ``graph``, rows have no neighbours."""
+
+    def __init__(self, settings: Settings, cached: Cached, position: int, graph: Graph | None) -> None:
+        self.settings, self._cached, self._graph = settings, cached, graph
+        version, extent = cached.version, cached.table.extent(position)
+        if version is None or (version.count, len(version.dead)) != extent:
+            version = cached.version = Version(cached.table, *extent)
+        self.version = version
+
+    def corpus(self, groups: tuple[int, ...] | None = None) -> Corpus:
+        """Return the corpus of some groups of one partition, or of all rows."""
+        corpora, key = self._cached.corpora, (self.version, groups)
+        found = corpora.get(key)
+        if found is None:
+            if len(corpora) >= CORPORA_MAX:
+                corpora.clear()
+            found = corpora[key] = Corpus(self.version, groups, self.settings.weights, self.settings.has_passages)
+        return found
+
+    def links(self) -> Links | None:
+        """Return the order of the rows, if the index has neighbours."""
+        graph, type, cached = self._graph, self.settings.relationship, self._cached.links
+        if graph is None or type is None:
+            return None
+        known = next((links for links in cached if links.precedes(self.version, graph)), None)
+        found = linked(self.version, graph, type, known)
+        if found is not known:
+            self._cached.links = (cached[0], found) if cached and known is not cached[0] else (found, *cached[:1])
+        return found
+
+    def scorer(self, corpus: Corpus, terms: Iterable[Postings]) -> Scorer:
+        """Return a scorer that gives rows the index's shares of their neighbours."""
+        links = self.links()
+        return Scorer(corpus, terms, links and Neighbourhood(links, self.settings.before, self.settings.after))
+
+    def search(self, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None) -> TextHits:
+        """Return the top ``k`` matching elements among ``candidates``. Ties go to the lower slot.
+
+        Raises:
+            ArgumentError: the query is malformed; see ``query_syntax``.
+        """
+        query, version = TextQuery(query) if isinstance(query, str) else query, self.version
+        parsed = parse(query.text, query.mode, self.settings.fields)
+        corpus = self.corpus(query.partition and version.groups.of_partition(*query.partition))
+        k = corpus.size if k is None else min(k, corpus.size)
+        if k <= 0:
+            return TextHits(np.zeros(0, np.int64), np.zeros(0))
+        terms, matching = self._evaluated(corpus, parsed)
+        if matching is None and not all(term.weight for term in terms):
+            matching = _elements(corpus, terms, None)
+        if matching is not None:
+            candidates = matching = matching if candidates is None else matching & candidates
+        scorer = self.scorer(corpus, terms)
+        rows, scores = scorer.best(k, None if candidates is None else mask_of(candidates, version.slots.max() + 1))
+        if matching is not None and len(rows) < min(k, len(matching)):  # a match by negation has no score
+            last = version.last_rows().take(slots_of(matching - bitmap_of(version.slots.take(rows)))[: k - len(rows)])
+            rows = np.append(rows, last - version.columns["part"].take(last))
+            scores = np.append(scores, np.zeros(len(last)))
+        if not query.explained:
+            return TextHits(version.slots.take(rows), scores)
+        return TextHits(version.slots.take(rows), scores, _parts(scorer, rows), self._passages(rows))
+
+    def _passages(self, rows: IntArray) -> Sequence[tuple[str, int, int] | None]:
+        if not self.settings.has_passages:
+            return [None] * len(rows)
+        fields, starts, stops = (self.version.columns[name].take(rows).tolist() for name in ("field", "start", "stop"))
+        return list(zip(map(self.settings.fields.__getitem__, paced(fields)), starts, stops, strict=True))
+
+    def _evaluated(self, corpus: Corpus, query: Query) -> tuple[list[Postings], BitMap | None]:
+        """Return the terms that score, and the elements that match; None if any of the terms suffices."""
+        check_cancelled()
+        if isinstance(query, Term):
+            return self._postings(corpus, [query]), None
+        must = [self._evaluated(corpus, part) for part in query.must]
+        should = [self._evaluated(corpus, part) for part in query.should if not isinstance(part, Term)]
+        for terms, matching in should:
+            if matching is not None:
+                terms[:] = [_within(corpus, term, matching) for term in terms]
+        should.append((self._postings(corpus, [part for part in query.should if isinstance(part, Term)]), None))
+        terms = [term for some, _ in (*must, *should) for term in some]
+        if not must and not query.must_not and all(matching is None for _, matching in should):
+            return terms, None
+        if must:
+            matching = BitMap.intersection(*(_elements(corpus, *part) for part in must))
+        elif query.should:
+            matching = BitMap.union(*(_elements(corpus, *part) for part in should))
+        else:
+            matching = bitmap_of(self.version.slots.take(corpus.rows()))
+        for part in query.must_not:
+            matching = matching - _elements(corpus, *self._evaluated(corpus, part))
+        return terms, matching
+
+    def _postings(self, corpus: Corpus, parts: Sequence[Term]) -> list[Postings]:
+        """Return the boosted postings of words, prefixes and phrases."""
+        settings, found = self.settings, list[tuple[Postings, float]]()
+        boosts: dict[tuple[int, ...], dict[str, float]] = {}
+        for part in checked(parts):
+            fields = tuple(number for number, name in enumerate(settings.fields) if part.field in (None, name))
+            if not fields:
+                continue
+            if part.prefix and (prefix := settings.analyze.prefix(part.text)) is not None:
+                terms = self.version.vocabulary.with_prefix(prefix)
+            elif not part.phrase and not part.prefix:
+                terms = settings.analyze.query(part.text)
+            elif len(terms := settings.analyze.phrase(part.text)) > 1:
+                found.append((corpus.phrase(terms, fields), part.boost))
+                continue
+            known = boosts.setdefault(fields, {})
+            for term in paced(terms):
+                known[term] = known.get(term, 0.0) + part.boost
+        for fields, known in boosts.items():
+            found += zip(corpus.postings(list(known), fields), known.values(), strict=True)
+        for postings, boost in found:
+            postings.weight *= boost
+        return [postings for postings, _ in found if postings.documents]
+
+    def terms(self, slot: int | None = None) -> list[TextTerm]:
+        """Run ``GraphView.text_terms``."""
+        found = self._all_terms() if slot is None else self._terms_of(slot)
+        return paced_sorted(found, lambda term: term.term, ITEMS)
+
+    def _terms_of(self, slot: int) -> list[TextTerm]:
+        version = self.version
+        rows = [version.row(row) for row in self.corpus().rows(version.slots == slot).tolist()]
+        if not rows:
+            return []
+        counts = Counter(term for row in rows for terms in row.terms for term in paced(terms))
+        found = self.corpus(version.groups.of_partition(rows[0].group[0])).postings(list(counts), range(version.fields))
+        return [TextTerm(postings.name, postings.documents, counts[postings.name]) for postings in found]
+
+    def _all_terms(self) -> list[TextTerm]:
+        version, names = self.version, self.version.vocabulary.terms
+        alive = np.append(version.alive(), False)
+        documents, occurrences = np.zeros((2, len(names)), np.int64)
+        for segment in version.segments:
+            check_cancelled()
+            lists = segment.inverted()
+            seen = alive.take(lists.rows, mode="clip")
+            terms = np.repeat(lists.keys.astype(np.int64) // version.fields, np.diff(lists.offsets))[seen]
+            np.add.at(occurrences, terms, lists.counts[seen].astype(np.int64))
+            np.add.at(documents, distinct(terms << 32 | lists.rows[seen]) >> 32, 1)
+        used = np.flatnonzero(documents).tolist()
+        return [TextTerm(names[term], documents.item(term), occurrences.item(term)) for term in paced(used)]
+
+
+class TextSearches:
+    """Gives a view its full-text methods, in terms of ``text_reader``."""
+
+    def text_reader(self, name: str) -> TextReader:
+        raise NotImplementedError
+
+    def text_search(
+        self, name: str, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None
+    ) -> TextHits:
+        return self.text_reader(name).search(query, k, candidates)
+
+    def text_terms(self, name: str, slot: int | None = None) -> list[TextTerm]:
+        return self.text_reader(name).terms(slot)
+
+
+def _elements(corpus: Corpus, terms: Sequence[Postings], matching: BitMap | None) -> BitMap:
+    """Return the elements that match, given a result of ``_evaluated``."""
+    if matching is None:
+        matching = BitMap()
+        for term in checked(terms):
+            matching |= bitmap_of(corpus.version.slots.take(corpus.among(term.rows)))
+    return matching
+
+
+def _within(corpus: Corpus, term: Postings, elements: BitMap) -> Postings:
+    """Restrict postings to some elements, keeping their weight."""
+    check_cancelled()
+    kept = contained(corpus.version.slots.take(term.rows), elements)
+    return Postings(term.name, term.rows[kept], term.values[kept], len(corpus.among(term.rows[kept])), term.weight)
+
+
+def _parts(scorer: Scorer, rows: IntArray) -> list[dict[str, float]]:
+    found: list[dict[str, float]] = [{} for _ in range(len(rows))]
+    for term, scores in scorer.parts(scorer.terms, rows):
+        for place in paced(np.flatnonzero(scores).tolist()):
+            found[place][term.name] = found[place].get(term.name, 0.0) + scores.item(place)
+    return found

@@ -1,0 +1,155 @@
+"""Segments: the tokens of consecutive rows in text order, and the inverted lists derived from them.
+
+A token is ``term number * fields + field number``. The text order serves phrases, so postings need no positions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, TypeAlias
+
+import numpy as np
+from msgspec import Struct
+from msgspec.structs import asdict, astuple
+from numpy.typing import NDArray
+
+from memoradb.core.arrays import distinct, run_starts
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import IntArray, ragged_positions
+from memoradb.core.footprint import array_bytes
+
+from ..disk.section import Section
+
+Numbers: TypeAlias = NDArray[Any]
+"""An array of any numeric type."""
+
+OPEN_SIZE: Final = 4_096
+"""Size up to which the newest segment takes more rows. A reader inverts it in about 0.2 ms."""
+SIZE_MAX: Final = 1 << 20
+"""Maximum size of a merged segment, which limits a merge to about 15 ms."""
+GROWTH: Final = 4
+"""A segment is merged with the newer ones unless it is over this many times their size."""
+
+
+class Inverted(Struct, frozen=True):
+    """Postings in CSR form: for each of the sorted ``keys``, the rows with that token and its count in each."""
+
+    keys: Numbers
+    offsets: Numbers
+    rows: Numbers
+    counts: Numbers
+
+
+class Segment:
+    """The immutable contents of rows ``first`` to ``stop``. ``starts`` delimits each row's ``tokens``."""
+
+    def __init__(self, first: int, starts: IntArray, tokens: Numbers, inverted: Inverted | None = None) -> None:
+        self.first, self.stop = first, first + len(starts) - 1
+        self.starts, self.tokens, self._inverted = starts, tokens, inverted
+        self.size = len(tokens) + len(starts)
+        self.section: Section | None = None
+        """The checkpoint section that the arrays are mapped from."""
+
+    @staticmethod
+    def mapped(section: Section) -> Segment:
+        """Return the segment whose ``arrays`` a checkpoint holds."""
+        arrays = section.arrays
+        inverted = Inverted(*(arrays[name] for name in Inverted.__struct_fields__))
+        segment = Segment(section.metadata["first"], arrays["starts"], arrays["tokens"], inverted)
+        segment.section = section
+        return segment
+
+    def arrays(self) -> Mapping[str, Numbers]:
+        """Return the arrays for a checkpoint."""
+        return {"starts": self.starts, "tokens": self.tokens, **asdict(self.inverted())}
+
+    @property
+    def memory_bytes(self) -> int:
+        """The size of the arrays that are not mapped."""
+        return array_bytes(self.starts, self.tokens, *(astuple(self._inverted) if self._inverted else ()))
+
+    def inverted(self) -> Inverted:
+        """Return the postings, computing them on first use."""
+        if self._inverted is None:
+            pairs = np.repeat(np.arange(self.first, self.stop), np.diff(self.starts))
+            pairs |= self.tokens.astype(np.int64) << 32
+            pairs.sort()
+            runs = run_starts(pairs)
+            counts, pairs = np.diff(runs, append=len(pairs)), pairs.take(runs)
+            lists = run_starts(pairs >> 32)
+            self._inverted = Inverted(
+                (pairs.take(lists) >> 32).astype(np.int32),
+                np.append(lists, len(pairs)).astype(np.int32),
+                pairs.astype(np.int32),
+                counts.astype(np.min_scalar_type(counts.max(initial=0))),
+            )
+        return self._inverted
+
+    def is_consistent(self) -> bool:
+        """Return whether the postings are those of the tokens."""
+        fresh = Segment(self.first, self.starts, self.tokens)
+        return all(map(np.array_equal, astuple(self.inverted()), astuple(fresh.inverted())))
+
+    def below(self, stop: int) -> Segment:
+        """Return the segment without the rows from ``stop`` on."""
+        if stop >= self.stop:
+            return self
+        starts = self.starts[: stop - self.first + 1]
+        return Segment(self.first, starts, self.tokens[: starts[-1]])
+
+    def phrase(self, wanted: Numbers) -> IntArray:
+        """Return the row of each occurrence of a sequence of tokens, ascending."""
+        inverted = self.inverted()
+        begins, ends = inverted.offsets.take(inverted.keys.searchsorted((wanted, wanted + 1)))
+        rarest = int((ends - begins).argmin())
+        rows = inverted.rows[begins[rarest] : ends[rarest]]
+        if 16 * len(rows) > len(self.starts):  # comparing all tokens is faster than gathering those of the rows
+            places = np.flatnonzero(self.tokens == wanted[rarest]) - rarest
+        else:
+            places = ragged_positions(self.starts, rows - self.first)[1]
+        places = places[slice(*places.searchsorted((0, len(self.tokens) - len(wanted) + 1)))]
+        for offset, token in enumerate(wanted):
+            check_cancelled()
+            places = places.compress(self.tokens.take(places + offset) == token)
+        after = self.starts.searchsorted(places, "right")
+        return after.compress(places + len(wanted) <= self.starts.take(after)) + (self.first - 1)
+
+
+def extended(segments: Sequence[Segment], new: Segment) -> tuple[Segment, ...]:
+    """Return ``segments`` followed by ``new``, with the small ones at the end merged."""
+    kept = list(segments)
+    if kept and kept[-1].size < OPEN_SIZE:
+        new = _joined((kept.pop(), new))
+    if new.size < OPEN_SIZE:
+        return *kept, new
+    new.inverted()
+    parts, size = [new], new.size
+    while kept and kept[-1].size <= min(GROWTH * size, SIZE_MAX - size):
+        parts.insert(0, kept.pop())
+        size += parts[0].size
+    return *kept, (new if len(parts) == 1 else _joined(parts, _merged([part.inverted() for part in parts])))
+
+
+def _joined(parts: Sequence[Segment], inverted: Inverted | None = None) -> Segment:
+    starts = [parts[0].starts]
+    for part in parts[1:]:
+        starts.append(part.starts[1:] + starts[-1][-1])
+    return Segment(parts[0].first, np.concatenate(starts), np.concatenate([part.tokens for part in parts]), inverted)
+
+
+def _merged(parts: Sequence[Inverted]) -> Inverted:
+    """Merge the postings of consecutive segments in linear time."""
+    keys = distinct(np.concatenate([part.keys for part in parts]))
+    lists = [(keys.searchsorted(part.keys), np.diff(part.offsets)) for part in parts]
+    offsets = np.zeros(len(keys) + 1, np.int32)
+    for numbers, sizes in lists:
+        offsets[numbers + 1] += sizes
+    free = offsets.cumsum(out=offsets).copy()
+    rows = np.empty(offsets[-1], np.int32)
+    counts = np.empty(len(rows), np.result_type(*(part.counts for part in parts)))
+    for part, (numbers, sizes) in zip(parts, lists, strict=True):
+        places = np.arange(len(part.rows))
+        places += np.repeat(free.take(numbers) - part.offsets[:-1], sizes)
+        rows[places], counts[places] = part.rows, part.counts
+        free[numbers] += sizes
+    return Inverted(keys, offsets, rows, counts)

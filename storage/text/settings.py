@@ -1,0 +1,76 @@
+"""The options of a full-text index, and how they turn an element's values into rows."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, TypeAlias
+
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.values import Value
+
+from ..view import IndexDefinition
+from .analyzer import analyzer, origin_of_words
+from .passages import passages
+from .table import Row
+
+LAYOUT: Final = 2
+"""Increase this when the stored arrays or the cutting of passages change, so that indexes are rebuilt."""
+
+Analysed: TypeAlias = list[tuple[int, int, list[str]]]
+"""The start, stop and terms of each passage of a text, or of the whole text."""
+
+
+class Settings:
+    """The options of one index; see ``docs/memql/full-text.md``."""
+
+    def __init__(self, definition: IndexDefinition) -> None:
+        options, keys = dict(definition.options), definition.keys
+        self._analyzer = str(options.get("analyzer", "english")), options.get("stop_words")
+        self.analyze = analyzer(*self._analyzer)
+        self.fields = definition.fields
+        self.weights = [float(options.get("weights", {}).get(name, 1)) for name in self.fields]
+        self.has_passages = bool(options.get("passages"))
+        neighbours = options.get("neighbours", {})
+        self.relationship: str | None = neighbours.get("type")
+        self.before: Sequence[float] = neighbours.get("before", ())
+        self.after: Sequence[float] = neighbours.get("after", ())
+        grouping = options.get("partition"), *options.get("stored", ())
+        self._group = [None if key is None else keys.index(key) for key in grouping]
+
+    @property
+    def origin(self) -> str:
+        """A fingerprint of everything but the definition that determines the stored index."""
+        return f"{LAYOUT} {origin_of_words(*self._analyzer)}"
+
+    def analysed(self, text: str) -> Analysed:
+        """Cut a text into passages, if the index has them, and these into terms."""
+        found: Analysed = []
+        for start, stop in passages(text) if self.has_passages else [(0, len(text))]:
+            check_cancelled()
+            found.append((start, stop, self.analyze(text[start:stop])))
+        return found
+
+    def rows(self, slot: int, values: Sequence[Value], position: int, known: Mapping[str, Analysed]) -> Iterator[Row]:
+        """Yield an element's rows; none if it has no text. ``known`` holds texts that are already analysed."""
+        texts = map(text_of, values[: len(self.fields)])
+        fields = [[] if text is None else known.get(text) or self.analysed(text) for text in texts]
+        group = [None if place is None else values[place] for place in self._group]
+        if self.has_passages:
+            part = 0
+            for field, found in enumerate(fields):
+                for start, stop, own in found:
+                    terms: list[Sequence[str]] = [()] * len(fields)
+                    terms[field] = own
+                    yield Row(position, slot, part, field, start, stop, group, terms)
+                    part += 1
+        elif any(fields):
+            yield Row(position, slot, 0, 0, 0, 0, group, [found[0][2] if found else () for found in fields])
+
+
+def text_of(value: Value) -> str | None:
+    """Return the text to index for a string or a list of strings, or None for other values."""
+    if type(value) is str:
+        return value
+    if type(value) is list and value and all(type(item) is str for item in value):
+        return "\n".join(value)
+    return None
