@@ -45,7 +45,7 @@ class SearchClause:
                 hint="Match the other variables in an earlier clause, or test them in EXISTS { ... }.",
             )
         arms = tuple(map(self._arm, search.arms))
-        fusion = search.fusion or ("RANK" if len(arms) > 1 or arms[0].weight is not None else None)
+        fusion = search.fusion or ("RANK" if arms[0].weight is not None or len(arms) > 1 else None)
         self._ranking = nodes.Ranking(arms, self._operand(search.limit), fusion, **self._outputs(scope))
 
     def planned(self, input: nodes.LogicalNode, where: b.Expr | None) -> tuple[nodes.LogicalNode, b.Expr]:

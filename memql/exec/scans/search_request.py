@@ -14,6 +14,7 @@ from pyroaring import BitMap
 from memoradb.core import limits
 from memoradb.core.arrays import distinct
 from memoradb.core.batch import Batch
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, FloatArray, IntArray, Kind, ListColumn, TypedColumn
 from memoradb.core.errors import ArgumentError, LimitError, SchemaError, TypeMismatch
 from memoradb.core.semantics import equals, type_name
@@ -214,5 +215,7 @@ def _passages(probes: list[Probe], slots: IntArray) -> Column:
             for slot, passage in zip(found.slots.tolist(), found.passages, strict=True):
                 if passage is not None and slot not in texts:
                     key, start, stop = passage
-                    texts[slot] = probe.view.item(probe.index.element, slot, key)[start:stop]
+                    check_cancelled()
+                    text = probe.view.item(probe.index.element, slot, key)
+                    texts[slot] = (text if type(text) is str else "\n".join(text))[start:stop]
     return ListColumn([*map(texts.get, slots.tolist())])
