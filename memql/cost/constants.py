@@ -33,7 +33,7 @@ class Costs(Struct, frozen=True, kw_only=True):
     """One hit from the graph of a vector index."""
     vector_number_ns: float = 0.5
     """One dimension of one candidate that a vector search compares exactly."""
-    fulltext_hit_ns: float = 100.0
+    fulltext_hit_ns: float = 500.0
     """Ranking one hit of a full-text search."""
     bitmap_row_ns: float = 20.0
     """Passing one candidate to a search in a bitmap."""

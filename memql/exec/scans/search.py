@@ -23,12 +23,9 @@ from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots
 from .search_filter import Condition, SearchFilter
-from .search_request import Hits, Probe, Ranker
+from .search_request import EXPLAINED_ROWS, Hits, Probe, Ranker
 
 KINDS: Final = {Element.NODE: Kind.NODE, Element.RELATIONSHIP: Kind.RELATIONSHIP}
-
-EXPLAINED_ROWS: Final = 1_024
-"""The rows in a batch with parts or passages, which are built one by one."""
 
 
 def _pieces(length: int, ranking: Ranking, context: Context) -> Iterator[slice]:
@@ -67,7 +64,7 @@ class Search(Operator):
                 if condition is not None and (filter is None or condition.reads):
                     assert self.candidates is not None
                     filter = SearchFilter(condition, self.candidates, batch.slice(i, i + 1), context)
-                hits = ranker.hits(operands, i, Probe.best if filter is None else filter.best, context)
+                hits = ranker.hits(operands, i, filter and filter.best, context)
                 for piece in _pieces(len(hits.slots), self.ranking, context):
                     slots = hits.slots[piece]
                     columns = {self.variable: TypedColumn(kind, slots), **ranker.columns(hits, piece)}

@@ -35,7 +35,8 @@ FUSED_HITS_MIN: Final = 50
 RANK_OFFSET: Final = 60
 """The constant of reciprocal rank fusion (Cormack, Clarke and Büttcher 2009)."""
 
-NO_HITS: Final = Scored(np.zeros(0, np.int64), np.zeros(0))
+EXPLAINED_ROWS: Final = 1_024
+"""The rows in a batch with parts or passages, which are built one by one."""
 
 
 def find_index(view: GraphView, name: str, kind: IndexKind) -> IndexDefinition:
@@ -93,10 +94,10 @@ class Probe(Struct, frozen=True):
         assert count is not None
         return self.view.vector_search(self.index.name, self.query, count, candidates)
 
-    def explained(self, slots: IntArray) -> TextHits:
-        """Return the full-text hits among ``slots``, with their parts and passages."""
+    def explained(self, count: int | None, candidates: BitMap | None = None) -> TextHits:
+        """Return the ``best`` full-text hits with their parts and passages."""
         assert isinstance(self.query, TextQuery)
-        return self.view.text_search(self.index.name, replace(self.query, explained=True), None, bitmap_of(slots))
+        return self.view.text_search(self.index.name, replace(self.query, explained=True), count, candidates)
 
 
 class Hits(Struct, frozen=True):
@@ -106,6 +107,13 @@ class Hits(Struct, frozen=True):
     scores: FloatArray
     shares: FloatArray
     probes: list[Probe]
+    explained: TextHits | None = None
+    """The same hits with parts and passages, if the search has already computed them."""
+
+    def explanations(self, slots: IntArray) -> list[tuple[Probe, TextHits]]:
+        """Return each full-text probe with the parts and passages that it finds for ``slots``."""
+        probes = [probe for probe in self.probes if isinstance(probe.query, TextQuery)]
+        return [(probe, self.explained or probe.explained(None, bitmap_of(slots))) for probe in probes]
 
 
 class Ranker:
@@ -114,6 +122,8 @@ class Ranker:
     def __init__(self, ranking: Ranking) -> None:
         self._ranking = ranking
         self._operands = {id(expr): compile_expression(expr) for expr in expressions_of(ranking)}
+        self._by_term = ranking.fusion is None and ranking.arms[0].index.kind is IndexKind.FULLTEXT
+        self._explains = ranking.passage is not None or (ranking.parts is not None and self._by_term)
 
     def check_indexes(self, view: GraphView) -> None:
         """Raise SchemaError unless all indexes are online."""
@@ -125,35 +135,43 @@ class Ranker:
         return {key: evaluate(batch, context) for key, evaluate in self._operands.items()}
 
     def hits(
-        self, operands: dict[int, Column], row: int, best: Callable[[Probe, int | None], Scored], context: Context
+        self,
+        operands: dict[int, Column],
+        row: int,
+        best: Callable[[Probe, int | None], Scored] | None,
+        context: Context,
     ) -> Hits:
-        """Search for one row of ``operands``. ``best`` returns a number of hits of a probe that pass the filter."""
+        """Search for one row of ``operands``. If there is a filter, ``best`` returns the hits that pass it."""
         context.check()
         ranking = self._ranking
         values = {key: column.slice(row, row + 1).values()[0] for key, column in operands.items()}
         probes = [probe for arm in ranking.arms if (probe := _probe(arm, values, context.view)) is not None]
-        found = NO_HITS
-        if probes:
-            limit = None if ranking.limit is None else wanted(values[id(ranking.limit)])
-            if ranking.fusion is not None:
-                depth = limit and max(limit, FUSED_HITS_MIN)
-                return _fused(probes, [best(probe, depth) for probe in probes], ranking.fusion, limit)
-            found = best(probes[0], limit)
-        return Hits(found.slots, found.scores, found.scores[np.newaxis], probes)
+        if not probes:
+            return Hits(np.zeros(0, np.int64), np.zeros(0), np.zeros((0, 0)), probes)
+        limit = None if ranking.limit is None else wanted(values[id(ranking.limit)])
+        search = best or Probe.best
+        if ranking.fusion is not None:
+            depth = limit and max(limit, FUSED_HITS_MIN)
+            return _fused(probes, [search(probe, depth) for probe in probes], ranking.fusion, limit)
+        is_one_batch = best is None and limit is not None and limit <= EXPLAINED_ROWS
+        explained = probes[0].explained(limit) if self._explains and is_one_batch else None
+        found = explained or search(probes[0], limit)
+        return Hits(found.slots, found.scores, found.scores[np.newaxis], probes, explained)
 
     def columns(self, hits: Hits, chosen: slice | IntArray) -> dict[str, Column]:
         """Return the scores, parts and passages of the ``chosen`` hits, as far as the search outputs them."""
-        ranking = self._ranking
+        ranking, slots = self._ranking, hits.slots[chosen]
+        explanations = hits.explanations(slots) if self._explains else []
         columns: dict[str, Column] = {}
         if ranking.score is not None:
             columns[ranking.score] = TypedColumn(Kind.FLOAT, hits.scores[chosen])
         if ranking.parts is not None:
-            if ranking.fusion is None and isinstance(hits.probes[0].query, TextQuery):
-                columns[ranking.parts] = _parts_by_term(hits.probes[0], hits.slots[chosen])
+            if self._by_term:
+                columns[ranking.parts] = _parts_by_term(explanations[0][1], slots)
             else:
                 columns[ranking.parts] = self._parts_by_index(hits.probes, hits.shares[:, chosen])
         if ranking.passage is not None:
-            columns[ranking.passage] = _passages(hits.probes, hits.slots[chosen])
+            columns[ranking.passage] = _passages(explanations, slots)
         return columns
 
     def _parts_by_index(self, probes: list[Probe], shares: FloatArray) -> Column:
@@ -200,22 +218,19 @@ def _fused(probes: list[Probe], offers: list[Scored], fusion: str, limit: int | 
     return Hits(slots[order], scores[order], shares[:, order], probes)
 
 
-def _parts_by_term(probe: Probe, slots: IntArray) -> Column:
-    found = probe.explained(slots)
+def _parts_by_term(found: TextHits, slots: IntArray) -> Column:
     parts = dict(zip(found.slots.tolist(), found.parts, strict=True))
     return ListColumn([parts[slot] for slot in slots.tolist()])
 
 
-def _passages(probes: list[Probe], slots: IntArray) -> Column:
+def _passages(explanations: list[tuple[Probe, TextHits]], slots: IntArray) -> Column:
     """Return each element's best passage in the first full-text index that has one."""
     texts: dict[int, Value] = {}
-    for probe in probes:
-        if isinstance(probe.query, TextQuery):
-            found = probe.explained(slots)
-            for slot, passage in zip(found.slots.tolist(), found.passages, strict=True):
-                if passage is not None and slot not in texts:
-                    key, start, stop = passage
-                    check_cancelled()
-                    text = probe.view.item(probe.index.element, slot, key)
-                    texts[slot] = (text if type(text) is str else "\n".join(text))[start:stop]
+    for probe, found in explanations:
+        for slot, passage in zip(found.slots.tolist(), found.passages, strict=True):
+            if passage is not None and slot not in texts:
+                check_cancelled()
+                key, start, stop = passage
+                text = probe.view.item(probe.index.element, slot, key)
+                texts[slot] = (text if type(text) is str else "\n".join(text))[start:stop]
     return ListColumn([*map(texts.get, slots.tolist())])

@@ -12,6 +12,8 @@ from memoradb.storage.store.snapshot import Snapshot
 COUNT = 400
 WORDS = "tea rum gin ale port wine milk soda".split()
 DIMENSIONS = "OPTIONS {indexConfig: {`vector.dimensions`: 4}}"
+PARTITION = "OPTIONS {indexConfig: {`fulltext.partition`: 'space'}}"
+PASSAGES = "OPTIONS {indexConfig: {`fulltext.passages`: true}}"
 PATTERNS = {"Node": "(n:N)", "Relationship": "()-[n:R]->()"}
 CONDITIONS = {
     "n.i < $p": lambda i, p: i < p,
@@ -51,7 +53,7 @@ def db():
         for name, on in (("Node", "(n:N)"), ("Relationship", "()-[n:R]-()")):
             db.execute(f"CREATE INDEX FOR {on} ON (n.indexed)")
             db.execute(f"CREATE VECTOR INDEX near{name} FOR {on} ON (n.v) {DIMENSIONS}")
-            db.execute(f"CREATE FULLTEXT INDEX words{name} FOR {on} ON EACH [n.text] OPTIONS {{partition: 'space'}}")
+            db.execute(f"CREATE FULLTEXT INDEX words{name} FOR {on} ON EACH [n.text] {PARTITION}")
         db.execute("UNWIND $rows AS row CREATE (n:N)-[r:R]->(:End {i: row.i}) SET n = row, r = row", {"rows": rows})
         db.execute("MATCH (n:N) WHERE n.i % 2 = 0 SET n:Even")
         yield db
@@ -174,8 +176,9 @@ def test_a_partition_is_chosen_by_the_rules_of_equality(db, value):
         (f"{NEAR}, {NEAR}, FULLTEXT INDEX wordsNode FOR null", {"nearNode", "wordsNode"}),
     ],
 )
-def test_parts_add_up_to_the_score(db, arms, keys):
-    rows = db.execute(f"MATCH (n:Even) SEARCH n IN ({arms} LIMIT 30) SCORE AS s, PARTS AS p RETURN s, p", ASKED).rows
+@pytest.mark.parametrize("node", ["(n)", "(n:Even)"])
+def test_parts_add_up_to_the_score(db, node, arms, keys):
+    rows = db.execute(f"MATCH {node} SEARCH n IN ({arms} LIMIT 30) SCORE AS s, PARTS AS p RETURN s, p", ASKED).rows
     assert [sum(parts.values()) for _, parts in rows] == pytest.approx([score for score, _ in rows], rel=1e-5)
     assert {key for _, parts in rows for key in parts} == keys
 
@@ -213,7 +216,7 @@ def test_the_mode_decides_whether_operators_are_read(db):
 def test_passages_and_terms_come_from_texts_and_lists_of_texts():
     lines = ["rum " * 79 + "rum", "tea " * 79 + "gin"]
     with memoradb.open() as db:
-        db.execute("CREATE FULLTEXT INDEX long FOR (n:N) ON EACH [n.text] OPTIONS {passages: true}")
+        db.execute(f"CREATE FULLTEXT INDEX long FOR (n:N) ON EACH [n.text] {PASSAGES}")
         db.execute("CREATE (:N {text: $lines}), (:N {text: $text})", {"lines": lines, "text": "\n".join(lines)})
         assert column(db, "MATCH (n) SEARCH n IN (FULLTEXT INDEX long FOR $q) PASSAGE AS p RETURN p") == [lines[1]] * 2
         terms = "MATCH (n) WITH n LIMIT 1 CALL db.index.fulltext.terms('long'{}) YIELD occurrences RETURN occurrences"
