@@ -202,16 +202,18 @@ class ConversationAnalyzer(Analyzer):
 
     def searched(self, asked: list[str]) -> list[tuple[str, Terms, Terms]]:
         found = super().searched(asked)
-        votes = leading("".join(map(self._votes.__getitem__, checked(asked))))
-        if votes == "e":
+        votes = "".join(map(self._votes.__getitem__, checked(asked)))
+        leaders = leading(votes)
+        if leaders == "e":
             return found
-        caches = [self._tagged[vote] for vote in votes.lstrip("e")]
+        may_be_english = "e" in leading(votes.replace("w", "e"))
+        caches = [self._tagged[vote] for vote in leaders.lstrip("e")]
         stems = {token: tuple(stem for cache in caches for stem in cache[token]) for token, _, _ in checked(found)}
-        # A token that votes but has no stem is a stop word. It is kept if the query may as well be English.
+        # A token that votes but has no stem is a stop word.
         return [
             (token, terms, variants + stems[token])
             for token, terms, variants in checked(found)
-            if stems[token] or "e" in votes or not self._votes[token]
+            if stems[token] or may_be_english or not self._votes[token]
         ] or found
 
     def _variants_in(self, text: str, found: list[str]) -> list[str]:

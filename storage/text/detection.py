@@ -17,12 +17,21 @@ LANGUAGES: Final = {"g": "german", "f": "french", "s": "spanish"}
 _COMMON: Final = {
     vote: frozenset(f"{STOP_LISTS[name]} {more}".split())
     for vote, name, more in (
-        ("e", "conversation", "all out like new now one get got hey hi thanks yes son ton plus era"),
-        ("g", "german", "heute gestern morgen gern gerne immer oft viel viele zwei drei alle jeden neue alte mag gibt"),
-        ("f", "french", "hier demain souvent toujours beaucoup deux trois chaque bien aime adore fait veut"),
+        ("e", "conversation", "all out like new now one get got hey hi thanks yes"),
+        ("g", "german", "heute gestern morgen gern gerne immer oft viel viele zwei drei alle jeden neue alte gibt"),
+        (
+            "f",
+            "french",
+            "hier demain souvent toujours beaucoup deux trois chaque bien aime fait veut "
+            "lundi mardi mercredi jeudi vendredi samedi dimanche matin soir jamais va faut peut",
+        ),
         ("s", "spanish", "hoy ayer siempre nunca mucho muchos dos tres cada bien gusta tiene tengo quiero quiere"),
     )
 }
+_ALSO_ENGLISH: Final = frozenset(
+    "man war die hat bin den dir im um son ton pour par plus sans dont ma eu ai est c j l n y e o u era sin con soy hay "
+    "ha ya al yo la las los".split()
+)
 _SPELLING: Final = re.compile(
     r"(?P<g>.*[äöüß].*|.{3,}(?:ungen|[hk]eit|lich|isch|iert|cht)(?:e[nmrs]?)?|sch[lmnrw].+)"
     r"|(?P<f>.*[àâçèêëîôùûœ].*|.{2,}(?:aux|eux|aient|ée?s|ée))"
@@ -34,12 +43,15 @@ _SPELLING: Final = re.compile(
 def votes_of(token: str) -> str:
     """Return a letter for each language that a token suggests.
 
-    >>> votes_of("la"), votes_of("Häuser"), votes_of("table")
-    ('fs', 'g', '')
+    ``w`` marks a weak vote: a common foreign word that is also an English word or an acronym.
+
+    >>> votes_of("de"), votes_of("Häuser"), votes_of("hat"), votes_of("table")
+    ('fs', 'g', 'gw', '')
     """
     word = token[:WORD_MAX].lower()
     if votes := "".join([vote for vote, words in _COMMON.items() if word in words]):
-        return votes
+        is_weak = "e" not in votes and (word in _ALSO_ENGLISH or token.isupper())
+        return votes + "w" if is_weak else votes
     spelling = _SPELLING.fullmatch(word)
     return (spelling and spelling.lastgroup) or ""
 

@@ -110,9 +110,10 @@ _GERMAN: Final = _irregular(
     "trag trug, schlaf schlief, treff traf triff troff, helf half hilf holf, flieg flog, sing sang sung, zieh zog, "
     "schwimm schwamm schwomm, winn wann wonn, verlier verlor, beginn begann begonn, vergess vergass vergiss, ruf rief, "
     "werf warf wirf worf, fall fiel, fang fing, steig stieg, schliess schloss, sitz sass sess, lieg lag, steh stand, "
-    "wasch wusch, schneid schnit, sterb starb stirb storb, stehl stohl stiehl, spring sprang sprung, leih lieh, "
+    "wasch wusch, schneid schni, sterb starb stirb storb, stehl stohl stiehl, spring sprang sprung, leih lieh, "
     "brech brich broch, bring brach, empfehl empfahl empfiehl empfohl, bekomm bekam, versteh verstand, giess goss, "
-    "entscheid entschied, streich strich, lad lud, wachs wuchs, schlag schlug, schieb schob, reiss riss, beiss biss"
+    "entscheid entschied, streich strich, lad lud, wachs wuchs, schlag schlug, schieb schob, reiss riss, beiss biss, "
+    "bus buss, ei eie, frier fror, strei stri, greif griff, bind bund, lug log, bieg bog, schein schien, treib trieb"
 )
 
 
@@ -122,18 +123,18 @@ def _german(word: str) -> str:
         ("^(ab|an|auf|aus|ein|mit|nach|vor|weg|um|zu|zuruck|fest|teil)(?:ge|zu)(?=.{3,}(?:t|en))", r"\1"),
         ("^ge(?=[^aeiou]*[aeiou].{2})(?![hlmnr][^aeiou])", ""),
         ("(?<=..in)nen$|(?<=nis)se[ns]?$|(?<=..[ei])ums?$|(?<=...)(?:ie|ee)n?$", ""),
-        ("(?<=...)(?:e[mnrs]?|(?<!s)st|t|(?<=e[lr])n|(?<![sieu])s|(?<=[^e]i)s|a)+$", ""),
+        ("(?<=...)(?:e[mnrs]?|t|(?<=[lr])n|(?<![sieu])s|(?<=[^e]i)s|a)+$", ""),
         ("(?<=...)el$", "l"),
-        ("tt$", "t"),
+        ("(?<=^[aeiou].)(?:e[mnrs]?|t)$|(?<=^.[ae]u)r$", ""),
     )
     return _GERMAN.get(root, root)
 
 
 _FRENCH: Final = _irregular(
     "oeil yeux, ciel cieux, vieil vieux, bel beau beaux, boir bu boit bois buv boiv, lir lu lit lis, voir vu voit voy, "
-    "prend pris pren, aprend appris apren, comprend compris compren, met mis, ecrir ecrit ecris ecriv, ven vien vient, "
+    "prend pris pren, apprend appris appren, comprend compris compren, met mis, ecrir ecrit ecris ecriv, ven vien vient, "
     "ten tien tient, recev recu recoit recoiv recevoir, ouv ouvert, of offert, decouv decouvert, viv vecu vit, "
-    "peind peint peign, eteind eteint eteign, dorm dort, conait connu connait conais, ecrir ecr"
+    "peind peint peign, eteind eteint eteign, dorm dort, con connait connais, ecrir ecr, douc doux"
 )
 
 
@@ -144,10 +145,12 @@ def _french(word: str) -> str:
         ("(?<=..[^e])(?:aux|ails?)$", "al"),
         ("eaux?$", "el"),
         ("(?<=..)euses?$", "eux"),
+        ("(?<=..t)rices?$", "eur"),
         ("(?<=ui)(?:re|te?s?)$", "s"),
-        ("(?<=...)(?:e?r|ir|iss|e)?(?:aient|ai[st]?|i?ons?|i?ez|ont|ent|ant|[iu]?e*|it|a)[sx]?$", ""),
-        (r"(?<=.)(.)\1", r"\1"),
-        ("(?<=..)[iy]$", ""),
+        ("(?<=...)(?:(?<!u)r|[ei]r|iss|e)?(?:aient|ai[st]?|i?ons?|i?ez|ont|ent|ant|[iu]?e*|ite?|a)[sx]?$", ""),
+        (r"(.)\1$", r"\1"),
+        ("(?<=..)(?:ch|qu)$", "c"),
+        ("(?<=..)a?[iy]$", ""),
         ("(?<=[iu])f$", "v"),
     )
     return _FRENCH.get(root, root)
@@ -156,7 +159,8 @@ def _french(word: str) -> str:
 _SPANISH: Final = _irregular(
     "hac hic hech hag, dec dij dic dig dich, pon pus pong post, ten tuv teng, ven veng, quer quis, pod pud, jug jog, "
     "ped pid, segu sig, dorm durm, mor mort, escrib escrit, abr abert, romp rot, volv volt, serv sirv, repet repit, "
-    "eleg elig elij, tra traj traig, sal salg, conduc conduj, traduc traduj, produc produj, lee ley lei leo leid"
+    "eleg elig elij, tra traj traig, sal salg saldr, conduc conduj, traduc traduj, produc produj, leo ley lei leer, "
+    "ment mint, sent sint, prefer prefir, ten tendr, pon pondr, ven vendr, pod podr, sab sup sabr, consegu consig"
 )
 
 
@@ -164,9 +168,10 @@ def _spanish(word: str) -> str:
     root = _rewritten(
         fold(word),
         (
-            "(?<=...)(?:(?:[aei]r|and|[iy]end|[ai]d|ab|[iy]er|[ai]st)?[iy]?(?:[aeo](?:mos|is|[ns])?|imos)?)(?:es)?$",
+            "(?<=...)(?:(?:[aei]r|and|[iy]end|[ai]d|ab|[iy]er|[ai]st|dr(?=ia))?[iy]?(?:[aeo](?:mos|is|[ns])?|imos)?)(?:es)?$",
             "",
         ),
+        ("(?<=^..)[aeo]s?$", "o"),
         ("qu$|zc?$", "c"),
         ("gu$", "g"),
         ("ie(?=[^aeiou]+$)", "e"),
@@ -177,7 +182,8 @@ def _spanish(word: str) -> str:
 
 _RUSSIAN: Final = _irregular(
     "человк люд, ребенк дет, друг друз, сын сынов, ден дня дне дни дню дней дням днях, лев льв, пес пса псу псом псы, "
-    "сон сна сне сны, лед льд, мат матр, доч дочр, цветк цвет, пис пиш, иск ищу ищет ищут, врем времн, имя имн"
+    "сон сна сне сны, лед льд, мат матр, доч дочр, цветк цвет, пис пиш, иск ищу ищет ищут, врем времн, имя имн, "
+    "жда жде жду ждут, пет поет пою поют пел, пит пьет пью пьют пил, спа спи спят, жит жив жил, плак плач, сказ скаж"
 )
 
 
@@ -188,8 +194,9 @@ def _russian(word: str) -> str:
         ("(?<=...)(?:ся|сь)$", ""),
         ("(?<=...)(?:[аяыиь]ми|[ое]го|[ое]му|[аяыи]х|[аяоеыи]м|[ое]в|[еи]шь)$", ""),
         ("(?<=...)(?:(?:[ое]ва|[аеиуыяю]+)[лт])?[аеиоуыяюйь]*$", ""),
-        ("(?<=..)[оеь](?=[кцнлрм]$)", ""),  # a vowel that only some forms have
-        ("(?<=.[бпвм])л$", ""),
+        ("(?<=..)[оеь](?=[вгкцнлрм]$)", ""),  # a vowel that only some forms have
+        ("(?<=.[бпвм])л$|(?<=...)а?в$", ""),
+        ("(?<=^..[аеи])[лт]$", ""),
     )
     return _RUSSIAN.get(root, root)
 

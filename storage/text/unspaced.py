@@ -23,7 +23,7 @@ UNSPACED: Final = re.compile(
 _CHARACTER: Final = r".\W*"
 """A letter with its combining marks."""
 _ASKING: Final = (
-    "[为為]?什[么麼](?:[时時]候)?|怎[么麼][样樣]?|哪[里裡儿兒个個些]?|多少|[关關][于於]|[谁誰吗嗎呢]"
+    "[为為]?什[么麼](?:[时時]候)?|怎[么麼][样樣]?|哪[里裡儿兒个個些]?|多少|你?(?:知道|[记記]得)|提到[过過]?|[关關][于於]|[谁誰吗嗎呢]"
     "|について|(?:[てで]い|あり|し)?(?:ました|ません|ます)か?|(?:でした|でしょう|です)か?|ください"
     "|[はがをにでの]?(?:どこ|どんな|どうして|どちら|どの|どれ|いつ|なぜ|だれ|何)(?:で(?!す|し)|[はがをにのへ])?|[ただる]?の[はがか]|を"
 )
@@ -37,10 +37,10 @@ _KOREAN_PARTICLE: Final = (
     "(?<=.)들?(?:(?:에서|에게|한테|으로|부터|까지|처럼|보다|이랑|[에로와과랑])[는도의]?|[은는이가을를의도만들])$"
 )
 _KOREAN_ENDING: Final = (
-    "(?<=.)(?:[았었였했겠하해합한할인입]|이었)?"
-    "(?:습?니[다까]|[어아나까세예네지]?요|는[다데지]|으?려고|으?면서?|[어아]?서|지만|[다고기던게지니어아는은을한할해])$"
+    "(?<=.)(?:[았었였했겠하해합한할인입]|이었|은)?"
+    "(?:습?니[다까]|[어아나가까세예네지]?요|는[다데지]|으?려고|으?면서?|[어아]?서|지만|[다고기던게지니어아는은을한할해])$"
 )
-_CONTRACTED: Final = str.maketrans("\u1167\u116f\u116a", "\u1175\u116e\u1169", "\u11bb\u11ab\u11af\u11b8")
+_CONTRACTED: Final = str.maketrans("\u1167\u116f\u116a\u1173", "\u1175\u116e\u1169\u1165", "\u11bb\u11ab\u11af\u11b8")
 """Undoes what endings do to a Korean verb's last syllable: they merge with its vowel and add a final consonant."""
 
 
@@ -78,7 +78,7 @@ def korean_stems(run: str) -> list[str]:
     """
     if not _is_korean(run):
         return []
-    stem = _korean_stem(run)
+    stem = re.sub("(?<=..)[웠워운]$", "", _korean_stem(run))
     last = unicodedata.normalize("NFC", unicodedata.normalize("NFD", stem[-1]).translate(_CONTRACTED))
     is_whole = last == stem[-1] or run.startswith(tuple("았었였했은을이가의에과으들"), len(stem))
     return [f"{stem}-"] if is_whole else [f"{stem}-", f"{stem[:-1]}{last}-"]
