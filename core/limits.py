@@ -45,6 +45,9 @@ STRING_LENGTH_MAX: Final = 256 << 20
 PROPERTY_KEY_MAX: Final = 65_535
 """Maximum bytes in a label, relationship type or property key."""
 
+STOP_WORDS_MAX: Final = 10_000
+"""Words in the stop list of a full-text index."""
+
 VECTOR_DIMENSIONS_MAX: Final = 4_096
 """Maximum dimensions of a vector; the same as in Neo4j."""
 

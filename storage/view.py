@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from enum import Enum, IntEnum
-from typing import TYPE_CHECKING, Any, Final, Literal, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeAlias, TypeVar
 
 import numpy as np
 from msgspec import Struct
@@ -100,10 +100,6 @@ class IndexState(Struct, frozen=True):
 
 
 ONLINE = IndexState()
-
-
-ANALYZERS: Final = ("english", "standard", "simple", "keyword", "conversation")
-"""Names of the full-text analyzers (see ``text.analyzer``). The first is the default."""
 
 
 class IndexDefinition(Struct, frozen=True):

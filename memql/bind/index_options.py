@@ -16,7 +16,7 @@ from memoradb.core import limits
 from memoradb.core.errors import SemanticError
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
-from memoradb.storage.view import ANALYZERS, IndexKind
+from memoradb.storage.view import IndexKind
 
 from ..notifications import NotificationKind, Remark
 from ..syntax import ast as a
@@ -55,6 +55,20 @@ def _are_names(value: Value) -> bool:
     return type(value) is list and all(map(_is_name, value))
 
 
+def _analyzers() -> list[str]:
+    from memoradb.storage.text.analyzer import ANALYZERS  # imported lazily: few statements need it
+
+    return list(ANALYZERS)
+
+
+def _are_stop_words(value: Value) -> bool:
+    from memoradb.storage.text.stop_words import STOP_LISTS
+
+    if type(value) is str:
+        return value in STOP_LISTS
+    return _are_names(value) and len(value) <= limits.STOP_WORDS_MAX and all(len(word) <= 100 for word in value)
+
+
 def _are_weights(value: Value) -> bool:
     return type(value) is dict and all(type(one) in (int, float) and 0.001 <= one <= 1_000 for one in value.values())
 
@@ -71,7 +85,7 @@ def _are_neighbours(value: Value) -> bool:
 _NEIGHBOURS: Final = "a map like {type: 'NEXT', before: [0.7], after: [0.4]} with up to 4 shares in (0, 1] each way"
 _TRUTH: Final = _Setting("true or false", _is_boolean)
 _EXTENT: Final = _Setting("a list of numbers", lambda value: type(value) is list)
-_ANALYZERS: Final = f"{', '.join(map(repr, ANALYZERS[:-1]))} or {ANALYZERS[-1]!r}"
+_STOP_WORDS: Final = f"a language, 'none' or a list of up to {limits.STOP_WORDS_MAX} words"
 _OF_GRAPHS: Final = "a whole number between 2 and 512"
 
 _SETTINGS: Final[dict[IndexKind, dict[str, _Setting]]] = {
@@ -83,7 +97,8 @@ _SETTINGS: Final[dict[IndexKind, dict[str, _Setting]]] = {
         "vector.quantization.enabled": _TRUTH,
     },
     IndexKind.FULLTEXT: {
-        "fulltext.analyzer": _Setting(_ANALYZERS, lambda value: value in ANALYZERS, "analyzer", ANALYZERS[0]),
+        "fulltext.analyzer": _Setting("an analyzer's name", lambda value: value in _analyzers(), "analyzer", "english"),
+        "fulltext.stop_words": _Setting(_STOP_WORDS, _are_stop_words, "stop_words"),
         "fulltext.eventually_consistent": _TRUTH,
         "fulltext.weights": _Setting("a map from properties to numbers from 0.001 to 1000", _are_weights, "weights"),
         "fulltext.passages": _Setting("true or false", _is_boolean, "passages"),
@@ -97,9 +112,6 @@ _SETTINGS: Final[dict[IndexKind, dict[str, _Setting]]] = {
         for end in ("min", "max")
     },
 }
-
-_SAME_ANALYZER: Final = {"standard-no-stop-words": "simple"}
-"""Neo4j analyzer names mapped to their equivalents here."""
 
 Command: TypeAlias = a.CreateIndex | a.CreateConstraint
 
@@ -143,8 +155,9 @@ def _check_dimensions(dimensions: Value, command: Command) -> None:
 
 def _not_taken(name: str, value: Value, setting: _Setting, command: Command) -> SemanticError:
     shown = repr(value) if type(value) in (str, int, float) else type_name(value)
-    same = _SAME_ANALYZER.get(value) if type(value) is str else None
-    hint = None if same is None else f"{value!r} is called {same!r} here."
+    hint = None
+    if setting.option == "analyzer":
+        hint = did_you_mean(str(value), _analyzers()) or "CALL db.index.fulltext.listAvailableAnalyzers() lists them."
     return SemanticError(f"`{name}` is {setting.takes}, not {shown}.", span=command.span, hint=hint)
 
 

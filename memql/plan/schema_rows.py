@@ -81,6 +81,7 @@ _SETTINGS: Final = {
     "m": "vector.hnsw.m",
     "ef_construction": "vector.hnsw.ef_construction",
     "analyzer": "fulltext.analyzer",
+    "stop_words": "fulltext.stop_words",
 }
 
 

@@ -135,6 +135,18 @@ def text_terms(context: Context, index: Value, element: Value = None) -> Rows:
         yield {"term": found.term, "documents": found.documents, "occurrences": found.occurrences}
 
 
+@procedure(
+    "db.index.fulltext.listAvailableAnalyzers",
+    outputs=[("analyzer", "STRING"), ("description", "STRING"), ("stopwords", "LIST")],
+)
+def list_analyzers(context: Context) -> Rows:
+    """List the analyzers that a full-text index can have, with their stop words."""
+    from memoradb.storage.text.analyzer import ANALYZERS, analyzer
+
+    for name, recipe in sorted(ANALYZERS.items()):
+        yield {"analyzer": name, "description": recipe.description, "stopwords": sorted(analyzer(name).stop_words)}
+
+
 def _check_element(element: Element, name: str, index: Value) -> None:
     if element.value.lower() != name:
         raise SchemaError(

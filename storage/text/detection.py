@@ -17,7 +17,7 @@ LANGUAGES: Final = {"g": "german", "f": "french", "s": "spanish"}
 _COMMON: Final = {
     vote: frozenset(f"{STOP_LISTS[name]} {more}".split())
     for vote, name, more in (
-        ("e", "conversation", "all out like new now one get got hey hi thanks yes"),
+        ("e", "conversation", "all out like new now one get got hey hi thanks yes see take good great"),
         ("g", "german", "heute gestern morgen gern gerne immer oft viel viele zwei drei alle jeden neue alte gibt"),
         (
             "f",
@@ -29,8 +29,8 @@ _COMMON: Final = {
     )
 }
 _ALSO_ENGLISH: Final = frozenset(
-    "man war die hat bin den dir im um son ton pour par plus sans dont ma eu ai est c j l n y e o u era sin con soy hay "
-    "ha ya al yo la las los".split()
+    "man war die hat bin den dir im um son ton pour par plus sans dont ma eu ai est c j l n y e o u era sin con soy "
+    "hay ha ya al yo la las los".split()
 )
 _SPELLING: Final = re.compile(
     r"(?P<g>.*[äöüß].*|.{3,}(?:ungen|[hk]eit|lich|isch|iert|cht)(?:e[nmrs]?)?|sch[lmnrw].+)"

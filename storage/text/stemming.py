@@ -99,6 +99,7 @@ _VOWEL: Final = re.compile("[aeiouy]")
 
 
 def _rewritten(word: str, *rules: tuple[str, str]) -> str:
+    """Apply each (pattern, replacement) once, in order. Look-behinds keep a root from getting too short."""
     for pattern, replacement in rules:
         word = re.sub(pattern, replacement, word, count=1)
     return word
@@ -118,6 +119,7 @@ _GERMAN: Final = _irregular(
 
 
 def _german(word: str) -> str:
+    """Remove the *ge* and *zu* of verbs and all endings, then look up strong verbs."""
     root = _rewritten(
         fold(word),
         ("^(ab|an|auf|aus|ein|mit|nach|vor|weg|um|zu|zuruck|fest|teil)(?:ge|zu)(?=.{3,}(?:t|en))", r"\1"),
@@ -132,13 +134,15 @@ def _german(word: str) -> str:
 
 _FRENCH: Final = _irregular(
     "oeil yeux, ciel cieux, vieil vieux, bel beau beaux, boir bu boit bois buv boiv, lir lu lit lis, voir vu voit voy, "
-    "prend pris pren, apprend appris appren, comprend compris compren, met mis, ecrir ecrit ecris ecriv, ven vien vient, "
+    "prend pris pren, apprend appris appren, comprend compris compren, met mis, ecrir ecrit ecris ecriv, "
+    "ven vien vient, "
     "ten tien tient, recev recu recoit recoiv recevoir, ouv ouvert, of offert, decouv decouvert, viv vecu vit, "
     "peind peint peign, eteind eteint eteign, dorm dort, con connait connais, ecrir ecr, douc doux"
 )
 
 
 def _french(word: str) -> str:
+    """Undo irregular plurals and feminines, remove an ending, and unify the letters that it changes."""
     word = fold(word)
     root = _FRENCH.get(word) or _rewritten(
         word,
@@ -148,9 +152,9 @@ def _french(word: str) -> str:
         ("(?<=..t)rices?$", "eur"),
         ("(?<=ui)(?:re|te?s?)$", "s"),
         ("(?<=...)(?:(?<!u)r|[ei]r|iss|e)?(?:aient|ai[st]?|i?ons?|i?ez|ont|ent|ant|[iu]?e*|ite?|a)[sx]?$", ""),
-        (r"(.)\1$", r"\1"),
         ("(?<=..)(?:ch|qu)$", "c"),
-        ("(?<=..)a?[iy]$", ""),
+        ("(?<=..)[iy]$|(?<=...)a[iy]?$", ""),
+        (r"(.)\1$", r"\1"),
         ("(?<=[iu])f$", "v"),
     )
     return _FRENCH.get(root, root)
@@ -165,6 +169,7 @@ _SPANISH: Final = _irregular(
 
 
 def _spanish(word: str) -> str:
+    """Remove an ending, then undo changes of spelling (*luz*, *luces*) and diphthongs (*pensar*, *piensa*)."""
     root = _rewritten(
         fold(word),
         (
@@ -182,19 +187,20 @@ def _spanish(word: str) -> str:
 
 _RUSSIAN: Final = _irregular(
     "человк люд, ребенк дет, друг друз, сын сынов, ден дня дне дни дню дней дням днях, лев льв, пес пса псу псом псы, "
-    "сон сна сне сны, лед льд, мат матр, доч дочр, цветк цвет, пис пиш, иск ищу ищет ищут, врем времн, имя имн, "
+    "сон сна сне сны, лед льд, мат матр, доч дочр, цветк цве, пис пиш, иск ищу ищет ищут, врем времн, имя имн, "
     "жда жде жду ждут, пет поет пою поют пел, пит пьет пью пьют пил, спа спи спят, жит жив жил, плак плач, сказ скаж"
 )
 
 
 def _russian(word: str) -> str:
+    """Remove reflexive, case and verb endings, and the letters that only some forms have (*кошек*, *куплю*)."""
     word = fold(word)
     root = _RUSSIAN.get(word) or _rewritten(
         word,
         ("(?<=...)(?:ся|сь)$", ""),
         ("(?<=...)(?:[аяыиь]ми|[ое]го|[ое]му|[аяыи]х|[аяоеыи]м|[ое]в|[еи]шь)$", ""),
         ("(?<=...)(?:(?:[ое]ва|[аеиуыяю]+)[лт])?[аеиоуыяюйь]*$", ""),
-        ("(?<=..)[оеь](?=[вгкцнлрм]$)", ""),  # a vowel that only some forms have
+        ("(?<=..)[оеь](?=[вгкцнлрм]$)", ""),
         ("(?<=.[бпвм])л$|(?<=...)а?в$", ""),
         ("(?<=^..[аеи])[лт]$", ""),
     )

@@ -14,7 +14,7 @@ from memoradb.storage.view import IndexDefinition, IndexKind
 from tests.storage.workload import PATH, UUID, commit, index, open_engine
 
 UNMAKEABLE = [
-    index("bad", IndexKind.FULLTEXT, "M", "w", analyzer="german"),
+    index("bad", IndexKind.FULLTEXT, "M", "w", analyzer="klingon"),
     index("bad", IndexKind.VECTOR, "M", "u", dimensions="many"),
 ]
 

@@ -2,6 +2,7 @@
 
 import contextlib
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -12,7 +13,8 @@ from memoradb.storage.text.query_syntax import Group, Term, parse
 @given(st.text('ab +-"()*:^1ANDORT', max_size=25))
 def test_any_text_is_a_query_or_an_argument_error(text: str) -> None:
     with contextlib.suppress(ArgumentError):  # any other error fails the test
-        assert isinstance(parse(text), Group)
+        assert isinstance(parse(text, "syntax"), Group)
+    assert isinstance(parse(text), Group) and parse(text, "plain") == Group(should=(Term(text),))
 
 
 def test_operators_bind_what_stands_beside_them() -> None:
@@ -22,3 +24,19 @@ def test_operators_bind_what_stands_beside_them() -> None:
     assert parse("name:par*^2 x") == Group(should=(Term("par*^2"[:3], "name", prefix=True, boost=2.0), Term("x")))
     assert parse('x:"a b"').should == (Term("a b", "x", phrase=True),)
     assert parse("well-known").should == (Term("well-known"),)
+
+
+@pytest.mark.parametrize(
+    "text", ['what?? (tea) AND: "', "tea AND milk?", "a :)", "git push --force", "2 + 2", "mailto:bob", "tea AND"]
+)
+def test_questions_and_malformed_queries_are_plain_text(text: str) -> None:
+    assert parse(text, "auto", ["text"]) == Group(should=(Term(text),))
+
+
+@pytest.mark.parametrize("text", ["https://x.org/a-b", "note: call Bob", "at 10:30", "C++ std::map", "*bold* a - b"])
+def test_punctuation_in_words_is_no_operator(text: str) -> None:
+    assert parse(text) == Group(should=tuple(map(Term, text.split())))
+
+
+def test_a_field_and_a_boost_apply_to_a_whole_group() -> None:
+    assert parse('x:(a "b c")^2').should == (parse('x:a^2 x:"b c"^2'),)
