@@ -69,19 +69,20 @@ class Comparison:
             return Verdict.EAGER
         varied = False
         known = self._bench.known
-        for i in range(SHUFFLES_OF_SIMILAR if similar(known, self.expected, found) else SHUFFLES):
+        is_similar = similar(known, self.expected, found)
+        for i in range(SHUFFLES_OF_SIMILAR if is_similar else SHUFFLES):
             if i == len(self._shuffled):
                 try:
                     self._shuffled.append(self._bench.reference(self._prepared, random.Random(i)))
                 except Exhausted:
                     return Verdict.EXHAUSTED
             other = self._shuffled[i]
-            if same(other, found):
-                return Verdict.SOME_ORDER
             varied = varied or not same(self.expected, other)
+            if (varied and is_similar) or same(other, found):
+                return Verdict.SOME_ORDER
         if not varied:
             return Verdict.WRONG
-        if any(similar(known, other, found) for other in (self.expected, *self._shuffled)):
+        if any(similar(known, other, found) for other in self._shuffled):
             return Verdict.SOME_ORDER
         return Verdict.UNDECIDED
 

@@ -57,6 +57,8 @@ class Expressions:
 
     def __init__(self, run: Run) -> None:
         self._run = run
+        self._stops_at_null = run.shuffle is not None and run.shuffle.random() < 0.5
+        """Whether a filter skips the conditions after a null one. It may, since the row is dropped either way."""
         self._methods: dict[type, Callable[[Any, Row, list[Row] | None], Value]] = {
             e.Literal: lambda expr, row, group: expr.value,
             e.Parameter: lambda expr, row, group: run.parameters[expr.name],
@@ -88,6 +90,8 @@ class Expressions:
 
     def holds(self, expr: e.Expression | None, row: Row) -> bool:
         """Return whether a predicate is true. A missing predicate counts as true."""
+        if self._stops_at_null and isinstance(expr, e.Binary) and expr.operator == "AND":
+            return self.holds(expr.left, row) and self.holds(expr.right, row)
         return expr is None or truth(self.evaluate(expr, row)) is True
 
     # --- access

@@ -107,6 +107,8 @@ class Updates:
     def _new_relationship(
         self, step: p.RelationshipPattern, left: NodeRef | None, right: NodeRef | None, row: Row
     ) -> RelationshipRef:
+        if self._run.eager:  # the engine creates nodes before relationships, so a later node's error can come first
+            left, right = (self._run.graph.create_node((), {}) if end is None else end for end in (left, right))
         if left is None or right is None:
             raise MemQLError(
                 "Cannot create a relationship: a node of it is null.",
