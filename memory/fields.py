@@ -209,7 +209,7 @@ def _moment(value: Value) -> DateTime:
 
 def to_value(item: Any) -> Any:
     """Convert a validated input or a result to a MemQL value; the inverse of ``read``."""
-    if item is None or type(item) is float:
+    if item is None or type(item) in (str, float, int):
         return item
     if isinstance(item, str):
         return str(item)

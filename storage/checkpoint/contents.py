@@ -101,6 +101,7 @@ def dump(pin: Pin) -> Iterator[Section]:
         yield Section("nodes/notes", {"notes": np.frombuffer(encode(snapshot.notes), np.uint8)}, {})
     for i, index in enumerate(pin.indexes.values()):
         yield from index.dump(_index_section(index.definition, i), snapshot.position)
+        snapshot.check_undo()
 
 
 def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False) -> Iterator[Callable[[], None]]:

@@ -133,12 +133,14 @@ class FulltextIndex:
     def _changed(self, elements: int) -> None:
         """Advance a compaction faster than the table grows."""
         self._cached.release()
-        if self._compaction is not None:
+        compaction, self._compaction = self._compaction, None  # an error abandons it
+        if compaction is not None:
             try:
                 for _ in range(1 + 2 * elements // COPIED_ROWS):
-                    next(self._compaction)
+                    next(compaction)
+                self._compaction = compaction
             except StopIteration as end:
-                self._cached, self._compaction = Cached(end.value), None
+                self._cached = Cached(end.value)
 
     def seal(self) -> None:
         return None

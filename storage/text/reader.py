@@ -13,6 +13,7 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
+from memoradb.core.allocation import require
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
@@ -27,6 +28,8 @@ from .scoring import Neighbourhood, Scorer
 from .settings import Settings
 from .table import Table, Version
 
+BOOST_MAX: Final = 1e100
+"""Keeps sums of scores finite."""
 CORPORA_MAX: Final = 16
 """Maximum number of cached corpora. Each may take a byte per row."""
 
@@ -54,6 +57,7 @@ class TextReader:
         if version is None or (version.count, len(version.dead)) != extent:
             version = cached.version = Version(cached.table, *extent)
         self.version = version
+        self._postings_bytes = 0
 
     def corpus(self, groups: tuple[int, ...] | None = None) -> Corpus:
         """Return the corpus of some groups of one partition, or of all rows."""
@@ -140,7 +144,7 @@ class TextReader:
 
     def _postings(self, corpus: Corpus, parts: Sequence[Term]) -> list[Postings]:
         """Return the boosted postings of words, prefixes and phrases."""
-        settings, found = self.settings, list[tuple[Postings, float]]()
+        settings, found = self.settings, list[Postings]()
         boosts: dict[tuple[int, ...], dict[str, float]] = {}
         for part in checked(parts):
             fields = tuple(number for number, name in enumerate(settings.fields) if part.field in (None, name))
@@ -151,16 +155,21 @@ class TextReader:
             elif not part.phrase and not part.prefix:
                 terms = settings.analyze.query(part.text)
             elif len(terms := settings.analyze.phrase(part.text)) > 1:
-                found.append((corpus.phrase(terms, fields), part.boost))
+                found.append(self._boosted(corpus.phrase(terms, fields), part.boost))
                 continue
             known = boosts.setdefault(fields, {})
             for term in paced(terms):
                 known[term] = known.get(term, 0.0) + part.boost
         for fields, known in boosts.items():
-            found += zip(corpus.postings(list(known), fields), known.values(), strict=True)
-        for postings, boost in found:
-            postings.weight *= boost
-        return [postings for postings, _ in found if postings.documents]
+            found += map(self._boosted, corpus.postings(list(known), fields), known.values())
+        return [postings for postings in found if postings.documents]
+
+    def _boosted(self, postings: Postings, boost: float) -> Postings:
+        """Apply a boost, and count the postings against the statement's memory limit."""
+        self._postings_bytes += postings.rows.nbytes + postings.values.nbytes
+        require(self._postings_bytes)
+        postings.weight *= min(boost, BOOST_MAX)
+        return postings
 
     def terms(self, slot: int | None = None) -> list[TextTerm]:
         """Run ``GraphView.text_terms``."""

@@ -9,6 +9,7 @@ With neighbours, a term counts in a row by the highest of its score there and th
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import accumulate, pairwise
 from typing import Final
 
 import numpy as np
@@ -23,8 +24,10 @@ from .corpus import Corpus, Postings
 from .links import Links
 from .segment import Numbers
 
-FIRST_POSTINGS: Final = 6_000
-"""Postings that are summed before the first attempt to skip the rest."""
+FIRST_POSTINGS: Final = 12_000
+"""Postings that are summed before the first attempt to skip the rest, counted once per share."""
+STEP_POSTINGS: Final = 1 << 18
+"""Maximum postings of several terms that are summed together."""
 LOOKED_UP_CELLS: Final = 1 << 16
 """Pairs of a term and a row that are looked up between cancellation checks."""
 
@@ -65,30 +68,36 @@ class Scorer:
 
     def advance(self, budget: int) -> IntArray:
         """Add the next term, and further ones within ``budget`` postings. Return all rows that have a score."""
-        taken: list[Postings] = []
+        taken, budget = list[Postings](), min(budget, STEP_POSTINGS)
         for term in self.waiting:
             budget -= term.documents
             if taken and budget < 0:
                 break
             taken.append(term)
         self.waiting = self.waiting[len(taken) :]
-        corpus, sums = self.corpus, self.sums
-        highest = np.zeros(len(sums) if self._near else 0)
-        for term in taken:
+        if taken:
+            self._add(taken)
+        return (self.sums[:-1] > 0).nonzero()[0]
+
+    def _add(self, terms: Sequence[Postings]) -> None:
+        corpus, sums, sizes = self.corpus, self.sums, [term.documents for term in terms]
+        rows = np.concatenate([term.rows for term in terms], dtype=np.intp)
+        values = np.concatenate([term.values for term in terms])
+        if corpus.visible is not None:
+            seen = corpus.visible.take(rows)
+            rows, values = rows.compress(seen), values.compress(seen)
+        scores = corpus.impacts(rows, values) * np.array([term.weight for term in terms]).repeat(sizes)
+        check_cancelled()
+        if self._near is None:
+            np.add.at(sums, rows, scores)
+            return
+        receivers, shared, most = self.around(rows, receiving=True), scores * self.shares, np.zeros(len(sums))
+        for start, stop in pairwise(accumulate(sizes, initial=0)):
             check_cancelled()
-            rows, values = term.rows.astype(np.intp), term.values
-            if corpus.visible is not None and term.documents < len(rows):
-                seen = corpus.visible.take(rows)
-                rows, values = rows.compress(seen), values.compress(seen)
-            scores = corpus.impacts(rows, values) * term.weight
-            if self._near is None:
-                np.add.at(sums, rows, scores)
-            else:
-                rows = self.around(rows, receiving=True).ravel()
-                np.maximum.at(highest, rows, (scores * self.shares).ravel())
-                sums[rows] += highest.take(rows)  # adds once to a row that is listed several times
-                highest[rows] = 0.0
-        return (sums[:-1] > 0).nonzero()[0]
+            rows = receivers[:, start:stop].ravel()
+            np.maximum.at(most, rows, shared[:, start:stop].ravel())
+            sums[rows] = sums.take(rows) + most.take(rows)  # adds once to a row that is listed several times
+            most[rows] = 0.0
 
     def look_up(self, terms: Sequence[Postings], rows: IntArray) -> Iterator[tuple[Sequence[Postings], FloatArray]]:
         """Yield some terms at a time, with their scores in the rows ``around`` these: shape (terms, shares, rows)."""
@@ -115,7 +124,7 @@ class Scorer:
 
     def best(self, k: int, allowed: BoolArray | None) -> tuple[IntArray, FloatArray]:
         """Return the best row and score of the top ``k`` elements that a mask by slot allows; see ``best_owners``."""
-        slots, budget = self.corpus.version.slots, FIRST_POSTINGS
+        slots, budget = self.corpus.version.slots, FIRST_POSTINGS // len(self.shares) + 1
         if allowed is not None and self._prefers_look_up(int(np.count_nonzero(allowed)) + len(slots) // 64):
             rows = self.corpus.rows(allowed.take(slots))
         else:

@@ -32,6 +32,7 @@ from memoradb.storage.properties.undo import UndoLog
 from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.text.fulltext import FulltextIndex
+from memoradb.storage.text.table import Table
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Direction, Element, GraphView, GraphWriter, IndexDefinition, IndexKind, RangeBound
 from tests.storage.workload import commit, index, open_engine, slots
@@ -127,7 +128,7 @@ STOPS = [
     (TextIndex, "replace"),
     (PointIndex, "add"),
     (PointIndex, "replace"),
-    (FulltextIndex, "_insert"),
+    (Table, "_append"),
     (FulltextIndex, "replace"),
     (VectorIndex, "_append"),
     (VectorIndex, "replace"),

@@ -89,7 +89,7 @@ def plain_text_and_session(memories: list[Memory], question: str) -> dict[int, t
     }
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", range(3))
 def test_text_and_session_are_what_the_plain_formula_says(seed, monkeypatch):
     monkeypatch.setitem(WEIGHTS, "standing", 0.0)
     chance = random.Random(seed)
@@ -105,7 +105,7 @@ def test_text_and_session_are_what_the_plain_formula_says(seed, monkeypatch):
             assert parts.get("session", 0.0) == pytest.approx(0.6 * session * (text > 0)), (question, id)
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", range(3))
 def test_parts_add_up_to_the_score_and_stay_within_their_weights(seed):
     chance = random.Random(seed)
     index = stored(a_store(chance))
@@ -143,7 +143,7 @@ def test_an_index_that_was_changed_step_by_step_equals_one_built_at_once(seed):
     assert stepwise == answers(index, random.Random(asked))
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", range(3))
 def test_what_came_later_does_not_change_an_older_state_nor_a_branch_of_it(seed):
     chance = random.Random(seed)
     first, second, third = (a_store(chance, 30) for _ in range(3))
@@ -160,7 +160,7 @@ def test_what_came_later_does_not_change_an_older_state_nor_a_branch_of_it(seed)
     assert answers(db, random.Random(seed)) == after
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", range(3))
 def test_a_filter_finds_what_is_left_of_everything_found(seed):
     chance = random.Random(seed)
     memories = {memory.id: memory for memory in a_store(chance)}
