@@ -54,7 +54,7 @@ def similar_to(call: Call, text: str, space: str | None, limit: int = SIMILAR_MA
         if len(found) < limit and slot not in found and (passage := within.text(row)) is not None:
             both = {
                 token: max(weights.get(term, 0.0) for term in own + variants)
-                for token, own, variants in analyze.searched(tokens(passage))
+                for token, own, variants in analyze.searched(tokens(passage), within.version.vocabulary.has_tags)
             }
             most = sorted(filter(both.get, both), key=both.__getitem__, reverse=True)[:_WORDS_MAX]
             why = "both say " + ", ".join(f'"{token}"' for token in most)

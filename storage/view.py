@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from enum import Enum, IntEnum
 from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeAlias, TypeVar
+from zlib import crc32
 
 import numpy as np
 from msgspec import Struct
@@ -120,7 +121,7 @@ class IndexDefinition(Struct, frozen=True):
     options: tuple[tuple[str, Value], ...] = ()
 
     def __hash__(self) -> int:
-        return hash((self.name, self.keys))  # options may hold lists and maps
+        return crc32(self.name.encode())  # options may hold lists and maps
 
     @property
     def fields(self) -> tuple[str, ...]:

@@ -16,7 +16,7 @@ from .filters import Filter, passing
 CANDIDATES: Final = 192
 """The number of passages chosen by their words, and the minimum chosen by their estimated score."""
 POSTINGS_MIN: Final = 1_500
-PASSAGES_A_POSTING: Final = 32
+PASSAGES_A_POSTING: Final = 64
 """Words choose candidates, rarest first, within ``POSTINGS_MIN`` postings plus one per this many passages."""
 
 
@@ -33,14 +33,16 @@ def candidates(
         bonus: returns what other components add to a ``text`` score between 0 and 1.
     """
     slots, budget = scorer.corpus.version.slots, POSTINGS_MIN + scorer.corpus.size // PASSAGES_A_POSTING
-    rows = scorer.advance(budget)
+    rows = np.zeros(0, np.int64)
     while scorer.waiting and len(rows) < CANDIDATES:
-        rows = scorer.advance(budget)
+        scorer.advance(budget)
+        rows = scorer.rows()
     leading = _best(rows, scorer.sums.take(rows), CANDIDATES)
     # Named passages differ mostly by their session, which the estimate lacks.
     count, rows = max(CANDIDATES * (3 if named else 1), 4 * k), passing(rows, filters)
-    while scorer.waiting and (len(rows) < count or len(run_starts(slots.take(rows))) < k):
-        rows = passing(scorer.advance(budget := 2 * budget), filters)
+    while scorer.waiting and (len(rows) < count or len(run_starts(slots.take(rows[:: len(rows) // count]))) < k):
+        scorer.advance(budget := 2 * budget)
+        rows = passing(scorer.rows(), filters)
     for more in named:
         allowed = passing(more, filters)
         rows = distinct(np.concatenate((rows, _covering(slots, allowed, bonus(allowed), count, k))))

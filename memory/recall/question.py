@@ -77,7 +77,8 @@ def understand(text: str, space: Space, today: int, years: Callable[[], range]) 
 
 def _written(asked: list[str], space: Space) -> dict[str, str]:
     """Map search terms to their tokens. Variants are guesses, so those that the space lacks must not lower ``fit``."""
-    searched, vocabulary = space.reader.settings.analyze.searched(asked), space.version.vocabulary
+    vocabulary = space.version.vocabulary
+    searched = space.reader.settings.analyze.searched(asked, vocabulary.has_tags)
     known = set[str]()
     if any(variant in vocabulary for _, _, variants in searched for variant in variants):
         every = [term for _, terms, variants in searched for term in terms + variants]

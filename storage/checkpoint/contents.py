@@ -167,6 +167,8 @@ def _load(sections: dict[str, Section]) -> GraphStore:
         index = store.indexes[definition.name] = store.make_index(definition)
         if isinstance(index, RebuiltIndex | FulltextIndex):
             index.fill_later(lambda definition=definition: store.indexed_values(definition), store.run_build)
+        if isinstance(index, FulltextIndex):
+            index.on_rebuilt = lambda: None if store.builder is None else store.builder.on_built()
         if not index.load(sections, _index_section(definition, i)) and index.is_settled:
             store.indexes[definition.name] = store.filled_index(definition, store.position)
     return store

@@ -86,13 +86,16 @@ class Analyzer:
         text = self._lower(normalized(text))
         return None if _is_unspaced(text) else fold(text) if self._folds else text
 
-    def query(self, text: str) -> list[str]:
+    def query(self, text: str, tagged: bool = True) -> list[str]:
         """Return the terms and variants to search for plain text."""
-        searched = (self.searched(self._split(piece)) for piece in pieces(text))
+        searched = (self.searched(self._split(piece), tagged) for piece in pieces(text))
         return [term for some in searched for _, terms, variants in some for term in dict.fromkeys(terms + variants)]
 
-    def searched(self, asked: list[str]) -> list[tuple[str, Terms, Terms]]:
-        """Return the tokens of a query that are worth searching, each with its terms and variants."""
+    def searched(self, asked: list[str], tagged: bool = True) -> list[tuple[str, Terms, Terms]]:
+        """Return the tokens of a query that are worth searching, each with its terms and variants.
+
+        ``tagged`` tells whether the index may have variants that are tagged with a language, which are slow to guess.
+        """
         topic = [
             (token, terms, self._variants[token])
             for token in checked(asked)
@@ -160,7 +163,7 @@ class VerbatimAnalyzer(Analyzer):
     def prefix(self, text: str) -> str:
         return text
 
-    def query(self, text: str) -> list[str]:
+    def query(self, text: str, tagged: bool = True) -> list[str]:
         return self(text)
 
     def _terms_of(self, token: str) -> Terms:
@@ -173,7 +176,7 @@ class VerbatimAnalyzer(Analyzer):
 class KeywordAnalyzer(VerbatimAnalyzer):
     """Takes a whole text as one term. Plain text is searched both whole and word by word."""
 
-    def query(self, text: str) -> list[str]:
+    def query(self, text: str, tagged: bool = True) -> list[str]:
         words = list(chain.from_iterable(map(self._split, pieces(text))))
         return words if words == [text] else [text, *words]
 
@@ -200,11 +203,11 @@ class ConversationAnalyzer(Analyzer):
         self._russian = Analyzer(split, (), "russian", folds=True)
         self._tagged = {vote: _tagged_stems(language, vote) for vote, language in LANGUAGES.items()}
 
-    def searched(self, asked: list[str]) -> list[tuple[str, Terms, Terms]]:
+    def searched(self, asked: list[str], tagged: bool = True) -> list[tuple[str, Terms, Terms]]:
         found = super().searched(asked)
         votes = "".join(map(self._votes.__getitem__, checked(asked)))
         leaders = leading(votes)
-        if leaders == "e":
+        if leaders == "e" or ("e" in leaders and not tagged):
             return found
         may_be_english = "e" in leading(votes.replace("w", "e"))
         caches = [self._tagged[vote] for vote in leaders.lstrip("e")]

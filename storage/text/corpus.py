@@ -6,6 +6,7 @@ Term frequencies are weighted, normalised by field length and summed over the fi
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cached_property
 from typing import Any, Final
 
 import numpy as np
@@ -199,6 +200,15 @@ class Corpus:
         if self._partitions is not None:
             slope = slope.take(self._partitions.take(rows))
         return self.version.lengths[field].take(rows) * (scale * slope) + scale * (1 - B)
+
+    @cached_property
+    def _least_damping(self) -> float:
+        return self._damping(self.version.lengths[0].argmin(keepdims=True), 0).item()
+
+    def ceiling(self, term: Postings) -> float:
+        """Return a score that the term exceeds in no row."""
+        most = float(term.values.max())
+        return term.weight * (most / (most + self._least_damping) if self._keeps_counts else most)
 
     def impacts(self, rows: Numbers, values: Numbers) -> FloatArray:
         """Convert the values of postings to fractions of their weight."""

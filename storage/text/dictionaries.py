@@ -21,14 +21,18 @@ class Vocabulary(dict[str, int]):
     def __init__(self, terms: Sequence[str] = ()) -> None:
         self.terms = list(terms)
         self.memory_bytes = 0
+        self.has_tags = False
+        """Whether any term may be tagged with a language, as ``haus/g`` is."""
         self._sorted: list[str] = []
         for some in slices(self.terms):
             self.update(zip(some, range(len(self), len(self.terms)), strict=False))
-            self.memory_bytes += ENTRY_BYTES * len(some) + sum(map(len, some))
+            self.memory_bytes += ENTRY_BYTES * len(some) + len(joined := "".join(some))
+            self.has_tags |= "/" in joined
 
     def __missing__(self, term: str) -> int:
         self.terms.append(term)
         self.memory_bytes += ENTRY_BYTES + len(term)
+        self.has_tags |= "/" in term
         number = self[term] = len(self)
         return number
 

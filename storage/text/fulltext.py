@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from operator import call
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
@@ -56,6 +56,8 @@ class FulltextIndex:
         self._fill: Fill | None = None
         """Supplies the data for a rebuild on first use, if no checkpoint matches the current analyzer."""
         self._run_build: RunBuild = call
+        self.on_rebuilt: Callable[[], None] = lambda: None
+        """Called after a rebuild on first use, which the next checkpoint should keep."""
         self._settling = threading.Lock()
 
     @property
@@ -203,10 +205,13 @@ class FulltextIndex:
     def _build(self) -> None:
         with uninterrupted(), self._settling:
             kept, fill, table = self._pending, self._fill, Table(len(self._settings.fields))
-            if kept and (fill is None or kept[-1].metadata.get("words") == self._settings.origin):
+            is_current = kept and (fill is None or kept[-1].metadata.get("words") == self._settings.origin)
+            if is_current:
                 table.load(kept)
             elif fill is not None:
                 table.extend(self._rows(*fill(), 0))
             else:
                 return
             self._cached, self._fill, self._pending = Cached(table), None, []
+        if not is_current:
+            self.on_rebuilt()

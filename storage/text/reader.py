@@ -153,7 +153,7 @@ class TextReader:
             if part.prefix and (prefix := settings.analyze.prefix(part.text)) is not None:
                 terms = self.version.vocabulary.with_prefix(prefix)
             elif not part.phrase and not part.prefix:
-                terms = settings.analyze.query(part.text)
+                terms = settings.analyze.query(part.text, self.version.vocabulary.has_tags)
             elif len(terms := settings.analyze.phrase(part.text)) > 1:
                 found.append(self._boosted(corpus.phrase(terms, fields), part.boost))
                 continue

@@ -8,6 +8,7 @@ With neighbours, a term counts in a row by the highest of its score there and th
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate, pairwise
 from typing import Final
@@ -26,6 +27,8 @@ from .segment import Numbers
 
 FIRST_POSTINGS: Final = 12_000
 """Postings that are summed before the first attempt to skip the rest, counted once per share."""
+SKIPPED_SHARE: Final = 0.6
+"""The part of the k-th score that terms which are only looked up may add. A higher one leaves more rows to look up."""
 STEP_POSTINGS: Final = 1 << 18
 """Maximum postings of several terms that are summed together."""
 LOOKED_UP_CELLS: Final = 1 << 16
@@ -66,8 +69,8 @@ class Scorer:
                     found.append(reached)
         return np.array(found, np.intp)
 
-    def advance(self, budget: int) -> IntArray:
-        """Add the next term, and further ones within ``budget`` postings. Return all rows that have a score."""
+    def advance(self, budget: int) -> None:
+        """Add the next term, and further ones within ``budget`` postings."""
         taken, budget = list[Postings](), min(budget, STEP_POSTINGS)
         for term in self.waiting:
             budget -= term.documents
@@ -77,7 +80,11 @@ class Scorer:
         self.waiting = self.waiting[len(taken) :]
         if taken:
             self._add(taken)
-        return (self.sums[:-1] > 0).nonzero()[0]
+
+    def rows(self, least: float = 0.0, allowed: BoolArray | None = None) -> IntArray:
+        """Return the rows whose sum is above ``least``, of the elements that a mask by slot allows."""
+        rows = (self.sums[:-1] > least).nonzero()[0]
+        return rows if allowed is None else rows.compress(allowed.take(self.corpus.version.slots.take(rows)))
 
     def _add(self, terms: Sequence[Postings]) -> None:
         corpus, sums, sizes = self.corpus, self.sums, [term.documents for term in terms]
@@ -124,30 +131,39 @@ class Scorer:
 
     def best(self, k: int, allowed: BoolArray | None) -> tuple[IntArray, FloatArray]:
         """Return the best row and score of the top ``k`` elements that a mask by slot allows; see ``best_owners``."""
-        slots, budget = self.corpus.version.slots, FIRST_POSTINGS // len(self.shares) + 1
-        if allowed is not None and self._prefers_look_up(int(np.count_nonzero(allowed)) + len(slots) // 64):
+        slots = self.corpus.version.slots
+        mean = sum(term.documents for term in self.terms) / max(1, len(self.terms))
+        if allowed is not None and 16 * np.count_nonzero(allowed) < mean:  # looking up a few rows beats summing
             rows = self.corpus.rows(allowed.take(slots))
         else:
-            while True:
-                rows, budget = self.advance(budget), 2 * budget
-                if allowed is not None:
-                    rows = rows.compress(allowed.take(slots.take(rows)))
-                if not self.waiting:
-                    break
-                sums = self.sums.take(rows)
-                leaders = rows.take(best_owners(slots, rows, sums, k))
-                if len(leaders) == k:
-                    least = self.complete(leaders).min() - sum(term.weight for term in self.waiting)
-                    if least > 0 and self._prefers_look_up(len(rows := rows.compress(sums >= least))):
-                        break
+            rows = self._contenders(k, allowed)
         scores = self.complete(rows)
         best = best_owners(slots, rows, scores, k)
         best = best.compress(scores.take(best) > 0)
         return rows.take(best), scores.take(best)
 
-    def _prefers_look_up(self, rows: int) -> bool:
-        """Return whether looking up the waiting terms in this many rows is cheaper than summing their postings."""
-        return 2 * rows * (len(self.waiting) + 1) < sum(term.documents for term in self.waiting)
+    def _contenders(self, k: int, allowed: BoolArray | None) -> IntArray:
+        """Sum terms until few rows can be among the top ``k``, and return those rows."""
+        slots, budget = self.corpus.version.slots, FIRST_POSTINGS // len(self.shares) + 1
+        rows = leaders = np.zeros(0, np.int64)
+        while self.waiting and len(leaders) < k:
+            self.advance(budget)
+            rows, budget = self.rows(0.0, allowed), 2 * budget
+            if self.waiting:
+                leaders = rows.take(best_owners(slots, rows, self.sums.take(rows), 4 * k))
+        if not self.waiting:
+            return rows
+        reached = np.sort(self.complete(leaders))[-k] * (1 - 1e-9)  # allows for rounding
+        rests = [*accumulate(map(self.corpus.ceiling, reversed(self.waiting)), initial=0.0)]
+        skipped = bisect_right(rests, SKIPPED_SHARE * reached) - 1
+        while (needed := len(self.waiting) - skipped) > 0:
+            self.advance(sum(term.documents for term in self.waiting[:needed]))
+        rows = self.rows(reached - rests[skipped], allowed)
+        while self.waiting and len(rows) > 16 * k:  # each term that is looked up rules out more rows
+            ((_, part),), self.waiting = self.parts(self.waiting[:1], rows), self.waiting[1:]
+            self.sums[rows] += part
+            rows = rows.compress(self.sums.take(rows) > reached - rests[len(self.waiting)])
+        return rows
 
 
 def highest(values: FloatArray, count: int) -> IntArray:

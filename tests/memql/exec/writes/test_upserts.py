@@ -157,3 +157,10 @@ def test_a_key_that_is_rewritten_unchanged_still_blocks_a_duplicate():
                 database.execute(text, {"row": row, "k": 6})
         database.execute(text, {"row": 5, "k": 99})
         assert database.execute("UNWIND [5, 6, 45, 99] AS k MATCH (:P {k: k}) RETURN k").rows == [(6,), (45,), (99,)]
+
+
+def test_a_null_that_was_filtered_out_does_not_fail_a_merge():
+    with memoradb.open(None) as db:
+        db.execute("UNWIND range(1, 100) AS i CREATE (:M {s: CASE WHEN i % 2 = 0 THEN i % 10 END})")
+        db.execute("MATCH (m:M) WITH m.s AS s SKIP 0 WHERE s IS NOT NULL MERGE (:S {id: s})")
+        assert db.execute("MATCH (s:S) RETURN count(s)").value() == 5
