@@ -202,7 +202,7 @@ def _built(view: OverlayView, definition: IndexDefinition) -> _Private:
     private = _Private(view.base.store.make_index(definition), changes.rollbacks, dirty, changes.chunks(element).base)
     if definition.kind is IndexKind.FULLTEXT and not _is_own(view, definition.name):
         private.index = view.base.text_fork(definition.name)
-        for slot in checked(dirty):
+        for slot in checked(dirty.to_array()):
             private.index.replace(slot, None, None, 0)
     private.add(view, _older(view, definition) if _is_own(view, definition.name) else slots_of(dirty))
     labels = definition.labels if element is Element.NODE else ()

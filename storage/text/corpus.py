@@ -69,7 +69,7 @@ class Corpus:
         self.size = version.count if self.visible is None else int(np.count_nonzero(self.visible))
         is_mixed = groups is None and len(version.groups.partitions) > 1
         self._partitions = version.columns["partition"] if is_mixed else None
-        self._sizes = self._total(np.ones(version.count, np.bool_)) if is_mixed else self.size
+        self._sizes: Any = self._total(np.ones(version.count, np.bool_)) if is_mixed else self.size
         self._slopes: list[Any] = []
         """For each field, ``B`` divided by its mean length."""
         for field, lengths in enumerate(version.lengths):

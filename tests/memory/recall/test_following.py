@@ -111,7 +111,7 @@ def test_vectors_are_found_once_they_are_there_and_those_of_other_embedders_neve
 
     with memoradb.open(None) as db:
         if is_indexed:
-            db.execute(*vector_schema(db.snapshot(), 2))
+            db.execute(next(vector_schema(db.snapshot(), 2)))
         db.execute("UNWIND range(1, 9) AS i CREATE (:Memory {id: 'g' + i, content: 'garden ' + i, key: i})")
         mine, others = (MemoryLayer(Toy(name)) for name in ("mine", "other"))
         assert found(mine) == []

@@ -2,7 +2,7 @@
 
 import math
 import random
-from typing import Any
+from typing import Any, cast
 
 import pytest
 from pyroaring import BitMap
@@ -31,7 +31,7 @@ WRITES = (
 )
 
 
-def naive(view: Any, query: list[str]) -> dict[int, float]:
+def naive(view: Any, query: list) -> dict[int, float]:
     pairs = list(zip(*(ends.tolist() for ends in view.endpoints(view.relationships())), strict=True))
     leaving, reaching, found = dict(pairs), {b: a for a, b in pairs}, {}
     nodes = {slot: view.properties(Element.NODE, slot) for slot in view.nodes()}
@@ -87,7 +87,7 @@ def test_every_state_scores_by_the_formula(seed, tmp_path, monkeypatch):
                         a, b, p = *chance.choices(range(20), k=2), chance.choice((None, "x"))
                         tx.execute(chance.choice(WRITES), {"a": a, "b": b, "p": p, "t": " ".join(words)})
                         if write % 3 == 2:
-                            compare(tx._storage.view, chance)
+                            compare(cast(Any, tx)._storage.view, chance)
                     if step % 5 == 4:
                         tx.rollback()
                 if step == 6:
