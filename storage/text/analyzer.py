@@ -19,7 +19,7 @@ from .stemming import snowball_version
 from .stop_words import STOP_LISTS
 from .tokens import Tokenizer, tokens
 
-RULES: Final = 3
+RULES: Final = 4
 """Increase this when any analyzer's output changes, so that stored indexes are rebuilt."""
 
 _WORDS: Final = Tokenizer(r"\w", "<run>(?:'<run>)*")

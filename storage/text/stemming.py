@@ -114,7 +114,8 @@ _GERMAN: Final = _irregular(
     "wasch wusch, schneid schni, sterb starb stirb storb, stehl stohl stiehl, spring sprang sprung, leih lieh, "
     "brech brich broch, bring brach, empfehl empfahl empfiehl empfohl, bekomm bekam, versteh verstand, giess goss, "
     "entscheid entschied, streich strich, lad lud, wachs wuchs, schlag schlug, schieb schob, reiss riss, beiss biss, "
-    "bus buss, ei eie, frier fror, strei stri, greif griff, bind bund, lug log, bieg bog, schein schien, treib trieb"
+    "bus buss, ei eie, see seen, frier fror, strei stri, greif griff, bind bund, lug log, bieg bog, schein schien, "
+    "treib trieb"
 )
 
 
@@ -125,7 +126,7 @@ def _german(word: str) -> str:
         ("^(ab|an|auf|aus|ein|mit|nach|vor|weg|um|zu|zuruck|fest|teil)(?:ge|zu)(?=.{3,}(?:t|en))", r"\1"),
         ("^ge(?=[^aeiou]*[aeiou].{2})(?![hlmnr][^aeiou])", ""),
         ("(?<=..in)nen$|(?<=nis)se[ns]?$|(?<=..[ei])ums?$|(?<=...)(?:ie|ee)n?$", ""),
-        ("(?<=...)(?:e[mnrs]?|t|(?<=[lr])n|(?<![sieu])s|(?<=[^e]i)s|a)+$", ""),
+        ("(?<=...)(?:e[mnrs]?|t|(?<=[lr])n|(?<![sieu])s|(?<=[^e]i)s|[ao])+$", ""),
         ("(?<=...)el$", "l"),
         ("(?<=^[aeiou].)(?:e[mnrs]?|t)$|(?<=^.[ae]u)r$", ""),
     )
@@ -151,7 +152,8 @@ def _french(word: str) -> str:
         ("(?<=..)euses?$", "eux"),
         ("(?<=..t)rices?$", "eur"),
         ("(?<=ui)(?:re|te?s?)$", "s"),
-        ("(?<=...)(?:(?<!u)r|[ei]r|iss|e)?(?:aient|ai[st]?|i?ons?|i?ez|ont|ent|ant|[iu]?e*|ite?|a)[sx]?$", ""),
+        ("(?<=...)(?:(?<![aou])r|[ei]r|iss|e)?(?:aient|ai[st]?|i?ons?|i?ez|ont|ent|ant|[iu]?e*|ite?|a)[sx]?$", ""),
+        ("(?<=...)(?:[ei]r|(?<![aeiou])r|it|onn?|[ae]nt)$", ""),  # other forms lose this as an ending
         ("(?<=..)(?:ch|qu)$", "c"),
         ("(?<=..)[iy]$|(?<=...)a[iy]?$", ""),
         (r"(.)\1$", r"\1"),
@@ -161,9 +163,9 @@ def _french(word: str) -> str:
 
 
 _SPANISH: Final = _irregular(
-    "hac hic hech hag, dec dij dic dig dich, pon pus pong post, ten tuv teng, ven veng, quer quis, pod pud, jug jog, "
+    "hac hic hech hag, dec dic dig dich, pon pus pong post, ten tuv teng, ven veng, quer quis, pod pud, jug jog, "
     "ped pid, segu sig, dorm durm, mor mort, escrib escrit, abr abert, romp rot, volv volt, serv sirv, repet repit, "
-    "eleg elig elij, tra traj traig, sal salg saldr, conduc conduj, traduc traduj, produc produj, leo ley lei leer, "
+    "eleg elig, tra traj traig, sal salg saldr, conduc conduj, traduc traduj, produc produj, leo ley lei leer, "
     "ment mint, sent sint, prefer prefir, ten tendr, pon pondr, ven vendr, pod podr, sab sup sabr, consegu consig"
 )
 
@@ -176,9 +178,10 @@ def _spanish(word: str) -> str:
             "(?<=...)(?:(?:[aei]r|and|[iy]end|[ai]d|ab|[iy]er|[ai]st|dr(?=ia))?[iy]?(?:[aeo](?:mos|is|[ns])?|imos)?)(?:es)?$",
             "",
         ),
+        ("(?<=...)(?:[aei]r|[ai]d|[ae]nd?|[ai]st)$", ""),  # other forms lose this as an ending
         ("(?<=^..)[aeo]s?$", "o"),
         ("qu$|zc?$", "c"),
-        ("gu$", "g"),
+        ("gu$|(?<=[eio])j$", "g"),
         ("ie(?=[^aeiou]+$)", "e"),
         ("(?<!q)ue(?=[^aeiou]+$)", "o"),
     )
@@ -200,6 +203,7 @@ def _russian(word: str) -> str:
         ("(?<=...)(?:ся|сь)$", ""),
         ("(?<=...)(?:[аяыиь]ми|[ое]го|[ое]му|[аяыи]х|[аяоеыи]м|[ое]в|[еи]шь)$", ""),
         ("(?<=...)(?:(?:[ое]ва|[аеиуыяю]+)[лт])?[аеиоуыяюйь]*$", ""),
+        ("(?<=...)(?:[аяоеыи]м|[аяыи]х)$", ""),  # other forms lose this as an ending
         ("(?<=..)[оеь](?=[вгкцнлрм]$)", ""),
         ("(?<=.[бпвм])л$|(?<=...)а?в$", ""),
         ("(?<=^..[аеи])[лт]$", ""),

@@ -4,6 +4,7 @@
 
 import sys
 import threading
+from importlib import import_module
 
 import pytest
 
@@ -79,6 +80,10 @@ def test_unspaced_scripts_mixed_scripts_and_emoji_are_found(name: str) -> None:
         ("french", "près de l’école", "ecoles"),
         ("spanish", "las ciudades", "ciudad"),
         ("russian", "много кошек", "кошка"),
+        ("french", "ils préparent", "préparer"),
+        ("french", "ils préfèrent", "préférer"),
+        ("spanish", "ellos preparan", "preparar"),
+        ("russian", "много проблем", "проблема"),
         ("turkish", "IŞIKLAR", "ışık"),
         ("greek", "ΆΝΘΡΩΠΟΣ", "ανθρώπους"),
         ("arabic", "الْكِتَاب", "كتاب"),
@@ -134,3 +139,13 @@ def test_known_words_cost_no_python_call(name: str) -> None:
     analyze(text)
     sys.setprofile(None)
     assert events.count("call") < 20
+
+
+def test_questions_in_seven_languages_find_their_sentence_first(
+    monkeypatch: pytest.MonkeyPatch, pytestconfig: pytest.Config
+) -> None:
+    monkeypatch.syspath_prepend(pytestconfig.rootpath / "bench")
+    bench = import_module("retrieval_languages")
+    for language, pairs in bench.questions().items():
+        sample = dict(list(pairs.items())[::5])
+        assert min(bench.by_index(language, sample), bench.by_recall(sample)) >= 95, language
