@@ -14,6 +14,7 @@ ENGINES ?= ladybug,duckdb,sqlite,memoradb
 ROUNDS ?= 5
 COMMIT ?= HEAD
 SCALE ?= 1
+MEMORIES ?= 100000
 
 # Otherwise hnswlib is built for this CPU, and the wheel that pip caches may crash on another.
 export HNSWLIB_NO_NATIVE := 1
@@ -40,7 +41,7 @@ install = $(PIP) -e '.[hnsw,$(1)]' $(2) || { \
 	$(PIP) -e '.[$(1)]' $(2); }
 endif
 
-.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-public bench-served bench-simulator sweep-storage sweep-sharing clean
+.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-public bench-retrieval bench-served bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
@@ -100,6 +101,11 @@ bench-memory: $(VENV)/.test
 # LDBC and LSQB are clones of the repositories named in bench/public_queries.py.
 bench-public: $(VENV)/.test
 	$(BIN)/python bench/public.py --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --rounds $(ROUNDS)
+
+# STORES is a directory in which to keep the filled stores for later runs.
+bench-retrieval: $(VENV)/.test
+	-$(PIP) apsw sqlite-vec tantivy
+	OPENBLAS_NUM_THREADS=1 $(BIN)/python bench/retrieval.py --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
 
 bench-served: $(VENV)/.test
 	$(BIN)/python bench/served.py --only '$(ONLY)'

@@ -25,6 +25,9 @@ DIMENSIONS: Final = 384
 LATENT: Final = 32
 """Dimensions in which the vectors of one topic differ. Real embeddings also vary in few directions."""
 SPEAKERS: Final = ("Ada", "Grace", "Linus", "Barbara", "Edsger", "assistant")
+K: Final = 10
+"""Results per search."""
+BUCKETS: Final = 1_000
 
 
 @cache
@@ -75,3 +78,20 @@ def embed(texts: Sequence[str]) -> NDArray[np.float32]:
     means = np.array([latent[some].sum(0) / len(some) ** 0.5 for some in hashes], np.float32)
     found = latent[[some[0] for some in hashes]] @ of_topic + means @ of_text
     return found / np.linalg.norm(found, axis=1, keepdims=True)
+
+
+def batches(count: int, size: int, start: int = 0) -> Iterator[list[dict[str, Any]]]:
+    """Yield the items of ``memories`` in lists of ``size``."""
+    items = memories(count, start)
+    while batch := list(islice(items, size)):
+        yield batch
+
+
+def vectors(count: int) -> NDArray[np.float32]:
+    """Return the vectors of the first ``count`` memories."""
+    return np.concatenate([embed([item["content"] for item in batch]) for batch in batches(count, 5_000)])
+
+
+def bucket(number: Any) -> Any:
+    """Spread a memory's number, or an array of them, evenly over ``BUCKETS``, whatever the topic."""
+    return (number * 617 + number // BUCKETS * 389) % BUCKETS

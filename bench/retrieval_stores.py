@@ -1,0 +1,136 @@
+"""Fills and keeps the stores of ``retrieval.py``, and runs the measurements that need a process of their own."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any, Final
+
+from parts import alone, finish, part, resident_bytes, run_part
+from retrieval_data import SESSION, batches, embed, questions
+
+import memoradb
+
+FILE: Final = Path(__file__).name
+
+
+class Stores:
+    """Filled stores in one directory. Each is built on first use."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self.skipped: set[str] = set()
+        """The peers that were needed but are not installed."""
+
+    def _built(self, name: str, build: Callable[[Path], object]) -> Path:
+        path = self._directory / name
+        if not path.with_suffix(".json").exists():
+            print(f"filling {name}", flush=True)
+            shutil.rmtree(path, ignore_errors=True)
+            path.mkdir(parents=True)
+            path.with_suffix(".json").write_text(json.dumps(build(path)), "utf-8")
+        return path
+
+    def ours(self, count: int, embedded: bool = True) -> Path:
+        """Return a closed database. The result of ``fill`` is beside it, with the suffix ``.json``."""
+        name = f"memoradb-{count}" if embedded else f"memoradb-{count}-words"
+        return self._built(name, lambda path: alone(FILE, "fill", str(path), count, embedded))
+
+    def peers(self, count: int, *kinds: Any) -> Iterator[tuple[Any, Path]]:
+        """Yield each installed peer with its directory."""
+        for kind in kinds:
+            if all(map(find_spec, kind.MODULES)):
+                yield kind, self._built(f"{kind.NAME}-{count}", lambda path, kind=kind: kind(path).fill(count))
+            else:
+                self.skipped.add(kind.NAME)
+                print(f"SKIPPED {kind.NAME}: pip install {' '.join(kind.MODULES)}", flush=True)
+
+
+@contextmanager
+def copied(path: Path) -> Generator[Path]:
+    """Provide a temporary copy of a store, for a measurement that writes."""
+    with tempfile.TemporaryDirectory(dir=path.parent) as folder:
+        copy = shutil.copytree(path, Path(folder, "copy"))
+        for file in filter(Path.is_file, copy.rglob("*")):  # otherwise the first commits wait for the copy
+            with file.open("rb") as opened:
+                os.fsync(opened)
+        yield copy
+
+
+def size_of(path: Path) -> int:
+    """Return the bytes of all files below a directory."""
+    return sum(file.stat().st_size for file in path.rglob("*") if file.is_file())
+
+
+def await_vectors(db: Any) -> None:
+    """Wait until every memory has its vector."""
+    while db.execute("MATCH (m:Memory) WHERE m.embedder IS NULL RETURN count(*)").value():
+        time.sleep(0.05)
+
+
+def await_quiet() -> None:
+    """Wait until the background threads of this process have finished their work."""
+    before = 0.0
+    while (now := time.process_time()) - before > 0.02:
+        before = now
+        time.sleep(0.5)
+
+
+def _use(db: Any, count: int, embedded: bool) -> list[float]:
+    """Store memories session by session, then recall some. Return the seconds of each write."""
+    waits = []
+    for batch in batches(count, SESSION):
+        started = time.perf_counter()
+        db.memory.storeAll(batch)
+        waits.append(time.perf_counter() - started)
+    if embedded:
+        await_vectors(db)
+    await_quiet()
+    for question in questions(100, count):
+        db.memory.recall(question)
+    return waits
+
+
+@part
+def fill(path: str, count: int, embedded: bool) -> dict[str, Any]:
+    """Fill a new database. Return the seconds of each write and the growth of the resident set."""
+    embedder = embed if embedded else None
+    with memoradb.open(None, embedder=embedder) as db:  # loads the modules
+        _use(db, SESSION, embedded)
+    before = resident_bytes()
+    with memoradb.open(path, embedder=embedder) as db:
+        return {"waits": _use(db, count, embedded), "resident": resident_bytes() - before}
+
+
+@part
+def die_after(path: str, statement: str) -> None:
+    """Run a statement, and shortly afterwards end without closing. Report whether an index was being built."""
+    db = memoradb.open(path)
+    db.execute(statement)
+    time.sleep(0.2)
+    finish(("POPULATING",) in db.execute("SHOW INDEXES YIELD state").rows)
+    os._exit(0)
+
+
+@part
+def reopen(path: str) -> None:
+    """Report the milliseconds from opening a database until it has answered a read and a write."""
+    memoradb.open(None).execute("RETURN 1")
+    started = time.perf_counter()
+    db = memoradb.open(path)
+    db.execute("MATCH (m:Memory) RETURN m.content LIMIT 1")
+    db.execute("CREATE (:Note)")
+    finish(1e3 * (time.perf_counter() - started))
+    os._exit(0)
+
+
+if __name__ == "__main__":
+    run_part(*sys.argv[2:])
