@@ -637,6 +637,8 @@ class Engine:
             # Do not hold the writer lock here: a checkpoint in another thread may be waiting for it.
             if not self._closed and self.failure is None:
                 with uninterrupted():
+                    if self.checkpointer is not None:
+                        self.checkpointer.trim_log()
                     self.checkpoint()
         finally:
             with self.writer_lock:

@@ -52,8 +52,6 @@ if TYPE_CHECKING:
 
 STATE_HASH_ELEMENTS: Final = 100_000
 """Maximum elements for which a manifest gets a state hash. Hashing more takes longer than writing the changes."""
-STATE_HASH_VECTOR_BYTES: Final = 4 << 20
-"""Maximum bytes of vectors for which a manifest gets a state hash."""
 
 
 WORK_NS: Final = 500_000
@@ -234,6 +232,12 @@ class Checkpointer:
             self._thread = None
             self._store.folds_elsewhere = False
 
+    def trim_log(self) -> None:
+        """Before the final checkpoint, release the unused space of the log, if the disk allows it."""
+        if self._checkpointed != self._store.position:  # otherwise opening would start in a compressed segment
+            with suppress(StorageError):
+                self._writer.trim()
+
     # --- writing
 
     @contextmanager
@@ -307,8 +311,7 @@ class Checkpointer:
 
         def state_hash() -> str:
             small = snapshot.nodes_top + snapshot.relationships_top <= STATE_HASH_ELEMENTS
-            small &= sum(c.vectors.bytes for _, c in pin.names() if c.vectors) <= STATE_HASH_VECTOR_BYTES
-            return snapshot.state_hash().hex() if small and not self._expects_takeover else ""
+            return snapshot.state_hash(rest).hex() if small and not self._expects_takeover else ""
 
         return write_checkpoint(
             self._vfs,

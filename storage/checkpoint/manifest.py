@@ -32,6 +32,9 @@ FORMATS_READ = (2, FORMAT)
 KEPT = 2
 """Number of checkpoints kept regardless of retention, so that there is a fallback if the newest is damaged."""
 
+STATE_HASH_BYTES = 16 << 20
+"""Maximum size of a checkpoint that gets a state hash. Hashing long values would hold up writers."""
+
 PACKED = ".zst"
 """File name suffix of compressed data files."""
 FOLDERS = ("nodes", "edges", "vectors", "text")
@@ -152,10 +155,10 @@ def write_checkpoint(
         written = _write_section(vfs, directory, section, changed, rest)
         found[written.name] = written
         rest()
-    hashed = state_hash()
+    files = [section.file for section in found.values() if section.file is not None]
+    hashed = state_hash() if sum(file.size for file in files) <= STATE_HASH_BYTES else ""
     for folder in sorted(changed):
         vfs.sync_directory(folder)
-    files = [section.file for section in found.values() if section.file is not None]
     stands = at or place.group(0)
     about = (stands.time_us, stands.transaction, log_bytes, stands.audit.hex(), hashed, at, members)
     return Written(write_manifest(vfs, directory, Manifest(FORMAT, number, database, place, files, 0, *about)), found)

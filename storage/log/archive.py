@@ -59,6 +59,11 @@ class Archive:
             self._packed = number
             return True
 
+    def pack(self, number: int) -> None:
+        """Compress one full segment ahead of its turn. Raises like ``pack_next``."""
+        with self._lock:
+            self._pack(number)
+
     def _pack(self, number: int) -> int | None:
         """Compress a segment if needed and return its size. Leave a damaged one alone and return None.
 

@@ -60,10 +60,11 @@ class OpenSegment:
             raise
         self._set(header, blank.file, header.size)
 
-    def follow(self, needed: int, sequence: int, crc: int, states: tuple[GroupState, ...]) -> None:
+    def follow(self, size: int, needed: int, sequence: int, crc: int, states: tuple[GroupState, ...]) -> None:
         """Roll over to the next segment. The current one must be fully durable.
 
         Args:
+            size: the wanted size of the segment in bytes, which is capped.
             needed: size of the next record in bytes.
             sequence: sequence number of the last record.
             crc: checksum of the last record.
@@ -73,7 +74,7 @@ class OpenSegment:
             DiskFull: there is no space; nothing has changed.
         """
         full = self.file
-        self._begin(self.header.number + 1, self.header.bytes * 2, needed, sequence, crc, states)
+        self._begin(self.header.number + 1, size, needed, sequence, crc, states)
         self._retired.append(full)
 
     def prepare(self) -> None:

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from typing import Final
 
 from memoradb.core.errors import ConfigurationError, ReadOnlyDatabase, StorageError
-from memoradb.core.limits import RECORD_BYTES_MAX
+from memoradb.core.limits import RECORD_BYTES_MAX, SEGMENT_BYTES_FIRST
 
 from ..disk.vfs import File, Vfs
 from .archive import Archive
@@ -31,6 +31,10 @@ REST_SECONDS: Final = 0.0005
 
 PROBE_US: Final = 1_000
 """Microseconds between the probes of appends under relaxed durability, where no sync precedes the reply."""
+
+TRIMMED_BYTES_MIN: Final = 1 << 20
+TRIMMED_BYTES_A_RECORD: Final = 512
+"""Unused bytes of a segment, in all and per record to verify, from which ``trim`` is worth its time."""
 
 _CHANGESET: Final = RecordKind.CHANGESET
 _HARD_STATE: Final = RecordKind.HARD_STATE
@@ -106,14 +110,15 @@ class LogWriter:
 
     # --- segments
 
-    def _roll(self, needed: int) -> None:
-        """Sync the current segment completely, then start the next one."""
+    def _roll(self, needed: int, size: int = 0) -> None:
+        """Sync the current segment completely, then start the next one, by default of twice the size."""
         self._sync_file(self._segment.file)
         self.check_in_place()
         for log in self._groups.values():
             log.durable = log.index
         self._commit_group.advance(self._sequence)
-        self._segment.follow(needed, self._sequence, self._crc, states_of(self._groups))
+        size = size or 2 * self._segment.header.bytes
+        self._segment.follow(size, needed, self._sequence, self._crc, states_of(self._groups))
         if self.on_due is not None:
             self.on_due()
 
@@ -130,6 +135,23 @@ class LogWriter:
             self._segment.prepare()
         while self._failed is None and self.archive.pack_next(self._segment.header.number - waiting_max):
             pass
+
+    def trim(self) -> None:
+        """Compress the current segment and continue in a small one, if much of its preallocated space is unused.
+
+        Raises:
+            StorageError: the disk is full or failed; the log remains intact.
+        """
+        with self._lock:
+            self._check()
+            segment, header = self._segment, self._segment.header
+            records = self._sequence - header.sequence
+            if segment.end - segment.offset < max(TRIMMED_BYTES_MIN, TRIMMED_BYTES_A_RECORD * records):
+                return
+            segment.give_back()
+            self._roll(0, SEGMENT_BYTES_FIRST)
+            self._sync_file(segment.file)
+        self.archive.pack(header.number)
 
     def forget(self, before_index: int, group: int = 0) -> None:
         """Release a group's entries before ``before_index`` and remove the segments that no group needs.

@@ -54,9 +54,9 @@ class Snapshot(Elements, TextSearches):
     def measured(self) -> Statistics:
         return SnapshotStatistics(self, shares=False)
 
-    def state_hash(self) -> bytes:
+    def state_hash(self, rest: Callable[[], None] | None = None) -> bytes:
         """Return a hash of the graph's logical contents; see ``store.state_hash``."""
-        return state_hash(self)
+        return state_hash(self, rest)
 
     # --- indexes: they return candidates that may need rechecking, see ``storage.index``
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterator
+from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -33,7 +34,7 @@ BLOCK: Final = 1 << 14
 
 
 def state_hash(snapshot: Snapshot, rest: Callable[[], None] | None = None) -> bytes:
-    """Return the 16-byte hash of a snapshot, calling ``rest`` after each block.
+    """Return the 16-byte hash of a snapshot, calling ``rest`` between steps.
 
     Raises:
         SnapshotTooOld: the snapshot's undo was dropped during hashing.
@@ -43,10 +44,10 @@ def state_hash(snapshot: Snapshot, rest: Callable[[], None] | None = None) -> by
         hashed.update(encode(element.name))
         for ids, slots in _blocks(snapshot, element):
             hashed.update(_packed(ids))
-            for part in (*parts(snapshot, ids, slots), *_property_parts(snapshot, element, ids, slots)):
+            for part in chain(parts(snapshot, ids, slots), _property_parts(snapshot, element, ids, slots)):
                 hashed.update(part)
-            if rest is not None:
-                rest()
+                if rest is not None:
+                    rest()
     for definition in snapshot.indexes():
         hashed.update(encode(definition_to_value(definition)))
     if snapshot.notes:
