@@ -28,6 +28,7 @@ from retrieval_peers import Hnswlib, Sqlite, Tantivy
 from retrieval_stores import FILE, Stores, await_quiet, await_vectors, copied, size_of
 
 import memoradb
+from memoradb.memory.schema import TEXT_INDEX, VECTOR_INDEX
 
 MEMORIES: Final = 100_000
 QUERIES: Final = 300
@@ -167,7 +168,7 @@ def nearest(stores: Stores, count: int) -> Iterator[Figure]:
             {"rows": [{"id": id, "number": i, "bucket": bucket(i)} for i, (id,) in enumerate(ids)]},
         )
         await_quiet()
-        text = f"MATCH (m:Memory) SEARCH m IN (VECTOR INDEX {VECTORS} FOR $q WHERE m.bucket < $n LIMIT {K})"
+        text = f"MATCH (m:Memory) SEARCH m IN (VECTOR INDEX {VECTOR_INDEX} FOR $q WHERE m.bucket < $n LIMIT {K})"
 
         def search(vector: Any, buckets: int) -> list[int]:
             return [number for (number,) in _rows(db, f"{text} RETURN m.number", vector, n=buckets)]
@@ -185,7 +186,7 @@ def nearest(stores: Stores, count: int) -> Iterator[Figure]:
 def text(stores: Stores, count: int) -> Iterator[Figure]:
     """Measure full-text search in which the words of both neighbours count."""
     peers = {kind.NAME: kind(path).search for kind, path in stores.peers(count, Sqlite, Tantivy)}
-    statement = f"MATCH (m:Memory) SEARCH m IN (FULLTEXT INDEX {WORDS} FOR $q LIMIT {K}) SCORE AS s RETURN m.id, s"
+    statement = f"MATCH (m:Memory) SEARCH m IN (FULLTEXT INDEX {TEXT_INDEX} FOR $q LIMIT {K}) RETURN m.id"
     with memoradb.open(stores.ours(count)) as db:
         for words, target in ((3, 0.5), (15, 1.5)):
             asked = questions(QUERIES, count, words)
@@ -197,7 +198,9 @@ def text(stores: Stores, count: int) -> Iterator[Figure]:
 def hybrid(stores: Stores, count: int) -> Iterator[Figure]:
     """Measure the three queries of the simple API, as statements that start from a memory."""
     start = "MATCH (n:Memory {id: $q})"
-    similar = f"{start} MATCH (m:Memory) SEARCH m IN (VECTOR INDEX {VECTORS} FOR n.embedding LIMIT {K}) RETURN m.id"
+    similar = (
+        f"{start} MATCH (m:Memory) SEARCH m IN (VECTOR INDEX {VECTOR_INDEX} FOR n.embedding LIMIT {K}) RETURN m.id"
+    )
     related = f"{start}-[*1..2]-(m:Memory) RETURN DISTINCT m.id"
     with memoradb.open(stores.ours(count)) as db:
         ids = [id for (id,) in db.execute("MATCH (m:Memory) RETURN m.id")][:: count // QUERIES]
