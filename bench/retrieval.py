@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import numpy as np
+import retrieval_languages
 from parts import CACHE, ROOT, alone
 from report import RESULTS, Row, machine
 from retrieval_data import BUCKETS, DIMENSIONS, K, batches, bucket, embed, memories, questions, vectors
