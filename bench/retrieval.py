@@ -142,7 +142,7 @@ def filling(stores: Stores, count: int) -> Iterator[Figure]:
     noted = json.loads(path.with_suffix(".json").read_text("utf-8"))
     for name, rank, target in (("p50", 50, None), ("p99", 99, None), ("longest", 100, 50)):
         took = 1e3 * float(np.percentile(noted["waits"][1:], rank))
-        yield Figure(f"storing a session while filling, {name}, elapsed", took, "ms", target)
+        yield Figure(f"a write while filling, {name}, elapsed", took, "ms", target)
     yield Figure("one memory, resident", noted["resident"] / count, "bytes", 5_000)
     peers = {kind.NAME: size_of(other) / count for kind, other in stores.peers(count, Sqlite)}
     yield Figure("one memory, in the closed directory", size_of(path) / count, "bytes", 5_000, peers)
@@ -229,14 +229,14 @@ def kill(stores: Stores, count: int) -> Iterator[Figure]:
         yield Figure(f"opening after a kill while building a {kind} index, elapsed", took, "ms", peers=without)
 
 
-def _figures(rows: Iterable[Row]) -> Iterator[Figure]:
-    return (Figure(row.name, row.measured, row.unit, peers={row.reference_name: row.reference}) for row in rows)
+def _figures(rows: Iterable[Row], target: float | None = None) -> Iterator[Figure]:
+    return (Figure(row.name, row.measured, row.unit, target, {row.reference_name: row.reference}) for row in rows)
 
 
 Part = Callable[[Stores, int], Iterable[Figure]]
 USUAL: Final[dict[str, Part]] = {
     **{part.__name__: part for part in (recall, store, filling, nearest, text, hybrid, kill)},
-    "languages": lambda *_: _figures(retrieval_languages.rows()),
+    "languages": lambda *_: _figures(retrieval_languages.rows(), 95),
     "libraries": lambda _, count: _figures(retrieval_libraries.rows(count // 10)),
 }
 PARTS: Final[dict[str, Part]] = {

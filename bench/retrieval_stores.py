@@ -20,6 +20,9 @@ from retrieval_data import SESSION, batches, embed, questions
 import memoradb
 
 FILE: Final = Path(__file__).name
+BATCH_MIN: Final = 20
+WRITES: Final = 5_000
+"""Maximum calls that fill a store."""
 
 
 class Stores:
@@ -85,9 +88,9 @@ def await_quiet() -> None:
 
 
 def _use(db: Any, count: int, embedded: bool) -> list[float]:
-    """Store memories session by session, then recall some. Return the seconds of each write."""
+    """Store memories, then recall some. Return the seconds of each write."""
     waits = []
-    for batch in batches(count, SESSION):
+    for batch in batches(count, max(BATCH_MIN, count // WRITES)):
         started = time.perf_counter()
         db.memory.storeAll(batch)
         waits.append(time.perf_counter() - started)

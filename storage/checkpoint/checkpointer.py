@@ -311,7 +311,9 @@ class Checkpointer:
 
         def state_hash() -> str:
             small = snapshot.nodes_top + snapshot.relationships_top <= STATE_HASH_ELEMENTS
-            return snapshot.state_hash(rest).hex() if small and not self._expects_takeover else ""
+            # The background thread runs because writers are busy, and hashing would compete with them.
+            has_time = not self._expects_takeover and threading.current_thread() is not self._thread
+            return snapshot.state_hash(rest).hex() if small and has_time else ""
 
         return write_checkpoint(
             self._vfs,
