@@ -17,11 +17,11 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import asdict, dataclass, field
 from functools import partial
+from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
 
 import numpy as np
-import retrieval_languages
 from parts import CACHE, ROOT, alone
 from report import RESULTS, Row, machine
 from retrieval_data import BUCKETS, DIMENSIONS, K, batches, bucket, embed, memories, questions, vectors
@@ -236,8 +236,8 @@ def _figures(rows: Iterable[Row], target: float | None = None) -> Iterator[Figur
 Part = Callable[[Stores, int], Iterable[Figure]]
 USUAL: Final[dict[str, Part]] = {
     **{part.__name__: part for part in (recall, store, filling, nearest, text, hybrid, kill)},
-    "languages": lambda *_: _figures(retrieval_languages.rows(), 95),
-    "libraries": lambda _, count: _figures(retrieval_libraries.rows(count // 10)),
+    "languages": lambda *_: _figures(import_module("retrieval_languages").rows(), 95),
+    "libraries": lambda _, count: _figures(import_module("retrieval_libraries").rows(count // 10)),
 }
 PARTS: Final[dict[str, Part]] = {
     **USUAL,
