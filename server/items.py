@@ -3,6 +3,8 @@
 The data is an ordinary graph that MemQL can query. Each node has the extra label ``Item`` and a unique ``id`` property.
 An edge's type is its kind in upper case. A node's vector is its ``embedding`` property, indexed by ``item_vectors``.
 Each write is one transaction. Posting a node again merges into it; posting an edge again creates a second edge.
+
+A read finds its start node with a statement and the rest directly in one snapshot, without copying any vector.
 """
 
 from __future__ import annotations
@@ -11,10 +13,16 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+import numpy as np
+
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import ConstantColumn, IntArray
 from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.semantics import order_key
+from memoradb.core.vectors import as_floats
+from memoradb.memql.exec.scans.search_request import find_index
 from memoradb.result import plain
+from memoradb.storage.view import Direction, Element, GraphView, IndexKind
 
 from .session import Access
 
@@ -33,19 +41,40 @@ SCHEMA: Final = (
     f"OPTIONS {{indexConfig: {{`vector.dimensions`: {DIMENSIONS}, `vector.similarity_function`: 'cosine'}}}}",
 )
 
-_SHOWN: Final = "labels(m), m {.*, embedding: m.embedding IS NOT NULL}"
-"""The arguments of ``Items._shown``; copying the vectors would take most of a query's time."""
-_RELATED: Final = f"UNWIND $ids AS id MATCH (:Item {{id: id}})--(m:Item) WITH DISTINCT m RETURN {_SHOWN}"
-_SIMILAR: Final = (
-    f"MATCH (n:Item {{id: $id}}) MATCH (m) SEARCH m IN (VECTOR INDEX {VECTORS} FOR n.embedding LIMIT $k) "
-    f"SCORE AS score RETURN {_SHOWN}, score"
-)
+_STEP_NODES: Final = 256
+"""Nodes read between cancellation checks."""
 
 
 def _integer(value: Any, name: str, low: int = 0, high: int = 2**63 - 1) -> int:
     if type(value) is not int or not low <= value <= high:
         raise ArgumentError(f"`{name}` must be a whole number from {low} to {high}.")
     return value
+
+
+def _steps(slots: IntArray) -> Iterator[IntArray]:
+    for start in range(0, len(slots), _STEP_NODES):
+        check_cancelled()
+        yield slots[start : start + _STEP_NODES]
+
+
+def _shown(view: GraphView, slots: IntArray) -> Iterator[dict[str, Any]]:
+    """Yield the nodes as the API shows them."""
+    for some in _steps(slots):
+        columns = view.all_properties(Element.NODE, some)
+        missing = ConstantColumn(None, len(some))
+        ids, no_vector = columns.pop("id", missing).values(), columns.pop("embedding", missing).nulls()
+        properties = [(key, column.values()) for key, column in columns.items()]
+        codes, label_sets = view.labels_of(some)
+        for i, code in enumerate(codes.tolist()):
+            check_cancelled()
+            labels = [label for label in label_sets[code] if label != "Item"]
+            yield {
+                "id": ids[i],
+                "label": labels[0] if labels else "Node",
+                "labels": labels,
+                "properties": {key: plain(values[i]) for key, values in properties if values[i] is not None},
+                "has_vector": no_vector is None or not no_vector[i],
+            }
 
 
 class Items:
@@ -160,53 +189,49 @@ class Items:
 
     def node(self, identity: int) -> dict[str, Any]:
         """Return a node's labels and properties, or raise ``EntityNotFound``."""
-        rows = self._access.execute(f"MATCH (m:Item {{id: $id}}) RETURN {_SHOWN}", {"id": identity}).rows
-        if not rows:
-            raise EntityNotFound(f"There is no node {identity}.", detail="NodeNotFound")
-        return self._shown(*rows[0])
+        return next(_shown(*self._start(identity)))
 
-    def _shown(self, labels: list[str], properties: dict[str, Any]) -> dict[str, Any]:
-        check_cancelled()
-        labels = [x for x in labels if x != "Item"]
-        return {
-            "id": properties["id"],
-            "label": labels[0] if labels else "Node",
-            "labels": labels,
-            "properties": {k: plain(v) for k, v in properties.items() if k not in ("id", "embedding")},
-            "has_vector": properties["embedding"],
-        }
+    def _start(self, identity: int) -> tuple[GraphView, IntArray]:
+        """Return a snapshot, and the node's slot in it as an array."""
+        rows = self._access.execute("MATCH (n:Item {id: $id}) RETURN id(n)", {"id": identity}).rows
+        view = self._access.snapshot()
+        if not rows or (slot := view.slot_of_id(Element.NODE, rows[0][0])) < 0:
+            raise EntityNotFound(f"There is no node {identity}.", detail="NodeNotFound")
+        return view, np.array([slot], np.int64)
 
     def query_related(self, identity: int, depth: int = 1) -> dict[str, Any]:
         """Return the nodes within ``depth`` hops in either direction, nearest first."""
         depth = _integer(depth, "depth", 1, DEPTH_MAX)
-        seen = {identity}
-        frontier = [identity]
-        related: list[dict[str, Any]] = []
+        view, frontier = self._start(identity)
+        distances = {int(frontier[0]): 0}
         for distance in range(1, depth + 1):
-            rows = self._access.execute(_RELATED, {"ids": frontier}).rows
-            fresh = [{**self._shown(*row), "distance": distance} for row in rows if row[1]["id"] not in seen]
-            frontier = [node["id"] for node in fresh]
-            seen.update(frontier)
-            related += fresh
-            if not frontier:
-                break
-        if not related:
-            self.node(identity)  # raises if it is missing
+            fresh: list[int] = []
+            for sources in _steps(frontier):
+                for ends in _steps(view.expand(sources, None, Direction.BOTH).node):
+                    for slot in ends[view.has_label(ends, "Item")].tolist():
+                        if slot not in distances:
+                            distances[slot] = distance
+                            fresh.append(slot)
+            frontier = np.array(fresh, np.int64)
+        nodes = zip(_shown(view, np.fromiter(distances, np.int64)), distances.values(), strict=True)
+        related = [{**node, "distance": distance} for node, distance in nodes if distance]
         return {"id": identity, "depth": depth, "count": len(related), "related": related}
 
     def query_similar(self, identity: int, top_k: int = 10) -> dict[str, Any]:
         """Return the nodes whose vectors are most similar to this node's."""
         top_k = _integer(top_k, "top_k", 1, TOP_MAX)
-        if all(index.name != VECTORS for index in self._access.snapshot().indexes()):
-            if not self.node(identity)["has_vector"]:
-                return {"id": identity, "top_k": top_k, "count": 0, "similar": []}
+        view, start = self._start(identity)
+        vector = view.item(Element.NODE, int(start[0]), "embedding")
+        if vector is None:
+            return {"id": identity, "top_k": top_k, "count": 0, "similar": []}
+        if all(index.name != VECTORS for index in view.indexes()):
             self._prepare()
-        rows = self._access.execute(_SIMILAR, {"id": identity, "k": top_k + 1}).rows
-        if not rows:
-            self.node(identity)  # raises if it is missing
-        others = [row for row in rows if row[1].get("id") not in (identity, None)]
-        others.sort(key=lambda row: (-row[2], order_key(row[1]["id"])))
-        similar = [{**self._shown(labels, properties), "score": score} for labels, properties, score in others[:top_k]]
+            view = self._access.snapshot()
+        find_index(view, VECTORS, IndexKind.VECTOR)
+        hits = view.vector_search(VECTORS, as_floats(vector, "A vector search"), top_k + 1)
+        nodes = zip(_shown(view, hits.slots), hits.scores.tolist(), strict=True)
+        others = [{**node, "score": score} for node, score in nodes if node["id"] not in (identity, None)]
+        similar = sorted(others, key=lambda node: (-node["score"], order_key(node["id"])))[:top_k]
         return {"id": identity, "top_k": top_k, "count": len(similar), "similar": similar}
 
     def query_hybrid(self, identity: int, depth: int = 2, top_k: int = 5) -> dict[str, Any]:

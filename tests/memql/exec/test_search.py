@@ -5,7 +5,7 @@ import random
 import pytest
 
 import memoradb
-from memoradb.core.errors import ArgumentError, ArithmeticFault, SemanticError, TypeMismatch
+from memoradb.core.errors import ArgumentError, ArithmeticFault, SemanticError, TypeMismatch, WriteConflict
 from memoradb.memql.exec.scans.search_filter import SearchCosts
 from memoradb.storage.store.snapshot import Snapshot
 
@@ -223,3 +223,18 @@ def test_passages_and_terms_come_from_texts_and_lists_of_texts():
         assert [column(db, terms.format(of)) for of in ("", ", n")] == [[2, 160, 158], [1, 80, 79]]
         with pytest.raises(TypeMismatch):
             column(db, terms.format(", 1"))
+
+
+def test_a_filter_reads_its_snapshot_and_conflicts_with_what_it_rejected(each_way, tmp_path):
+    search = f"MATCH (n) SEARCH n IN ({NEAR} WHERE n.open LIMIT 1) RETURN n.i"
+    with memoradb.open(tmp_path) as db:
+        db.execute(f"CREATE VECTOR INDEX nearNode FOR (n:N) ON (n.v) {DIMENSIONS}")
+        made = db.execute("CREATE (:N {i: 1, v: $v, open: false}), (:N {i: 2, v: [1, 1, 1, 1], open: true})", ASKED)
+        transaction = db.transaction(isolation="serializable")
+        transaction.execute("CREATE (:Other)")
+        db.execute("MATCH (n:N {i: 1}) SET n.open = true")
+        assert column(transaction, search) == [2]
+        with pytest.raises(WriteConflict):
+            transaction.commit()
+        assert column(db, search) == [1]
+        assert column(db, f"AS OF TRANSACTION {made.summary.transaction} {search}") == [2]
