@@ -23,7 +23,7 @@ from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes, weighed
 from memoradb.core.pieces import ITEMS, paced_sorted
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime
+from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, at_instant
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
 
@@ -238,7 +238,7 @@ class UtcDateTimeRun(Run):
         return value.utc_ns()
 
     def values(self, keys: NDArray[Any]) -> list[Any]:
-        return [DateTime(*divmod(key, DAY_SECONDS * SECOND_NS), 0) for key in keys.tolist()]
+        return [at_instant(key, 0) for key in keys.tolist()]
 
 
 class _Names(Struct, frozen=True):
