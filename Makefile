@@ -1,5 +1,5 @@
 # The main targets are `make run` (a server with sample data) and `make test` (all required checks).
-# Both create .venv on first use. HNSW needs a C++ compiler; everything else works without one.
+# Both create .venv on first use.
 
 PYTHON ?= python3
 VENV := .venv
@@ -16,30 +16,12 @@ COMMIT ?= HEAD
 SCALE ?= 1
 MEMORIES ?= 100000
 
-# Otherwise hnswlib is built for this CPU, and the wheel that pip caches may crash on another.
-export HNSWLIB_NO_NATIVE := 1
 # Tests and benchmarks start many processes, each of which would otherwise compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 # Seconds that the tests spend on random and mutated statements.
 export MEMORADB_CAMPAIGN_SECONDS ?= 60
 
-COMMA := ,
 PIP := $(BIN)/python -m pip install -q --disable-pip-version-check
-CXX_FOUND := $(shell command -v c++ || command -v g++ || command -v clang++)
-ifeq ($(CXX_FOUND),)
-HNSW_NOTE = echo "No C++ compiler found: installing without hnswlib. Vector search works by exact scan."
-else
-HNSW_NOTE = true
-endif
-
-# $(call install,EXTRAS,MORE) installs the package with its extras, and with hnswlib if it can be built.
-ifeq ($(CXX_FOUND),)
-install = $(PIP) -e '.[$(1)]' $(2)
-else
-install = $(PIP) -e '.[hnsw,$(1)]' $(2) || { \
-	echo "That failed, maybe because hnswlib cannot be built here: trying without it. Vector search then works by exact scan."; \
-	$(PIP) -e '.[$(1)]' $(2); }
-endif
 
 .PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-public bench-retrieval bench-served bench-simulator sweep-storage sweep-sharing clean
 
@@ -137,15 +119,13 @@ $(VENV)/.made:
 	@touch $@
 
 $(VENV)/.run: $(VENV)/.made pyproject.toml
-	@$(HNSW_NOTE)
 	@echo "Installing MemoraDB into $(VENV) (a minute the first time)"
-	@$(call install,arrow,)
+	@$(PIP) -e '.[arrow]'
 	@touch $@
 
 $(VENV)/.test: $(VENV)/.made pyproject.toml
-	@$(HNSW_NOTE)
 	@echo "Installing MemoraDB and its test tools into $(VENV) (a minute the first time)"
-	@$(call install,fuzz$(COMMA)arrow$(COMMA)test,--group lint)
+	@$(PIP) -e '.[fuzz,arrow,test]' --group lint
 	@touch $@ $(VENV)/.run
 
 clean:

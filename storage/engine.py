@@ -59,6 +59,7 @@ from .transactions.sequencer import LocalSequencer, MemorySequencer, Sequencer
 from .transactions.transaction import Committed, ExplicitTransaction, Isolation, Transaction, check_begin
 from .transactions.validation import check_commit
 from .transactions.writer_lock import WriterLock
+from .vector.vector_index import Source, VectorIndex
 from .view import Statistics
 
 PACED_BYTES_MIN = 64 << 10
@@ -229,7 +230,7 @@ class Engine:
             vfs.make_directory(f"{path}/log")
             clock = clock or SystemClock()
             began = clock.monotonic_ns()
-            store, reader, checkpoint = recover(vfs, path, uuid, progress)
+            store, reader, checkpoint = recover(vfs, path, uuid, progress, postpones=background)
             recovery_ns = clock.monotonic_ns() - began
             upgrade_directory(vfs, path)
             writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path)
@@ -253,6 +254,7 @@ class Engine:
         if background and engine._idle is not None and engine.checkpointer is not None:
             store.builder = IndexBuilder(store, engine.writer_lock)
             store.builder.on_built = engine.checkpointer.index_built
+            store.builder.resume()
             engine._idle.start()
             engine.checkpointer.start()
             if store.position > checkpoint:
@@ -579,6 +581,10 @@ class Engine:
                 self.writer_lock.release()
         for index in self.store.indexes.values():
             index.seal()
+            if self.store.builder is None and isinstance(index, VectorIndex):
+                view = self.snapshot()
+                while index.is_due(view.position):
+                    index.build_step(Source(view.property, view.position))
 
     # --- checkpoints
 
@@ -606,6 +612,8 @@ class Engine:
     def await_indexes(self, name: str | None, seconds: float) -> bool:
         """Wait for an index (all indexes if ``name`` is None) to come online. Return False on timeout.
 
+        Unless ``seconds`` is 0, also wait for background work on online indexes, such as vector graphs.
+
         Raises:
             EntityNotFound: the index does not exist.
         """
@@ -616,7 +624,10 @@ class Engine:
             return all(view.index_state(n).is_online for n in names)
 
         builder = self.store.builder
-        return online() if builder is None else builder.wait(online, seconds)
+        if builder is None or not seconds:
+            return online()
+        builder.renew()
+        return builder.wait(lambda: online() and not builder.is_building(name), seconds)
 
     def close(self) -> None:
         """Checkpoint if anything changed, close the log and unlock the directory. Idempotent.

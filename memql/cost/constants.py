@@ -29,10 +29,6 @@ class Costs(Struct, frozen=True, kw_only=True):
     """One hit of a range lookup, including its recheck."""
     text_row_ns: float = 100.0
     """One candidate from a text or point index, including its recheck."""
-    vector_hit_ns: float = 10_000.0
-    """One hit from the graph of a vector index."""
-    vector_number_ns: float = 0.5
-    """One dimension of one candidate that a vector search compares exactly."""
     fulltext_hit_ns: float = 500.0
     """Ranking one hit of a full-text search."""
     bitmap_row_ns: float = 20.0

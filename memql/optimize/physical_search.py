@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from msgspec.structs import replace
 
+from memoradb.storage.vector_costs import unit_costs
 from memoradb.storage.view import Element, IndexKind
 
 from ..cost.evaluation import evaluation_ns
@@ -96,7 +97,7 @@ def _index_costs(ranking: Ranking, catalog: PlanningCatalog) -> SearchCosts:
     online = [arm.index for arm in ranking.arms if arm.index in catalog.indexes()]  # others may have invalid options
     dimensions = max((int(dict(index.options).get("dimensions", 0)) for index in online), default=0)
     index_ns = {
-        IndexKind.VECTOR: (costs.vector_hit_ns, costs.range_row_ns + costs.vector_number_ns * dimensions),
+        IndexKind.VECTOR: unit_costs(dimensions),
         IndexKind.FULLTEXT: (costs.fulltext_hit_ns, costs.fulltext_hit_ns),
     }
     return SearchCosts(sum(map(size, ranking.labels)), index_ns, bitmap_row_ns=costs.bitmap_row_ns)

@@ -43,11 +43,11 @@ def _await(context: Context, name: str | None, seconds: Value) -> Rows:
     if left < 0:
         raise ArgumentError(f"The time to wait is 0 seconds or more, not {seconds}.")
     wait = context.procedures.await_indexes
-    while wait is not None and not wait(name, min(left, _SLICE_SECONDS)):
+    while wait is not None and not wait(name, min(max(left, 0), _SLICE_SECONDS)):
         context.check()
         _check_failures(context, name)
         left -= _SLICE_SECONDS
-        if left <= 0:
+        if left <= 0 and not wait(name, 0):  # an unfinished vector graph is no error
             what = "Some indexes are" if name is None else f"The index `{name}` is"
             raise DeadlineExceeded(f"{what} still being built.", hint="SHOW INDEXES tells how far.")
     yield from ()

@@ -28,6 +28,7 @@ from ..properties.column import PropertyColumn
 from ..store.graph_store import GraphStore
 from ..store.snapshot import Snapshot
 from ..text.fulltext import FulltextIndex
+from ..vector.vector_index import VectorIndex
 from ..view import Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
@@ -122,24 +123,27 @@ def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False
     for i, index in enumerate(pin.indexes.values()):
         if isinstance(index, FulltextIndex):
             yield partial(index.installed, sections, _index_section(index.definition, i))
+    for index in pin.indexes.values():
+        if isinstance(index, VectorIndex):
+            yield partial(index.installed, sections)
     yield store.refresh
 
 
-def load(sections: Mapping[str, Section]) -> GraphStore:
+def load(sections: Mapping[str, Section], postpones: bool = False) -> GraphStore:
     """Rebuild a store from the output of ``dump``. Most arrays are loaded on first use.
 
     Raises:
         CorruptionError: a section is missing or malformed.
     """
     try:
-        return _load(dict(sections))
+        return _load(dict(sections), postpones)
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         raise CorruptionError(f"A checkpoint lacks something or holds something else: {error!r}.") from error
 
 
-def _load(sections: dict[str, Section]) -> GraphStore:
+def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
     indexes = sections["nodes/indexes"].metadata
-    store = GraphStore(str(indexes["uuid"]))
+    store = GraphStore(str(indexes["uuid"]), postpones)
     store.position = indexes["position"]
     if "nodes/notes" in sections:
         store.notes = decode(sections["nodes/notes"].arrays["notes"].tobytes())
@@ -169,7 +173,11 @@ def _load(sections: dict[str, Section]) -> GraphStore:
             index.fill_later(lambda definition=definition: store.indexed_values(definition), store.run_build)
         if isinstance(index, FulltextIndex):
             index.on_rebuilt = lambda: None if store.builder is None else store.builder.on_built()
-        if not index.load(sections, _index_section(definition, i)) and index.is_settled:
+        if index.load(sections, _index_section(definition, i)):
+            continue
+        if postponed := store.postponed(definition):
+            store.indexes[definition.name] = postponed
+        elif index.is_settled:
             store.indexes[definition.name] = store.filled_index(definition, store.position)
     return store
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import MemoraDBError
@@ -14,6 +14,9 @@ from ..view import ONLINE, IndexDefinition, IndexState
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
+
+POSTPONED: Final = IndexState("POPULATING", 0.0)
+"""The state of a large index during recovery, which leaves its build to ``IndexBuilder.resume``."""
 
 
 def failed(definition: IndexDefinition, error: Exception) -> Declared:

@@ -3,28 +3,38 @@
 A background thread fills the real index from a snapshot in batches. Meanwhile the writer's changes are queued, and they
 are applied in order once the snapshot is indexed. The real index then replaces the placeholder; readers that started
 earlier never see it.
+
+A build that is *resumed* after opening may belong to an index that was online before. It therefore counts as online,
+and searches wait for it. Writers do not.
 """
 
 from __future__ import annotations
 
+import threading
 from collections import deque
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 from msgspec import Struct
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.columns import Column, IntArray, lift
+from memoradb.core.cancellation import check_cancelled, uninterrupted
+from memoradb.core.columns import Column, IntArray, concat, lift
+from memoradb.core.errors import SnapshotTooOld
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn
 
 from ..disk.section import Section
-from ..view import Element, IndexDefinition, IndexState
+from ..view import ONLINE, Element, IndexDefinition, IndexState
 from .index import Index
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
     from ..store.snapshot import Snapshot
+
+ONLINE_ROWS_MIN: Final = 20_000
+"""Minimum number of elements for a background build. Smaller builds cause no noticeable pause."""
 
 ROWS: Final = 4_096
 """Elements indexed per step. A step takes a few milliseconds, after which other threads can run."""
@@ -40,12 +50,22 @@ class _Added(Struct):
     """Consecutive insertions, collected so that the target indexes them in one call."""
 
     slots: list[int]
-    values: list[list[Value]]
+    values: list[list[Column]]
     position: int
 
 
-_Replaced = tuple[int, Sequence[Value] | None, Sequence[Value] | None, int]
-"""The arguments of ``Index.replace``."""
+class _Replaced(NamedTuple):
+    """The arguments of ``Index.replace``."""
+
+    slot: int
+    old: Sequence[Value] | None
+    new: Sequence[Value] | None
+    position: int
+
+
+def _joined(columns: list[Column]) -> Column:
+    whole = concat(columns)
+    return whole if isinstance(whole, VectorColumn) else lift(whole.values())
 
 
 def covered_in(snapshot: Snapshot, definition: IndexDefinition) -> IntArray:
@@ -61,7 +81,10 @@ def covered_in(snapshot: Snapshot, definition: IndexDefinition) -> IntArray:
 class PopulatingIndex:
     """Represents ``target`` among the store's indexes until its build is complete."""
 
-    def __init__(self, target: Index) -> None:
+    def __init__(self, target: Index, is_resumed: bool = False) -> None:
+        self.is_resumed = is_resumed
+        self._filled = threading.Event()
+        self._applying = threading.Lock()
         self.target = target
         self.definition = target.definition
         self.total = 0
@@ -75,6 +98,8 @@ class PopulatingIndex:
     @property
     def state(self) -> IndexState:
         """``POPULATING`` with the percentage of elements indexed, or ``FAILED`` with the error."""
+        if self.is_resumed:
+            return ONLINE
         percent = min(100.0 * self.done / self.total, 99.99) if self.total else 0.0
         return IndexState("FAILED" if self.failure else "POPULATING", percent, self.failure)
 
@@ -98,19 +123,20 @@ class PopulatingIndex:
         waiting = self._waiting
         if self.failure:
             return
-        last = waiting[-1] if waiting else None
-        if not isinstance(last, _Added) or len(last.slots) >= ADDED_ROWS:
+        last = waiting[-1] if not self.is_resumed and waiting else None
+        if isinstance(last, _Added) and len(last.slots) < ADDED_ROWS:
             # One position serves the batch, since no reader of an earlier state will see the target.
-            waiting.append(last := _Added([], [[] for _ in values], position))
-        last.slots += slots.tolist()
-        for items, column in zip(last.values, values, strict=True):
-            items.extend(column.values())
+            last.slots += slots.tolist()
+            for columns, column in zip(last.values, values, strict=True):
+                columns.append(column)
+        else:
+            waiting.append(_Added(slots.tolist(), [[column] for column in values], position))
         self.backlog += len(slots)
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
         """Queue an update for the target index."""
         if not self.failure:
-            self._waiting.append((slot, old, new, position))
+            self._waiting.append(_Replaced(slot, old, new, position))
             self.backlog += 1
 
     def prune(self, oldest: int | None) -> None:
@@ -139,7 +165,7 @@ class PopulatingIndex:
 
     def fail(self, failure: str) -> None:
         """Mark the build as failed and discard the queued changes."""
-        self.failure = failure
+        self.failure, self.is_resumed = failure, False
         self._waiting, self.backlog = deque(), 0
 
     def restart(self, target: Index) -> None:
@@ -163,14 +189,35 @@ class PopulatingIndex:
             self.target.add(part, values, snapshot.position)
             self.done += len(part)
             yield len(part)
+        self._filled.set()
 
     def catch_up(self, backlog_max: int = 0) -> None:
         """Apply queued changes to the target until at most ``backlog_max`` remain. Requires the writer lock."""
-        while self.backlog > backlog_max:
-            change = self._waiting.popleft()
+        while (self.backlog > backlog_max or not backlog_max) and self._apply_next():
+            pass
+
+    def awaited(self, position: int) -> Index:
+        """Wait until a resumed build covers ``position``, and return its target. Any thread may call this."""
+        while self.is_resumed and (not self._filled.wait(0.002) or self._apply_next(position)):
+            check_cancelled()
+        if not self.is_resumed:
+            raise SnapshotTooOld(
+                f"The build of the index `{self.definition.name}` was interrupted.",
+                hint="SHOW INDEXES tells its state.",
+            )
+        return self.target
+
+    def _apply_next(self, position_max: float = np.inf) -> bool:
+        """Apply the oldest queued change. Return False if there is none up to ``position_max``."""
+        with uninterrupted(), self._applying:
+            waiting = self._waiting
+            if not waiting or waiting[0].position > position_max:
+                return False
+            change = waiting.popleft()
             if isinstance(change, _Added):
-                self.target.add(np.array(change.slots, np.int64), list(map(lift, change.values)), change.position)
+                self.target.add(np.array(change.slots, np.int64), list(map(_joined, change.values)), change.position)
                 self.backlog -= len(change.slots)
             else:
                 self.target.replace(*change)
                 self.backlog -= 1
+            return True

@@ -40,6 +40,8 @@ def declare(
 ) -> PopulatingIndex | None:
     """Add an index to the store. Return a placeholder if it needs a background build."""
     building = None
+    if built is None:
+        built = store.postponed(definition)
     if built is None and store.builder is not None and not definition.kind.is_constraint and definition.keys:
         if store.builder.takes(len(store.covered_slots(definition))):
             index = store.make_index(definition)

@@ -20,7 +20,6 @@ from ..index.index import Index
 from ..index.range_index import RangeIndex
 from ..store.graph_store import GraphStore
 from ..text.fulltext import FulltextIndex
-from ..vector.vector_index import VectorIndex
 from ..view import Element
 
 
@@ -124,12 +123,6 @@ def _index(store: GraphStore, index: Index) -> Iterator[str]:
             yield f"does not hold the words of the node with id {_id(store, wrong)}"
         elif not index.is_consistent():
             yield "has postings that differ from its words"
-    elif isinstance(index, VectorIndex) and isinstance(fresh, VectorIndex):
-        held_vectors, expected_vectors = index.vectors(store.position), fresh.vectors(store.position)
-        if held_vectors != expected_vectors:
-            everything = sorted({*held_vectors, *expected_vectors})
-            wrong = next(slot for slot in everything if held_vectors.get(slot) != expected_vectors.get(slot))
-            yield f"does not hold the vector of the node with id {_id(store, wrong)}"
     else:
         yield from index.verify(store)
 

@@ -25,16 +25,18 @@ It is not called if there is nothing to replay.
 """
 
 
-def recover(vfs: Vfs, path: str, uuid: str, progress: Progress | None = None) -> tuple[GraphStore, LogReader, int]:
+def recover(
+    vfs: Vfs, path: str, uuid: str, progress: Progress | None = None, postpones: bool = False
+) -> tuple[GraphStore, LogReader, int]:
     """Return the recovered store, a reader at the end of the log, and the position of the checkpoint used.
 
-    Nothing on disk is modified.
+    Nothing on disk is modified. With ``postpones``, the caller must run ``IndexBuilder.resume``.
 
     Raises:
         CorruptionError: durable data cannot be read.
         ForeignDirectory: a file belongs to another database or has another format version.
     """
-    store, place = _checkpointed(vfs, path, uuid)
+    store, place = _checkpointed(vfs, path, uuid, postpones)
     checkpoint = store.position
     reader = LogReader(vfs, f"{path}/log", uuid, read_superblock(vfs, path), place)
     records = None if progress is None else _Reported(vfs, f"{path}/log", reader, progress)
@@ -96,7 +98,7 @@ def replay(store: GraphStore, reader: LogReader, where: str, records: _Reported 
     return count
 
 
-def _checkpointed(vfs: Vfs, path: str, uuid: str) -> tuple[GraphStore, LogPlace]:
+def _checkpointed(vfs: Vfs, path: str, uuid: str, postpones: bool) -> tuple[GraphStore, LogPlace]:
     """Open the newest usable checkpoint, or return an empty store and the start of the log.
 
     Damaged checkpoints are skipped, since replay from an earlier point gives the same result.
@@ -106,7 +108,7 @@ def _checkpointed(vfs: Vfs, path: str, uuid: str) -> tuple[GraphStore, LogPlace]
             manifest = read_manifest(vfs, path, number)
             if manifest.database != uuid:
                 raise ForeignDirectory(f"{path}/metadata belongs to another database.")
-            return open_store(vfs, path, manifest), manifest.place
+            return open_store(vfs, path, manifest, postpones=postpones), manifest.place
         except CorruptionError:
             continue
-    return GraphStore(uuid), START
+    return GraphStore(uuid, postpones), START

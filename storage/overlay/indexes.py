@@ -29,7 +29,7 @@ from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
 from ..text.fulltext import FulltextIndex
 from ..text.reader import TextReader
-from ..vector.vector_index import VectorIndex
+from ..vector.vector_index import Source, VectorIndex
 from ..view import Element, IndexDefinition, IndexKind, RangeBound, Scored
 
 if TYPE_CHECKING:
@@ -180,10 +180,12 @@ class OwnIndexes:
         private = self._own(view, name)
         if not isinstance(private.index, VectorIndex):
             raise EntityNotFound(f"`{name}` is no vector index.", detail="IndexNotFound")
-        parts = [private.index.search(query, k, 0, candidates)]
+        parts = [private.index.search(query, k, Source(view.property, 0), candidates)]
         if not _is_own(view, name):
-            known = view.base.vector_search(name, query, k + len(private.dirty), candidates)
-            parts.append(_clean(known, private.dirty))
+            if dirty := private.dirty:
+                top = view.changes.chunks(private.index.definition.element).base
+                candidates = dirty.flip(0, top) if candidates is None else candidates - dirty
+            parts.append(view.base.vector_search(name, query, k, candidates))
         return _best(parts, k)
 
     def text_reader(self, view: OverlayView, name: str) -> TextReader:

@@ -24,7 +24,7 @@ from ..index.condition import Condition, between
 from ..store.constraints import check_view
 from ..store.statistics import ViewStatistics
 from ..text.reader import TextReader, TextSearches
-from ..vector.vector_index import VectorIndex
+from ..vector.similarity import Similarity
 from ..view import (
     Counters,
     Direction,
@@ -318,7 +318,7 @@ class Recorder(TextSearches):
         definition = self._definition(name)
         if definition is not None and len(found.slots) == k > 0:
             # Vectors that score below the last hit cannot change the result.
-            score, least = VectorIndex(definition).scorer(query), float(found.scores[-1]) - SCORE_MARGIN
+            score, least = Similarity(definition).scorer(query), float(found.scores[-1]) - SCORE_MARGIN
             self._reads.index_test(definition, lambda values: (got := score(values[0])) is not None and got >= least)
         else:
             self._index_scan(name)

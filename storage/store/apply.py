@@ -80,9 +80,10 @@ def apply(store: GraphStore, changeset: Changeset, position: int, built: Mapping
     if changeset.notes:
         store.notes = {n: v for n, v in (store.notes | dict(changeset.notes)).items() if v is not None}
     store.applied(position, changeset.size)
-    for index in building:
-        if index is not None and store.builder is not None:
+    if created and store.builder is not None:
+        for index in filter(None, building):
             store.builder.start(index, store.head())
+        store.builder.renew()
 
 
 def settle_indexes(store: GraphStore, changeset: Changeset) -> None:

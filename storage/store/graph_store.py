@@ -31,9 +31,10 @@ from ..graph.adjacency import Adjacency, AdjacencyState
 from ..graph.bitmaps import mask_of
 from ..graph.slots import ElementTable, RelationshipTable
 from ..index.composite_index import CompositeIndex
-from ..index.declared import Declared, failed
+from ..index.declared import POSTPONED, Declared, failed
 from ..index.index import Index
 from ..index.point_index import PointIndex
+from ..index.populating import ONLINE_ROWS_MIN
 from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
 from ..index.text_index import TextIndex
@@ -52,6 +53,9 @@ if TYPE_CHECKING:
 
 PRUNE_CHANGES = 1_024
 """Minimum number of changed elements between two passes that prune undo."""
+
+RENEW_CHANGES = 512
+"""Number of changed elements between two checks for vector graphs to build."""
 
 Rows = tuple[IntArray, list[Column]]
 """Slots and their indexed values, one column per key."""
@@ -91,7 +95,7 @@ _NEWEST = 1 << 62
 class GraphStore:
     """All in-memory data of one graph. It has a single writer; readers use snapshots."""
 
-    def __init__(self, uuid: str) -> None:
+    def __init__(self, uuid: str, postpones: bool = False) -> None:
         self.uuid = uuid
         self.position = 0
         """Log position of the newest changeset that was applied."""
@@ -111,6 +115,8 @@ class GraphStore:
         """Transactional metadata hidden from queries, such as the progress of an import. Copy-on-write."""
         self.builder: IndexBuilder | None = None
         """Builds large indexes in the background. If None, they are built synchronously."""
+        self.postpones = postpones
+        """Whether the store will get a builder after recovery, so that large builds can wait for it."""
         self.schema_version = 0
         self.generation = 0
         self.folds_elsewhere = False
@@ -123,6 +129,7 @@ class GraphStore:
         self._published: Snapshot | None = None
         self._head: Snapshot | None = None
         self._prune_due = PRUNE_CHANGES
+        self._renew_due = 0
         self._snapshots_due = 2 * PRUNE_CHANGES
         self.measured = Measured()
         """The statistics cache shared by all snapshots."""
@@ -179,6 +186,10 @@ class GraphStore:
             self.generation += 1
         self._head = self.pin()
         self._unpublished.append(self._head)
+        self._renew_due -= changed
+        if self._renew_due <= 0 and self.builder is not None:
+            self._renew_due = RENEW_CHANGES
+            self.builder.renew()
 
     def publish(self, position: int) -> None:
         """Show new readers the committed changes up to ``position``. Callers must serialize calls."""
@@ -211,8 +222,6 @@ class GraphStore:
             oldest = max(oldest, self.undo.horizon)  # snapshots below the horizon are already unreadable
         for index in self.indexes.values():
             index.prune(oldest)
-            if self.builder is not None:
-                self.builder.renew(index)
         self._prune_due = max(PRUNE_CHANGES, len(self.undo))
 
     @property
@@ -307,6 +316,16 @@ class GraphStore:
                 return RangeIndex(definition) if len(definition.keys) == 1 else CompositeIndex(definition)
             case IndexKind.LOOKUP | IndexKind.EXISTENCE | IndexKind.TYPE:
                 return Declared(definition)
+
+    def postponed(self, definition: IndexDefinition) -> Index | None:
+        """Return a placeholder if recovery should not build this index."""
+        if not self.postpones or self.builder is not None or definition.kind.is_constraint or not definition.keys:
+            return None
+        is_on_nodes = definition.element is Element.NODE
+        sizes = (len(self.labels.get(n, ())) if is_on_nodes else self.live_by_type.get(n, 0) for n in definition.labels)
+        if sum(sizes) < ONLINE_ROWS_MIN or not self.make_index(definition).state.is_online:
+            return None
+        return Declared(definition, POSTPONED)
 
     def refill_later(self, definition: IndexDefinition) -> None:
         """Replace an index with one that is rebuilt from the columns on first use.

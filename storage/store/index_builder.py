@@ -1,30 +1,34 @@
-"""Background builds of large indexes, which do not block writers.
+"""Background builds of large indexes and of vector graphs, which do not block writers.
 
-Only an open database has a builder. Recovery, replicas and historical views build synchronously, with the same result.
-An unfinished build is discarded on close and redone on the next open.
+Only an open database has a builder. Replicas and historical views fill indexes synchronously and build no graphs.
+Closing discards an unfinished build, or the current step of a graph. Recovery leaves it to the next builder.
 """
 
 from __future__ import annotations
 
+import atexit
 import threading
 from collections.abc import Callable
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.errors import SnapshotTooOld
+from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
+from memoradb.core.clock import SystemClock
+from memoradb.core.errors import Cancelled, SnapshotTooOld, StorageError
 
+from ..index.declared import POSTPONED
 from ..index.index import Index
-from ..index.populating import PopulatingIndex
+from ..index.populating import ONLINE_ROWS_MIN, PopulatingIndex
 from ..index.rebuilt import RebuiltIndex
-from ..vector.vector_index import VectorIndex
+from ..vector.vector_index import Source, VectorIndex
 
 if TYPE_CHECKING:
     from .graph_store import GraphStore
     from .snapshot import Snapshot
 
-ONLINE_ROWS_MIN: Final = 20_000
-"""Minimum number of elements for a background build. Smaller builds cause no noticeable pause."""
+UNSAVED_ROWS_MAX: Final = 16_384
+"""Number of newly linked vectors that triggers a checkpoint. Bounds the work that a crash loses."""
 
 ATTEMPTS: Final = 3
 """Maximum build attempts if snapshots expire. The last attempt holds the writer lock."""
@@ -35,8 +39,23 @@ CATCH_UP: Final = 500
 TURN_SECONDS: Final = 0.000_2
 """Pause between two steps of catching up, in which a waiting writer gets the lock."""
 
+EXIT_SECONDS: Final = 2.0
+"""Maximum wait for a cancelled build when the program ends without closing the database."""
+
 PATIENCE_SECONDS: Final = 0.005
 """Delay between attempts to publish a finished index while commits are in flight."""
+
+
+class _While(Cancellation):
+    """A token that cancels a build once it is no longer wanted."""
+
+    def __init__(self, is_wanted: Callable[[], bool]) -> None:
+        super().__init__(SystemClock())
+        self._is_wanted = is_wanted
+
+    def check(self) -> None:
+        if not self._is_wanted():
+            raise Cancelled("The index was dropped, or the database is closing.")
 
 
 class IndexBuilder:
@@ -49,13 +68,14 @@ class IndexBuilder:
         self._store = store
         self._write_lock = write_lock
         self._rows_min = rows_min
-        self._threads: list[threading.Thread] = []
+        self._threads: dict[Index, threading.Thread] = {}
+        """The running builds. Guarded by ``_completed``."""
         self._stopping = threading.Event()
         self._completed = threading.Condition()
         self.pace: Callable[[int], None] = lambda _: None
         """Called with the element count after each build step. It may block to throttle the build."""
         self.on_built: Callable[[], None] = lambda: None
-        """Called when an index of a kind that checkpoints store has come online."""
+        """Called when a build has made something that a checkpoint should store."""
 
     def takes(self, rows: int) -> bool:
         """Return whether an index over ``rows`` elements should be built in the background."""
@@ -63,28 +83,83 @@ class IndexBuilder:
 
     def start(self, index: PopulatingIndex, snapshot: Snapshot) -> None:
         """Start building ``index`` from ``snapshot``. The writer calls this, then queues later changes."""
-        self._threads = [thread for thread in self._threads if thread.is_alive()]
-        name = f"memoradb index {index.definition.name}"
-        thread = threading.Thread(target=self._run, args=(index, snapshot), name=name, daemon=True)
-        self._threads.append(thread)
-        thread.start()
+        self._spawn(index, lambda: self._populate(index, snapshot))
 
-    def renew(self, index: Index) -> None:
-        """Start rebuilding a vector index's search graph in the background if it has degraded. Writer only."""
-        name = f"memoradb graph {index.definition.name}"
-        if not isinstance(index, VectorIndex) or not index.is_worn or self._stopping.is_set():
-            return
-        self._threads = [thread for thread in self._threads if thread.is_alive()]
-        if all(thread.name != name for thread in self._threads):
-            thread = threading.Thread(target=index.seal, args=(lambda: self._is_wanted(index),), name=name, daemon=True)
-            self._threads.append(thread)
-            thread.start()
+    def resume(self) -> None:
+        """Start the builds that recovery has postponed, and continue unfinished graphs."""
+        store = self._store
+        with self._write_lock:
+            for name, index in store.indexes.items():
+                if index.state is not POSTPONED:
+                    continue
+                if isinstance(target := store.make_index(index.definition), RebuiltIndex):
+                    store.refill_later(index.definition)
+                else:
+                    resumed = PopulatingIndex(target, is_resumed=True)
+                    store.indexes = {**store.indexes, name: resumed}
+                    self.start(resumed, store.pin())
+            store.refresh()
+        self.renew()
+
+    def renew(self) -> None:
+        """Start work on the graphs of the vector indexes that need it. Any thread may call this."""
+        for index in self._store.indexes.values():
+            if isinstance(index, VectorIndex) and index not in self._threads and index.is_due(self._store.position):
+                self._spawn(index, partial(self._link, index))
+
+    def is_building(self, name: str | None) -> bool:
+        """Return whether a thread is working on an index, or on any if ``name`` is None."""
+        with self._completed:
+            return any(name in (None, index.definition.name) for index in self._threads)
+
+    def _spawn(self, index: Index, build: Callable[[], bool]) -> None:
+        """Run ``build`` in a thread, unless the index has one. It returns whether it has succeeded."""
+
+        def run() -> None:
+            CURRENT.set(_While(lambda: self._is_wanted(index)))
+            has_succeeded = False
+            try:
+                has_succeeded = build()
+            finally:
+                with self._completed:
+                    del self._threads[index]
+                    if not self._threads:
+                        atexit.unregister(self._join)
+                    if has_succeeded:
+                        self.renew()
+                    self._completed.notify_all()
+
+        with self._completed:
+            if index not in self._threads and not self._stopping.is_set():
+                thread = threading.Thread(target=run, name=f"memoradb index {index.definition.name}", daemon=True)
+                thread.start()
+                self._threads[index] = thread
+                atexit.register(self._join, EXIT_SECONDS)  # a thread that returns from C++ during exit would abort
+
+    def _link(self, index: VectorIndex) -> bool:
+        """Run one step of a graph's build. After a failure, searches scan and later writes cause a retry."""
+        head = self._store.head()
+        try:
+            with suppress(SnapshotTooOld):
+                index.build_step(Source(head.property, head.position))
+        except (Cancelled, MemoryError, StorageError):
+            return False
+        if index.unsaved_rows >= UNSAVED_ROWS_MAX:
+            self.on_built()
+        return True
+
+    def _join(self, seconds: float | None = None) -> None:
+        self._stopping.set()
+        with self._completed:
+            threads = list(self._threads.values())
+        for thread in threads:
+            thread.join(seconds)
 
     def stop(self) -> None:
         """Cancel unfinished builds and join their threads. Do not call this with the writer lock held."""
-        self._stopping.set()
-        for thread in self._threads:
-            thread.join()
+        self._join()
+        if any(isinstance(index, VectorIndex) and index.unsaved_rows for index in self._store.indexes.values()):
+            self.on_built()
 
     def await_build(self, build: Callable[[], None]) -> None:
         """Run ``build`` in a thread, unless it is running already, and wait for it.
@@ -117,15 +192,13 @@ class IndexBuilder:
             self._completed.wait_for(lambda: done() or self._stopping.is_set(), seconds)
         return done()
 
-    def _run(self, index: PopulatingIndex, snapshot: Snapshot) -> None:
+    def _populate(self, index: PopulatingIndex, snapshot: Snapshot) -> bool:
         try:
             self._build(index, snapshot)
         except Exception as error:
             # The index stays FAILED until the database is reopened or the index is dropped and recreated.
             index.fail(repr(error))
-        finally:
-            with self._completed:
-                self._completed.notify_all()
+        return not index.failure
 
     def _build(self, index: PopulatingIndex, snapshot: Snapshot) -> None:
         for attempt in range(1, ATTEMPTS + 1):
@@ -137,15 +210,14 @@ class IndexBuilder:
                         snapshot = self._store.pin()
                 try:
                     for rows in index.fill(snapshot):
-                        if not self._is_wanted(index):
-                            return
+                        check_cancelled()
                         self.pace(rows)
                     break
                 except SnapshotTooOld:
-                    continue
+                    index.is_resumed = False  # the next attempt cannot answer for earlier snapshots
         del snapshot  # allow its undo to be pruned
-        if isinstance(index.target, VectorIndex):
-            index.target.seal(lambda: self._is_wanted(index))
+        if index.is_resumed:
+            index.awaited(self._store.position)
         # Each step also applies all that arrived since the last one, so no writer can outrun the builder.
         for backlog in range(index.backlog - CATCH_UP, 0, -CATCH_UP):
             with self._write_lock:
@@ -166,6 +238,7 @@ class IndexBuilder:
             if not self._is_wanted(index):
                 return
             index.catch_up()
+            CURRENT.set(None)  # the token would take the swap for a drop
             store.indexes = {**store.indexes, name: index.target}
             store.schema_version += 1
             if not isinstance(index.target, RebuiltIndex):

@@ -16,12 +16,13 @@ from memoradb.core.values import Value
 from ..index.composite_index import CompositeIndex
 from ..index.condition import Condition
 from ..index.index import Index
+from ..index.populating import PopulatingIndex
 from ..index.range_index import RangeIndex, between
 from ..index.rebuilt import RebuiltIndex
 from ..text.fulltext import FulltextIndex
 from ..text.links import Graph
 from ..text.reader import TextReader, TextSearches
-from ..vector.vector_index import VectorIndex
+from ..vector.vector_index import Source, VectorIndex
 from ..view import (
     Element,
     IndexDefinition,
@@ -65,6 +66,11 @@ class Snapshot(Elements, TextSearches):
         if found is None:
             raise EntityNotFound(f"There is no index `{name}`.", detail="IndexNotFound")
         return found
+
+    def _search_index(self, name: str) -> Index:
+        """Return a vector or full-text index, waiting for it if its build was resumed after opening."""
+        found = self._index(name)
+        return found.awaited(self.position) if isinstance(found, PopulatingIndex) and found.is_resumed else found
 
     def _range_index(self, name: str) -> RangeIndex:
         found = self._index(name)
@@ -155,15 +161,15 @@ class Snapshot(Elements, TextSearches):
         return index.size if isinstance(index, RangeIndex | CompositeIndex) else (0, 0)
 
     def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
-        index = self._index(name)
+        index = self._search_index(name)
         if not isinstance(index, VectorIndex):
             raise EntityNotFound(f"`{name}` is no vector index.", detail="IndexNotFound")
-        found = index.search(query, k, self.position, candidates)
+        found = index.search(query, k, Source(self.property, self.position), candidates)
         self.check_undo()
         return found
 
     def _fulltext_index(self, name: str) -> FulltextIndex:
-        index = self._index(name)
+        index = self._search_index(name)
         if not isinstance(index, FulltextIndex):
             raise EntityNotFound(f"`{name}` is no full-text index.", detail="IndexNotFound")
         return index

@@ -1,5 +1,8 @@
 """Nearest-neighbour search over vectors.
 
-Start with ``vector_index``, which stores versioned vectors and chooses between exact and approximate search. ``hnsw``
-wraps the optional hnswlib package that provides the approximate search.
+vector_index    start here: which vectors a snapshot sees, and which segment to build next
+segment         an immutable run of quantised vectors, and the three ways to search it
+quantiser       one byte per dimension, with known errors
+similarity      which values are indexed, and their exact scores
+libraries       usearch and hnswlib, which build the graphs, behind one interface
 """

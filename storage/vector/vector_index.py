@@ -1,63 +1,73 @@
-"""The vector index: an HNSW graph over older vectors, plus an exact scan of newer ones.
+"""The vector index. The vectors stay in their property column; the index narrows down which of them to read.
 
-Each stored vector is a row that is visible from its ``born`` log position until its ``died`` position. An update ends
-one row and appends another. ``seal`` builds the graph over the live rows once there are enough. Newer rows are scanned
-exactly, so an insert is searchable immediately.
+Each version of a vector is a row that is visible from its ``born`` log position until its ``died`` position. The writer
+records only that. Other threads then move rows through three stages, without the writer lock:
 
-A search with few candidates (up to 5,000, or 5% of the rows) is exact. Otherwise it over-fetches from the graph until
-``k`` visible rows remain. It falls back to a scan if that would be cheaper or the graph reaches too few rows.
+    fresh      compared exactly, so an insert is found at once
+    encoded    in a segment without a graph; done by the builder, or by a search that meets many fresh rows
+    linked     in a segment with a graph; done by the builder
+
+A search scores the fresh rows and the segments' shortlists from the column, so scores are always exact.
 """
 
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Sequence
-from itertools import compress
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
-from msgspec import Struct
-from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, FloatArray, IntArray
-from memoradb.core.errors import ArgumentError
-from memoradb.core.footprint import ENTRY_BYTES, array_bytes
+from memoradb.core.arrays import slots_of
+from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
 from memoradb.core.limits import HNSW_ROWS_MIN
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector
+from memoradb.core.vector_columns import vector_column
 
 from ..disk.section import Section
-from ..index.rebuilt import differences
-from ..view import ONLINE, IndexDefinition, IndexState, Scored
-from .hnsw import HnswGraph, available
+from ..graph.bitmaps import contained
+from ..index.rebuilt import PROBLEMS_MAX, differences
+from ..vector_costs import is_exact
+from ..view import ONLINE, Element, IndexDefinition, IndexState, Scored
+from .libraries import Settings, chosen
+from .quantiser import Quantiser, squares
+from .segment import Segment, kth
+from .similarity import Points, Similarity
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
 
-ALIVE = np.iinfo(np.int64).max
-EXACT_CANDIDATES_MAX = 5_000
-EXACT_FRACTION = 0.05
-SCANNED_A_HIT = 100
-"""Cost of one graph result in scanned rows; measured at 90 to 110 for both 128 and 384 dimensions."""
+ALIVE: Final = np.iinfo(np.int64).max
 
-ADDED_NUMBERS = 1 << 16
-"""Vector components converted per step."""
+FRESH_ROWS_MAX: Final = 128
+"""Number of vectors up to which reading them all is cheaper than using codes."""
 
-SCORED_NUMBERS = 1 << 21
-"""Vector components scored between cancellation checks."""
+SAMPLE_ROWS: Final = 512
+"""Approximate number of vectors to which a quantiser is fitted."""
+
+READ_ROWS: Final = 1_024
+"""Vectors read from the column at a time."""
+
+IMAGE_BYTES_MAX: Final = 30 << 20
+"""Maximum size of a graph. The libraries hold the interpreter lock for up to 1 ms per MB to save or load one."""
 
 
-class _Graph(Struct, frozen=True):
-    """An HNSW graph and the range of rows that it covers."""
+class Source(NamedTuple):
+    """A view's ``property`` method, and the position at which that view sees the index."""
 
-    hnsw: HnswGraph
-    top: int
-    """The graph contains all rows below this number, except those already deleted when it was built."""
+    read: Callable[[Element, IntArray, str], Column]
+    position: int
+
+
+class _Encoded(NamedTuple):
+    """The segments in row order. They hold all rows below ``top``, except some that died by position ``since``."""
+
+    segments: tuple[Segment, ...] = ()
+    top: int = 0
     since: int = 0
-    """Position of the latest deletion before the build. Older snapshots cannot use the graph."""
 
 
 class VectorIndex:
@@ -66,23 +76,27 @@ class VectorIndex:
     def __init__(self, definition: IndexDefinition) -> None:
         options = dict(definition.options)
         self.definition = definition
-        self.dimensions = int(options.get("dimensions", 0))
-        self.similarity = str(options.get("similarity", "cosine"))
-        self._m = int(options.get("m", 16))
-        self._ef_construction = int(options.get("ef_construction", 100))
+        self._similarity = Similarity(definition)
+        tuning = {name: int(options[name]) for name in ("m", "ef_construction") if name in options}
+        self._settings = Settings(self._similarity.dimensions, **tuning)
         self.count = 0
-        self._matrix: NDArray[np.float32] = np.zeros((0, self.dimensions), np.float32)
+        self._living = 0
         self._slots: IntArray = np.zeros(0, np.int64)
         self._born: IntArray = np.zeros(0, np.int64)
         self._died: IntArray = np.zeros(0, np.int64)
-        self._row: dict[int, int] = {}
-        self._graph: _Graph | None = None
-        self._sealing = threading.Lock()
-        self._pending: Section | None = None
-        """The checkpoint section that is still to be loaded."""
-        self._origin: Section | None = None
-        """The checkpoint section, kept until the index changes so that the next checkpoint can reuse it."""
-        self._pending_lock = threading.Lock()
+        self._row_after: IntArray = np.zeros(0, np.int64)
+        """By slot, one more than its live row, or 0."""
+        self._last_death = 0
+        self._encoded = _Encoded()
+        self._linking: Segment | None = None
+        """The segment that is getting a graph, and must not be extended meanwhile."""
+        self.unsaved_rows = 0
+        """Rows linked since the last checkpoint."""
+        self._pending: tuple[dict[str, Section], str] | None = None
+        """The checkpoint sections that are still to be loaded, and their prefix."""
+        self._dumped: list[tuple[Segment, list[str]]] = []
+        self._lock = threading.Lock()
+        """Held briefly to replace ``_encoded``."""
 
     @property
     def state(self) -> IndexState:
@@ -91,279 +105,283 @@ class VectorIndex:
 
     @property
     def memory_bytes(self) -> int:
-        """Estimated memory use in bytes, including the HNSW graph."""
-        count, graph = self.count, self._graph
-        rows = array_bytes(*(array[:count] for array in (self._matrix, self._slots, self._born, self._died)))
-        return rows + ENTRY_BYTES * len(self._row) + (0 if graph is None else graph.hnsw.memory_bytes)
+        """Estimated memory use in bytes, including the graphs."""
+        return 4 * array_bytes(self._born[: self.count]) + sum(s.memory_bytes for s in self._encoded.segments)
 
     # --- changes
 
-    def _vector(self, value: Value) -> NDArray[np.float32] | None:
-        """Convert a value to a float32 row, normalised for cosine; return None if it cannot be indexed."""
-        items: Any = value.elements if isinstance(value, Vector) else value
-        if not isinstance(items, (list, tuple)) or len(items) != self.dimensions:
-            return None
-        try:
-            vector = np.array(items, np.float64)
-        except (TypeError, ValueError):
-            return None
-        if vector.dtype != np.float64 or not np.isfinite(vector).all():
-            return None
-        if self.similarity == "cosine":
-            norm = float(np.sqrt(vector @ vector))
-            if norm == 0.0:
-                return None  # cosine similarity is undefined for a zero vector
-            vector = vector / norm
-        return vector.astype(np.float32)
-
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
-        self._read_pending()
-        items, step = values[0].values(), max(1, ADDED_NUMBERS // max(1, self.dimensions))
-        for start in range(0, len(slots), step):
-            check_cancelled()
-            part = slots[start : start + step], items[start : start + step]
-            if not self._add_together(*part, position):
-                self._add_singly(*part, position)
+        self.settle()
+        for positions, _ in self._similarity.points(values[0]):
+            self._append(slots.take(positions), position)
 
-    def _add_together(self, slots: IntArray, values: Sequence[Value], position: int) -> bool:
-        """Add values as one matrix, with the same rows as ``_vector`` gives. Return False if they form none."""
-        if len(values) == 1:
-            return False
-        items = [value.elements if isinstance(value, Vector) else value for value in values]
-        fits = [isinstance(item, (list, tuple)) and len(item) == self.dimensions for item in items]
-        try:
-            matrix = np.array(list(compress(items, fits)), np.float64)
-        except (TypeError, ValueError):
-            return False
-        if matrix.ndim != 2:
-            return False
-        good = np.isfinite(matrix).all(axis=1)
-        matrix, slots = matrix[good], slots.compress(fits)[good]
-        if self.similarity == "cosine":
-            norms = np.sqrt(matrix[:, None, :] @ matrix[:, :, None])[:, 0]
-            good = norms[:, 0] != 0.0
-            matrix, slots = matrix[good] / norms[good], slots[good]
-        if len(slots):
-            self._append(matrix.astype(np.float32), slots.tolist(), position)
-        return True
-
-    def _add_singly(self, slots: IntArray, values: Sequence[Value], position: int) -> None:
-        rows: list[NDArray[np.float32]] = []
-        kept: list[int] = []
-        for slot, value in zip(slots.tolist(), values, strict=True):
-            if value is None:
-                continue
-            vector = self._vector(value)
-            if vector is not None:
-                rows.append(vector)
-                kept.append(slot)
-        if rows:
-            self._append(np.stack(rows), kept, position)
-
-    def _append(self, rows: NDArray[np.float32], slots: list[int], position: int) -> None:
-        first, count = self.count, len(slots)
-        self._origin = None
-        self._matrix = grown(self._matrix, first + count, first)
-        self._slots = grown(self._slots, first + count, first)
-        self._born = grown(self._born, first + count, first)
-        self._died = grown(self._died, first + count, first)
-        self._matrix[first : first + count] = rows
-        self._slots[first : first + count] = slots
-        self._born[first : first + count] = position
-        self._died[first : first + count] = ALIVE
-        for i, slot in enumerate(slots):
-            self._row[slot] = first + i
-        self.count = first + count
+    def _append(self, slots: IntArray, position: int) -> None:
+        first, top = self.count, self.count + len(slots)
+        self._slots, self._born, self._died = (grown(a, top, first) for a in (self._slots, self._born, self._died))
+        self._slots[first:top], self._born[first:top], self._died[first:top] = slots, position, ALIVE
+        self._row_after = grown(self._row_after, int(slots.max()) + 1, len(self._row_after))
+        self._row_after[slots] = np.arange(first + 1, top + 1)
+        self._living += len(slots)
+        self.count = top
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
-        self._read_pending()
-        row = self._row.pop(slot, None)
-        if row is not None:
-            self._origin = None
-            self._died[row] = position
-        vector = None if new is None or new[0] is None else self._vector(new[0])
-        if vector is not None:
-            self._append(vector[None, :], [slot], position)
+        self.settle()
+        if slot < len(self._row_after) and (after := self._row_after.item(slot)):
+            self._last_death = self._died[after - 1] = position
+            self._row_after[slot] = 0
+            self._living -= 1
+        if new is not None:
+            self.add(np.array([slot]), [vector_column(new)], position)
 
     def prune(self, oldest: int | None) -> None:
-        return None
+        """Do nothing: ``build_step`` drops the codes of dead rows."""
 
-    def seal(self, is_wanted: Callable[[], bool] = lambda: True) -> None:
-        """Build the graph if there are enough rows and it lacks a quarter of them or is mostly deleted rows.
-
-        Any thread may call this concurrently with the writer. The build stops when ``is_wanted`` returns False.
-        """
-        with self._sealing:
-            if self._origin is not None or not available() or len(self._row) < HNSW_ROWS_MIN:
-                return
-            count = self.count  # read first, so that the arrays have at least this many rows
-            matrix, died = self._matrix, self._died[:count].copy()
-            living = np.flatnonzero(died == ALIVE)
-            graph = self._graph
-            if graph is not None and not self.is_worn:
-                if int(np.searchsorted(living, graph.top)) * 4 > len(living) * 3:
-                    return
-            hnsw = HnswGraph.build(matrix, living, self.similarity, self._m, self._ef_construction, is_wanted)
-            if hnsw is not None:
-                self._graph = _Graph(hnsw, count, int(died.compress(died != ALIVE).max(initial=0)))
-
-    @property
-    def is_worn(self) -> bool:
-        """Whether more than half of the HNSW graph's rows have been deleted."""
-        graph = self._graph
-        return graph is not None and int((self._died[: graph.top] == ALIVE).sum()) * 2 < graph.hnsw.count
-
-    def contents(self) -> dict[Any, Any]:
-        """Return the bytes of every live vector, keyed by slot."""
-        return dict(self.vectors(ALIVE - 1))
-
-    def verify(self, store: GraphStore) -> list[str]:
-        """Return the differences from an index rebuilt from the store's columns."""
-        fresh = store.make_index(self.definition)
-        store.fill_index(fresh, store.position)
-        return differences(self.contents(), fresh.contents(), self.definition.name)
+    def seal(self) -> None:
+        """Do nothing: graphs are built by ``build_step``."""
 
     # --- search
 
-    def search(self, query: Sequence[float], k: int, position: int, candidates: BitMap | None = None) -> Scored:
-        """Return the ``k`` most similar elements visible at ``position``, breaking ties by slot.
+    def search(self, query: Sequence[float], k: int, source: Source, candidates: BitMap | None = None) -> Scored:
+        """Return the ``k`` most similar elements that ``source`` sees, breaking ties by slot.
 
         Raises:
             ArgumentError: the query has the wrong dimension, is not finite, or is zero under cosine similarity.
         """
-        self._read_pending()
-        if len(query) != self.dimensions:
-            raise ArgumentError(
-                f"Index `{self.definition.name}` has {self.dimensions} dimensions, the query {len(query)}."
-            )
-        vector = self._vector(list(query))
-        if vector is None:
-            raise ArgumentError("A query vector must be finite and, for cosine, not all zeros.")
-        graph = self._graph  # read before the count, so that the count covers all rows of the graph
-        count = self.count
-        visible = (self._born[:count] <= position) & (self._died[:count] > position)
-        if candidates is not None:
-            wanted = np.asarray(candidates.to_array(), np.int64)
-            visible &= np.isin(self._slots[:count], wanted)
-        total = int(visible.sum())
-        few = total <= max(EXACT_CANDIDATES_MAX, int(count * EXACT_FRACTION))
-        if k <= 0 or not total:
+        point = self._similarity.query(query)
+        self.settle()
+        rows = self._shortlist(point, k, source, candidates) if k > 0 else np.zeros(0, np.int64)
+        parts = [(some, self._similarity.scores(points, point)) for some, points in self._points(rows, source)]
+        if not parts:
             return Scored(np.zeros(0, np.int64), np.zeros(0))
-        rows = None if graph is None or few or position < graph.since else _found(graph, vector, k, visible)
-        return self._ranked(np.flatnonzero(visible) if rows is None else rows, vector, k)
-
-    def _ranked(self, rows: IntArray, vector: NDArray[np.float32], k: int) -> Scored:
-        """Score ``rows`` exactly and return the best ``k``."""
-        whole = len(rows) == self.count  # all rows in order: no need to copy them
-        scores, step = np.empty(len(rows)), max(1, SCORED_NUMBERS // max(1, self.dimensions))
-        for start in range(0, len(rows), step):
-            check_cancelled()
-            part = slice(start, min(start + step, len(rows)))
-            scores[part] = self._scores(self._matrix[part] if whole else self._matrix.take(rows[part], axis=0), vector)
-        if len(rows) > 4 * k:
-            part = np.argpartition(-scores, k - 1)
-            edge = scores[part[k - 1]]
-            keep = np.flatnonzero(scores >= edge)
-            rows, scores = rows.take(keep), scores.take(keep)
+        rows, scores = map(np.concatenate, zip(*parts, strict=True))
         slots = self._slots.take(rows)
         order = np.lexsort((slots, -scores))[:k]
         return Scored(slots.take(order), scores.take(order))
 
-    def _scores(self, matrix: NDArray[np.float32], vector: NDArray[np.float32]) -> FloatArray:
-        if self.similarity == "cosine":
-            # Not ``matrix @ vector``: BLAS starts a thread for each core, and on a busy machine waits for all of them
-            # (16 ms against 0.3 ms for 8,000 vectors of 256 dimensions, two cores, ten runnable processes).
-            return (1.0 + np.einsum("ij,j->i", matrix, vector).astype(np.float64)) / 2.0
-        difference = (matrix - vector).astype(np.float64)
-        return 1.0 / (1.0 + np.einsum("ij,ij->i", difference, difference))
+    def _shortlist(self, point: Points, k: int, source: Source, candidates: BitMap | None) -> IntArray:
+        """Return the rows to score exactly."""
+        if candidates is None or len(candidates) > FRESH_ROWS_MAX:
+            while self._encode(source):
+                pass
+        segments, top, since = self._encoded  # read first, so that the mask covers all of its rows
+        visible = self._visible(source.position, candidates)
+        count = int(np.count_nonzero(visible))
+        if count <= max(FRESH_ROWS_MAX, k):
+            return visible.nonzero()[0]
+        parts = [visible[top:].nonzero()[0] + top]
+        if source.position < since:
+            omitted = (visible[:top] & (self._died[:top] <= since)).nonzero()[0]
+            visible[omitted] = False
+            parts.append(omitted)
+        exact = is_exact(self._living, count)
+        found = [s.shortlist(point, k, allowed, exact) for s in segments if (allowed := s.of_members(visible)).any()]
+        if found:
+            rows, least, most = map(np.concatenate, zip(*found, strict=True))
+            rounding = 2e-6 if self._similarity.is_cosine else 1e-15  # of a score, as a squared distance
+            parts.append(rows.compress(least <= (kth(most, k) ** 2 * 1.0001 + rounding) ** 0.5))
+        return np.concatenate(parts)
 
-    def scorer(self, query: Sequence[float]) -> Callable[[Value], float | None]:
-        """Return a function that scores any value against ``query``, giving None if it is not a valid vector."""
-        vector = self._vector(list(query))
+    def _top(self, position: int) -> int:
+        """Return the number of rows born by ``position``."""
+        count = self.count  # read first, so that the array has this many rows
+        return int(self._born[:count].searchsorted(position, "right"))
 
-        def score(value: Value) -> float | None:
-            other = self._vector(value)
-            return None if vector is None or other is None else float(self._scores(other[np.newaxis], vector)[0])
+    def _visible(self, position: int, candidates: BitMap | None = None) -> BoolArray:
+        """Return a mask of the rows that are visible at ``position`` and belong to ``candidates``."""
+        top = self._top(position)
+        padded = np.zeros(self.count + 2, np.bool_)  # its ends take the slots with no row, or with a very new one
+        visible = padded[1:-1]
+        if candidates is not None:
+            slots, row_after = slots_of(candidates), self._row_after
+            after = row_after.take(slots[: slots.searchsorted(len(row_after))])
+            if self._last_death <= position:  # check after the lookup, because the writer runs concurrently
+                padded[np.minimum(after, top + 1, out=after)] = True
+                padded[top + 1] = False
+                return visible
+        visible[:top] = self._died[:top] > position
+        if candidates is not None:
+            visible[:top] &= contained(self._slots[:top], candidates)
+        return visible
 
-        return score
+    def _points(self, rows: IntArray, source: Source) -> Iterator[tuple[IntArray, Points]]:
+        """Yield visible ``rows`` with their points, in pieces."""
+        for start in range(0, len(rows), READ_ROWS):
+            some = rows[start : start + READ_ROWS]
+            column = source.read(self.definition.element, self._slots.take(some), self.definition.keys[0])
+            for positions, points in self._similarity.points(column):
+                yield some.take(positions), points
+
+    # --- building
+
+    def is_due(self, position: int) -> bool:
+        """Return whether ``build_step`` has work to do on the rows born by ``position``."""
+        if (pending := self._pending) is not None:
+            return pending[0][pending[1]].metadata.get("due", True)
+        fresh = self._top(position) - self._encoded.top
+        return fresh > FRESH_ROWS_MAX or self._next_to_link(position) is not None
+
+    def build_step(self, source: Source) -> None:
+        """Encode or link some rows. Cancellable; may run beside searches and the writer, but in one thread only."""
+        self.settle()
+        if self._encode(source):
+            return
+        with self._lock:
+            segments = self._encoded.segments
+            old = self._linking = self._next_to_link(source.position)
+        if old is None:
+            return
+        library, rows = chosen(), self._surviving(old.rows, source.position)
+        base = segments[at - 1] if (at := segments.index(old)) else None
+        if base and (type(base.graph) is not library or len(base.rows) + len(rows) > self._capacity()):
+            base = None
+        new, base = self._extended(base, rows, source)
+        if new and (base or self._living >= HNSW_ROWS_MIN):
+            new = new.linked(library, self._settings, base if base and base.quantiser is new.quantiser else None)
+            self.unsaved_rows += len(rows)
+        with self._lock:
+            self._swap((base, old), new, 0, source.position)
+            self._linking = None
+
+    def _capacity(self) -> int:
+        """Return the maximum number of members of a graph."""
+        settings = self._settings
+        return IMAGE_BYTES_MAX // (
+            settings.dimensions * (settings.dtype.itemsize + chosen().copy_bytes) + 9 * settings.m
+        )
+
+    def _next_to_link(self, position: int) -> Segment | None:
+        """Return the first segment that is mostly dead, or lacks a graph and is worth one."""
+        segments, top = self._encoded.segments, self._top(position)
+        for segment in segments:
+            if segment.rows[-1] >= top:
+                break
+            is_ready = segment is not segments[-1] or 4 * len(segment.rows) >= HNSW_ROWS_MIN
+            if segment.graph is None and is_ready and self._living >= HNSW_ROWS_MIN:
+                return segment
+            if self._living < self.count and 2 * np.count_nonzero(segment.of_members(self._died) > position) < len(
+                segment.rows
+            ):
+                return segment
+        return None
+
+    def _encode(self, source: Source) -> bool:
+        """Move some fresh rows into a segment. Return False if there are too few. Any thread may call this."""
+        before = self._encoded
+        top = self._top(source.position)
+        if top - before.top <= FRESH_ROWS_MAX:
+            return False
+        size = min(HNSW_ROWS_MIN, self._capacity())
+        base = before.segments[-1] if before.segments else None
+        if base and (base.graph or base is self._linking or len(base.rows) >= size):
+            base = None
+        top = min(top, before.top + size - (len(base.rows) if base else 0))
+        new, base = self._extended(base, self._surviving(np.arange(before.top, top), source.position), source)
+        with self._lock:
+            if self._encoded is before and (base is None or base is not self._linking):
+                self._swap((base,), new, top, source.position)
+        return True
+
+    def _surviving(self, rows: IntArray, position: int) -> IntArray:
+        return rows.compress(self._died.take(rows) > position)
+
+    def _extended(self, base: Segment | None, rows: IntArray, source: Source) -> tuple[Segment | None, Segment | None]:
+        """Encode ``rows``. Return their segment, and ``base`` if that segment includes it."""
+        if base:
+            new = Segment.encoded(base.quantiser, self._points(rows, source))
+            if new is None:
+                return None, None
+            if new.errors.mean() <= 2 * base.errors.mean() and len(base.rows) >= SAMPLE_ROWS:
+                return base.joined(new), base
+            if base.graph and len(base.rows) > 4 * len(rows):  # the quantiser does not fit, but the graph is costly
+                base = None
+            else:
+                rows = np.concatenate([self._surviving(base.rows, source.position), rows])
+        sample = [points for _, points in self._points(rows[:: 1 + len(rows) // SAMPLE_ROWS], source)]
+        if not sample:
+            return None, None
+        quantiser = Quantiser.fitted(np.concatenate(sample), self._settings.dtype)
+        return Segment.encoded(quantiser, self._points(rows, source)), base
+
+    def _swap(self, old: Sequence[Segment | None], new: Segment | None, top: int, position: int) -> None:
+        """Replace segments by one that was made at ``position``. Requires the lock."""
+        now = self._encoded
+        segments = sorted((s for s in (*now.segments, new) if s and s not in old), key=lambda s: s.rows.item(0))
+        self._encoded = _Encoded(tuple(segments), max(now.top, top), max(now.since, position))
+
+    # --- checks
+
+    def contents(self) -> dict[Any, Any]:
+        """Return the slots of the live vectors, as keys."""
+        self.settle()
+        return dict.fromkeys(self._slots.take(self._visible(ALIVE - 1).nonzero()[0]).tolist(), "a vector")
+
+    def verify(self, store: GraphStore) -> list[str]:
+        """Return the differences between the index and the store's columns."""
+        name, fresh = self.definition.name, store.make_index(self.definition)
+        store.fill_index(fresh, store.position)
+        problems = differences(self.contents(), fresh.contents(), name)
+        source = Source(store.head().property, store.position)
+        for segment in self._encoded.segments:
+            for rows, points in self._points(self._surviving(segment.rows, source.position), source):
+                members = segment.rows.searchsorted(rows)
+                errors = np.sqrt(squares(segment.quantiser.scaled(points) - segment.codes[members]))
+                wrong = self._slots.take(rows[errors > segment.errors[members] * 1.001 + 1e-3])
+                problems += (f"Index `{name}` has another vector for {slot}." for slot in wrong.tolist())
+        return problems[:PROBLEMS_MAX]
 
     # --- checkpoints
 
-    def vectors(self, position: int) -> dict[int, bytes]:
-        """Return the bytes of each vector visible at ``position``, by slot. Scans the whole index; for checks."""
-        self._read_pending()
-        rows = np.flatnonzero((self._born[: self.count] <= position) & (self._died[: self.count] > position))
-        return {int(self._slots[row]): self._matrix[row].tobytes() for row in rows.tolist()}
-
     def dump(self, prefix: str, position: int | None = None) -> list[Section]:
-        """Return the rows visible at ``position`` (default: latest), with the graph if no row is omitted."""
-        origin = self._origin
-        if origin is not None and origin.name == prefix:
-            return [origin]
-        self._read_pending()
-        graph = self._graph
-        count, at = self.count, ALIVE - 1 if position is None else position
-        alive = (self._born[:count] <= at) & (self._died[:count] > at)
-        whole = bool(alive.all())
-        rows = np.flatnonzero(alive)
-        arrays: dict[str, NDArray[Any]] = {
-            "matrix": self._matrix[:count] if whole else self._matrix.take(rows, axis=0),
-            "slots": self._slots[:count].take(rows),
-        }
-        metadata: dict[str, Value] = {}
-        if graph is not None and whole and graph.since <= at:  # the graph's row numbers must stay valid
-            parts, settings = graph.hnsw.dump()
-            arrays |= {f"graph-{name}": part for name, part in parts.items()}
-            metadata["graph"] = settings
-        return [Section(prefix, arrays, metadata)]
+        """Return the segments, and the slots of their members and of the fresh rows; -1 if not visible."""
+        if (pending := self._pending) is not None and pending[1] == prefix:
+            return list(pending[0].values())
+        self.settle()
+        at = ALIVE - 1 if position is None else position
+        self.unsaved_rows, is_due = 0, self.is_due(at)
+        # Codes that are about to be linked would only fill old checkpoints.
+        segments = [segment for segment in self._encoded.segments if segment.graph or not is_due]
+        visible = self._visible(at)
+        fresh = visible.copy()
+        for segment in segments:
+            fresh[segment.rows] = False
+        rows = np.concatenate([*(segment.rows for segment in segments), fresh.nonzero()[0]])
+        slots = np.where(visible.take(rows), self._slots.take(rows), -1)
+        parts = {segment: segment.dump(f"{prefix}-{i}") for i, segment in enumerate(segments)}
+        self._dumped = [(segment, [section.name for section in part]) for segment, part in parts.items()]
+        head = Section(prefix, {"slots": slots}, {"segments": len(segments), "due": is_due})
+        return [head, *(section for part in parts.values() for section in part)]
+
+    def installed(self, sections: Mapping[str, Section]) -> None:
+        """Note the files of the last ``dump``, so that the next checkpoint need not encode them again."""
+        for segment, names in self._dumped:
+            segment.saved = [sections[name] for name in names]
+        self._dumped = []
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
-        self._pending = self._origin = sections.get(prefix)
-        return self._pending is not None
+        if prefix in sections:
+            self._pending = {name: s for name, s in sections.items() if f"{name}-".startswith(f"{prefix}-")}, prefix
+        return prefix in sections
 
     @property
     def is_settled(self) -> bool:
-        """Always true: lazy loading does not depend on the store's columns."""
-        return True
+        """Whether the checkpoint has been loaded."""
+        return self._pending is None
 
     def settle(self) -> None:
-        return None  # the checkpoint section is immutable, so loading can wait until first use
-
-    def _read_pending(self) -> None:
-        if self._pending is None:
+        """Load the checkpoint. One of version 0.1.0 has no segments, so all its rows are fresh."""
+        if (pending := self._pending) is None:
             return
-        with self._pending_lock:
+        sections, prefix = pending
+        slots, segments, top = sections[prefix].arrays["slots"], [], 0
+        for i in range(sections[prefix].metadata.get("segments", 0)):
+            segments.append(Segment.load(sections, f"{prefix}-{i}", top, self._settings))
+            top += len(segments[-1].rows)
+        living = np.flatnonzero(slots >= 0)
+        with self._lock:
             if self._pending is not None:
-                self._read(self._pending)
-                self._pending = None
-
-    def _read(self, section: Section) -> None:
-        arrays, settings = section.arrays, section.metadata.get("graph")
-        self._matrix, self._slots = arrays["matrix"], arrays["slots"]
-        self._born = np.zeros(len(self._slots), np.int64)
-        self._died = np.full(len(self._slots), ALIVE)
-        self._row = {slot: i for i, slot in enumerate(self._slots.tolist())}
-        if isinstance(settings, dict) and available():
-            parts = {name.removeprefix("graph-"): arrays[name] for name in arrays if name.startswith("graph-")}
-            hnsw = HnswGraph.load(parts, settings)
-            self._graph = None if hnsw is None else _Graph(hnsw, hnsw.count)
-        self.count = len(self._slots)
-
-
-def _found(graph: _Graph, vector: NDArray[np.float32], k: int, visible: NDArray[np.bool_]) -> IntArray | None:
-    """Return at least ``k`` visible rows from the graph plus all newer ones, or None to request a full scan.
-
-    The number of rows fetched from the graph doubles until ``k`` of them are visible.
-    """
-    living = int(np.count_nonzero(visible[: graph.top]))
-    fetch = int(k * 1.5 * graph.hnsw.count / max(living, 1)) + 10
-    while fetch * SCANNED_A_HIT < living:
-        check_cancelled()
-        found = graph.hnsw.search(vector, fetch, max(2 * fetch, 40))
-        if found is None:
-            return None
-        rows = found.compress(visible.take(found))
-        if len(rows) >= k:
-            return np.concatenate([rows, np.flatnonzero(visible[graph.top :]) + graph.top])
-        fetch *= 2
-    return None
+                self._slots, self._born = np.maximum(slots, 0), np.zeros(len(slots), np.int64)
+                self._died = np.where(slots >= 0, ALIVE, 0)
+                self._row_after = np.zeros(slots.max(initial=0) + 1, np.int64)
+                self._row_after[slots.take(living)] = living + 1
+                self.count, self._living = len(slots), len(living)
+                self._encoded, self._pending = _Encoded(tuple(segments), top), None

@@ -109,16 +109,7 @@ def test_an_old_python_gets_a_clear_message(tmp_path: Path) -> None:
     assert not (checkout / ".venv").exists()
 
 
-def test_without_a_compiler_hnswlib_is_left_out_and_it_is_said(tmp_path: Path) -> None:
+def test_nothing_is_installed_that_needs_a_compiler(tmp_path: Path) -> None:
     checkout = copy_checkout(tmp_path / "checkout")
-    for compiler, word in (("CXX_FOUND=", "[arrow]"), ("CXX_FOUND=c++", "[hnsw,arrow]")):
-        shown = subprocess.run(
-            ["make", "-n", "run", compiler],
-            cwd=checkout,
-            env=clean_environment(),
-            capture_output=True,
-            text=True,
-            check=True,
-        ).stdout
-        assert ("No C++ compiler found" in shown) is (word == "[arrow]")
-        assert f"-e '.{word}'" in shown
+    shown = subprocess.check_output(["make", "-n", "run"], cwd=checkout, env=clean_environment(), text=True)
+    assert "-e '.[arrow]'" in shown and "hnsw" not in shown

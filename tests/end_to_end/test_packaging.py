@@ -95,9 +95,9 @@ def test_pip_install_gives_a_command_that_works_from_any_directory(installed: En
     assert installed.home_of_memoradb(tmp_path) == installed.packages / "memoradb"
 
 
-def test_without_hnswlib_vectors_are_searched_exactly_and_it_is_said(installed: Environment, tmp_path: Path) -> None:
+def test_without_hnswlib_vectors_are_searched_and_it_is_said(installed: Environment, tmp_path: Path) -> None:
     assert (
-        "hnswlib: not installed (vector search scans exactly)"
+        "hnswlib: not installed (usearch builds the vector graphs)"
         in run(installed.memoradb, "version", cwd=tmp_path).stdout
     )
     script = """

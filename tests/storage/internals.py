@@ -12,5 +12,5 @@ def encode_section(section: Section) -> bytes:
 
 def search_mode(index: VectorIndex) -> str:
     """Return ``hnsw`` if the index has an HNSW graph, otherwise ``exact``."""
-    index._read_pending()
-    return "exact" if index._graph is None else "hnsw"
+    index.settle()
+    return "hnsw" if any(segment.graph for segment in index._encoded.segments) else "exact"

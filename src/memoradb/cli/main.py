@@ -252,7 +252,7 @@ def version() -> None:
 
     click.echo(f"memoradb {__version__} on Python {sys.version.split()[0]}")
     for name, present, absent in (
-        ("hnswlib", "vector search by HNSW", "vector search scans exactly"),
+        ("hnswlib", "used if MEMORADB_VECTOR_LIBRARY=hnswlib", "usearch builds the vector graphs"),
         ("pyarrow", "Arrow and Parquet", "no Arrow and Parquet"),
         ("hypothesis", "memoradb fuzz", "no memoradb fuzz"),
     ):

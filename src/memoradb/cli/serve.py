@@ -169,8 +169,6 @@ def _stopping() -> asyncio.Event:
 
 def announcement(config: ServerConfig, data: str, contents: Contents) -> list[str]:
     """Return the startup banner: graph size, addresses, authentication and example commands."""
-    from memoradb.storage.vector.hnsw import available
-
     host = config.reachable_host
     lines = [
         f"MemoraDB {memoradb.__version__}: {contents.nodes:,} nodes, {contents.relationships:,} relationships in {data}"
@@ -186,8 +184,6 @@ def announcement(config: ServerConfig, data: str, contents: Contents) -> list[st
         lines.append("Authentication is off: only this machine can connect. Set MEMORADB_TOKEN to change that.")
     else:
         lines.append("Authentication is on: clients must present a token.")
-    if not available():
-        lines.append("hnswlib is not installed: vector search scans exactly (pip install 'memoradb[hnsw]').")
     examples = example_lines(config, sample="Module" in contents.labels, needs_token=needs_token)
     if examples:
         lines += ["Try:", *(f"  {line}" for line in examples)]

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import shutil
 import threading
 from collections.abc import Iterator
+from pathlib import Path
 
 import numpy as np
 import pytest
@@ -14,8 +16,9 @@ from memoradb.core.errors import DeadlineExceeded, SchemaError
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.index.condition import Keys, TextMatch
+from memoradb.storage.index.populating import PopulatingIndex
 from memoradb.storage.store.index_builder import IndexBuilder
-from memoradb.storage.vector.hnsw import available
+from memoradb.storage.vector.libraries import Usearch
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 from tests.storage.internals import search_mode
@@ -100,22 +103,90 @@ def test_a_snapshot_from_before_never_meets_the_index_and_one_from_after_does(da
     assert len(after.index_search("plain", Keys((5,)))) == 1
 
 
-@pytest.mark.skipif(not available(), reason="hnswlib is not installed")
 def test_a_worn_vector_graph_is_renewed_while_others_write(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 1_000)
     with memoradb.open(None) as db:
         db.execute("UNWIND range(1, 1500) AS i CREATE (:M {i: i, e: [sin(i), cos(i), i % 7]})")
         db.execute("CREATE VECTOR INDEX v FOR (m:M) ON (m.e) OPTIONS {indexConfig: {`vector.dimensions`: 3}}")
+        finish_builds(db)
         index = db.storage.store.indexes["v"]
         assert isinstance(index, VectorIndex) and search_mode(index) == "hnsw"
         db.execute("MATCH (m:M) SET m.e = [cos(m.i), m.i % 5, sin(m.i)]")
-        assert index.is_worn
-        db.execute("CREATE (:M)")
-        builder = db.storage.store.builder
+        finish_builds(db)
+        assert search_mode(index) == "hnsw" and index._encoded.segments[0].rows[0] == 1_500
+
+
+def finish_builds(db: memoradb.Database) -> None:
+    """Wait for the running builds without starting any."""
+    builder = db.storage.store.builder
+    assert builder is not None and builder.wait(lambda: not builder.is_building(None), 30)
+
+
+VECTOR_INDEX = "CREATE VECTOR INDEX v FOR (n:P) ON (n.e) OPTIONS {indexConfig: {`vector.dimensions`: 3}}"
+NEAREST = "CALL db.index.vector.queryNodes('v', 1, [sin($i), cos($i), $i % 7]) YIELD node RETURN node.i"
+CREATE = "UNWIND $all AS i CREATE (:P {i: i, t: toString(i), e: [sin(i), cos(i), i % 7]})"
+
+
+def test_single_vectors_get_a_graph_that_is_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 200)
+    with memoradb.open(tmp_path) as db:
+        db.execute(VECTOR_INDEX)
+        for i in range(520):
+            db.execute(CREATE, {"all": [i]})
+        finish_builds(db)
+    monkeypatch.delattr(Usearch, "add")
+    with memoradb.open(tmp_path) as db:
+        index = db.storage.store.indexes["v"]
+        assert isinstance(index, VectorIndex) and search_mode(index) == "hnsw"
+        assert db.execute(NEAREST, {"i": 77}).value() == 77 and index.verify(db.storage.store) == []
+
+
+def test_nothing_waits_for_a_graph(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 200)
+    with memoradb.open(None) as db:
+        builder, reached, calls = db.storage.store.builder, threading.Event(), []
         assert builder is not None
-        for thread in builder._threads:
-            thread.join()
-        assert not index.is_worn
+        monkeypatch.setattr(Usearch, "add", lambda *_: (reached.set(), calls.append(builder._stopping.wait(30))))
+        db.execute(VECTOR_INDEX)
+        db.execute(CREATE, {"all": list(range(600))})
+        assert reached.wait(30)
+        db.execute(CREATE, {"all": list(range(600, 900))})
+        db.execute("CALL db.awaitIndexes(0)")
+        assert [db.execute(NEAREST, {"i": i}).value() for i in (5, 899)] == [5, 899]
+    assert calls == [True]
+
+
+@pytest.mark.parametrize("is_checkpointed", [False, True])
+def test_opening_after_a_kill_builds_nothing_and_only_searches_wait(
+    is_checkpointed: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("memoradb.storage.store.graph_store.ONLINE_ROWS_MIN", 100)
+    with memoradb.open(tmp_path / "live") as db:
+        db.execute(CREATE, {"all": list(range(300))})
+        gate = Gate(db.storage)
+        db.execute(VECTOR_INDEX)
+        db.execute("CREATE FULLTEXT INDEX words FOR (n:P) ON EACH [n.t]")
+        db.execute("CREATE INDEX plain FOR (n:P) ON (n.i)")
+        if is_checkpointed:
+            db.storage.checkpoint()
+        db.execute(CREATE, {"all": [300]})
+        shutil.copytree(tmp_path / "live", tmp_path / "killed", ignore=shutil.ignore_patterns("*.sock"))
+        gate.opened.set()
+    opened, fill = threading.Event(), PopulatingIndex.fill
+    monkeypatch.setattr(PopulatingIndex, "fill", lambda *arguments: opened.wait(30) and fill(*arguments))
+    with memoradb.open(tmp_path / "killed") as db:
+        store = db.storage.store
+        assert [type(store.indexes[name]) for name in ("v", "words")] == [PopulatingIndex] * 2
+        assert not store.indexes["plain"].is_settled
+        db.execute(CREATE, {"all": [301]})
+        before = db.storage.snapshot()
+        db.execute(CREATE, {"all": [302]})
+        opened.set()
+        assert db.execute(NEAREST, {"i": 302}).value() == 302
+        assert len(before.text_search("words", "1 300 301 302").slots) == 3
+        assert len(before.vector_search("v", [1.0, 1.0, 1.0], 999).slots) == 302
+        finish_builds(db)
+        assert not any(index.verify(store) for index in store.indexes.values())
 
 
 def test_an_index_that_is_dropped_while_it_is_built_is_gone(database: memoradb.Database) -> None:

@@ -13,15 +13,59 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 from memoradb.storage.checkpoint.container import decode_section
-from memoradb.storage.vector.hnsw import available
-from memoradb.storage.vector.vector_index import VectorIndex
-from memoradb.storage.view import Element, IndexDefinition, IndexKind
+from memoradb.storage.disk.section import Section
+from memoradb.storage.vector.libraries import LIBRARIES
+from memoradb.storage.vector.vector_index import Source, VectorIndex
+from memoradb.storage.vector_costs import Ways
+from memoradb.storage.view import Element, IndexDefinition, IndexKind, Scored
 from tests.storage.internals import encode_section, search_mode
 
 numbers = st.integers(-4, 4).map(float)
 vectors = st.lists(st.lists(numbers, min_size=3, max_size=3), max_size=25)
 similarities = st.sampled_from(["cosine", "euclidean"])
-needs_hnswlib = pytest.mark.skipif(not available(), reason="hnswlib is not installed")
+with_each_library = pytest.mark.usefixtures("library")
+
+
+@pytest.fixture(params=LIBRARIES)
+def library(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    pytest.importorskip(request.param)
+    monkeypatch.setenv("MEMORADB_VECTOR_LIBRARY", request.param)
+
+
+class Stored(VectorIndex):
+    """An index together with the versioned column that it reads."""
+
+    def __init__(self, definition: IndexDefinition) -> None:
+        super().__init__(definition)
+        self.versions: dict[int, dict[int, Value]] = {}
+        self.position = self.reads = 0
+
+    def add(self, slots, values, position) -> None:
+        self.position = position
+        for slot, value in zip(slots.tolist(), values[0].values(), strict=True):
+            self.versions.setdefault(slot, {})[position] = value
+        super().add(slots, values, position)
+
+    def at(self, position: int) -> Source:
+        def read(element, slots, key) -> ListColumn:
+            self.reads += len(slots)
+            held = map(self.versions.__getitem__, slots.tolist())
+            return ListColumn([values[max(p for p in values if p <= position)] for values in held])
+
+        return Source(read, position)
+
+    def search(self, query, k, position, candidates=None) -> Scored:
+        return super().search(query, k, self.at(position), candidates)
+
+    def seal(self) -> None:
+        while self.is_due(self.position):
+            self.build_step(self.at(self.position))
+
+    def reloaded(self, sections: list[Section]) -> "Stored":
+        loaded = Stored(self.definition)
+        loaded.versions, loaded.position = self.versions, self.position
+        assert loaded.load({s.name: decode_section(memoryview(encode_section(s)), "f") for s in sections}, "v")
+        return loaded
 
 
 def definition(similarity: str, dimensions: int = 3) -> IndexDefinition:
@@ -29,8 +73,8 @@ def definition(similarity: str, dimensions: int = 3) -> IndexDefinition:
     return IndexDefinition("v", IndexKind.VECTOR, Element.NODE, ("A",), ("e",), options)
 
 
-def an_index(rows: list[list[float]], similarity: str, position: int = 1) -> VectorIndex:
-    index = VectorIndex(definition(similarity, len(rows[0]) if rows else 3))
+def an_index(rows: list[list[float]], similarity: str, position: int = 1) -> Stored:
+    index = Stored(definition(similarity, len(rows[0]) if rows else 3))
     index.add(np.arange(len(rows)), [ListColumn(list(rows))], position)
     return index
 
@@ -49,9 +93,7 @@ def exact(rows: dict[int, list[float]], query: list[float], k: int, kind: str) -
     return sorted(found, key=lambda pair: (-round(pair[1], 5), pair[0]))[:k]
 
 
-def check(
-    index: VectorIndex, rows: dict[int, list[float]], query: list[float], k: int, position: int, kind: str
-) -> None:
+def check(index: Stored, rows: dict[int, list[float]], query: list[float], k: int, position: int, kind: str) -> None:
     found = index.search(query, k, position)
     expected = exact(rows, query, k, kind)
     assert found.scores.tolist() == pytest.approx([score for _, score in expected], abs=1e-5)
@@ -100,7 +142,7 @@ def test_what_is_no_vector_of_the_index_is_left_out() -> None:
         [1.0, float("nan"), 0.0],
         ["a", "b", "c"],
     ]
-    index = VectorIndex(definition("cosine"))
+    index = Stored(definition("cosine"))
     index.add(np.arange(len(items)), [ListColumn(items)], 1)
     assert sorted(index.search([1.0, 1.0, 1.0], 9, 1).slots.tolist()) == [0, 5, 6]
 
@@ -115,9 +157,7 @@ def random_rows(count: int, dimensions: int, seed: int) -> np.ndarray:
     return np.random.default_rng(seed).normal(size=(count, dimensions))
 
 
-def recall(
-    index: VectorIndex, oracle: VectorIndex, queries: np.ndarray, k: int, candidates: BitMap | None = None
-) -> float:
+def recall(index: Stored, oracle: Stored, queries: np.ndarray, k: int, candidates: BitMap | None = None) -> float:
     hits = 0
     for query in queries:
         found = set(index.search(query.tolist(), k, 5, candidates).slots.tolist())
@@ -126,19 +166,21 @@ def recall(
     return hits / (k * len(queries))
 
 
-def small_graphs(patch: pytest.MonkeyPatch, scanned_a_hit: int = 1) -> None:
+def small_graphs(patch: pytest.MonkeyPatch, graph_ns: int = 0) -> None:
     """Lower the thresholds, so that HNSW graphs are built and used for few rows."""
     patch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 300)
-    patch.setattr("memoradb.storage.vector.vector_index.EXACT_CANDIDATES_MAX", 50)
-    patch.setattr("memoradb.storage.vector.vector_index.SCANNED_A_HIT", scanned_a_hit)
+    patch.setattr("memoradb.storage.vector_costs.EXACT_CANDIDATES_MAX", 50)
+    patch.setattr(
+        "memoradb.storage.vector.segment.ways", lambda *a: Ways(2, 1 if a[3] >= 128 else 3, graph_ns if a[4] else 3)
+    )
 
 
-@needs_hnswlib
+@with_each_library
 @pytest.mark.parametrize("kind", ["cosine", "euclidean"])
 def test_hnsw_finds_nearly_what_an_exact_scan_finds(kind: str, monkeypatch: pytest.MonkeyPatch) -> None:
     small_graphs(monkeypatch)
     rows = random_rows(2_000, 16, 1)
-    index, oracle = VectorIndex(definition(kind, 16)), VectorIndex(definition(kind, 16))
+    index, oracle = Stored(definition(kind, 16)), Stored(definition(kind, 16))
     for one in (index, oracle):
         one.add(np.arange(1_800), [ListColumn(rows[:1_800].tolist())], 1)
     index.seal()
@@ -160,15 +202,13 @@ def test_hnsw_finds_nearly_what_an_exact_scan_finds(kind: str, monkeypatch: pyte
     assert index.search(rows[0].tolist(), 1, 2).slots.tolist() == [0]  # an older snapshot still finds deleted rows
 
 
-@needs_hnswlib
+@with_each_library
 def test_a_graph_is_loaded_as_it_was_dumped(monkeypatch: pytest.MonkeyPatch) -> None:
     small_graphs(monkeypatch)
     rows = random_rows(600, 8, 3)
     index = an_index(rows.tolist(), "cosine")
     index.seal()
-    (section,) = index.dump("vectors/index-0")
-    loaded = VectorIndex(definition("cosine", 8))
-    assert loaded.load({"vectors/index-0": decode_section(memoryview(encode_section(section)), "f")}, "vectors/index-0")
+    loaded = index.reloaded(index.dump("v"))
     assert search_mode(loaded) == "hnsw"
     for query in random_rows(10, 8, 4).tolist():
         one, other = index.search(query, 5, 1), loaded.search(query, 5, 1)
@@ -177,25 +217,22 @@ def test_a_graph_is_loaded_as_it_was_dumped(monkeypatch: pytest.MonkeyPatch) -> 
     assert loaded.search(rows[4].tolist(), 2, 2).slots.tolist() == [3, 4]
 
 
-def test_without_hnswlib_a_graph_in_a_checkpoint_is_not_needed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_index_of_the_first_release_is_rebuilt(monkeypatch: pytest.MonkeyPatch) -> None:
+    small_graphs(monkeypatch)
     rows = random_rows(400, 4, 5)
-    index = an_index(rows.tolist(), "euclidean")
-    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 100)
-    index.seal()
-    (section,) = index.dump("vectors/index-0")
-    monkeypatch.setattr("memoradb.storage.vector.vector_index.available", lambda: False)
-    loaded = VectorIndex(definition("euclidean", 4))
-    loaded.load({"vectors/index-0": section}, "vectors/index-0")
-    assert search_mode(loaded) == "exact" and loaded.search(rows[7].tolist(), 1, 1).slots.tolist() == [7]
+    old = Section("v", {"matrix": rows, "slots": np.arange(400)}, {"graph": {}})
+    loaded = an_index(rows.tolist(), "euclidean").reloaded([old])
+    loaded.seal()
+    assert search_mode(loaded) == "hnsw" and loaded.search(rows[7].tolist(), 1, 1).slots.tolist() == [7]
 
 
-@needs_hnswlib
+@with_each_library
 @pytest.mark.parametrize("shape", ["equal", "renewed", "clustered", "deleted"])
-@pytest.mark.parametrize("scanned_a_hit", [0, 100])
+@pytest.mark.parametrize("graph_ns", [0, 100])
 def test_a_search_gives_as_many_as_there_are_however_few_the_graph_leads_to(
-    shape: str, scanned_a_hit: int, monkeypatch: pytest.MonkeyPatch
+    shape: str, graph_ns: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    small_graphs(monkeypatch, scanned_a_hit)
+    small_graphs(monkeypatch, graph_ns)
     rows = random_rows(1_500, 8, 6)
     if shape == "equal":
         rows[::3] = rows[0]
@@ -217,7 +254,7 @@ def test_a_search_gives_as_many_as_there_are_however_few_the_graph_leads_to(
         assert (np.diff(found.scores) <= 0).all()
 
 
-@needs_hnswlib
+@with_each_library
 def test_a_graph_whose_rows_are_mostly_dead_is_built_again_and_older_snapshots_miss_nothing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -226,28 +263,68 @@ def test_a_graph_whose_rows_are_mostly_dead_is_built_again_and_older_snapshots_m
     index = an_index(before.tolist(), "cosine")
     index.seal()
     for slot, row in enumerate(after.tolist()):
-        assert index.is_worn is (slot > 500)
         index.replace(slot, [before[slot].tolist()], [row], 2)
-    index.seal(lambda: False)  # the build is cancelled
-    assert index.is_worn
+    size = index.memory_bytes
     index.seal()
-    assert not index.is_worn
+    assert index.memory_bytes < 1.1 * size
+    earlier = index.reloaded(index.dump("v", 1))  # a checkpoint that the builder has overtaken
+    assert earlier.search(before[5].tolist(), 1, 1).slots.tolist() == [5]
     for slot in (0, 500, 999):
         assert index.search(after[slot].tolist(), 1, 2).slots.tolist() == [slot]
         assert index.search(before[slot].tolist(), 1, 1).slots.tolist() == [slot]
 
 
-@needs_hnswlib
-def test_a_graph_that_another_hnswlib_wrote_is_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
+@with_each_library
+def test_a_graph_that_an_absent_library_wrote_is_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
     small_graphs(monkeypatch)
     rows = random_rows(600, 8, 11)
     index = an_index(rows.tolist(), "cosine")
     index.seal()
-    (section,) = index.dump("vectors/index-0")
-    section.metadata["graph"]["ser_version"] += 1
-    loaded = VectorIndex(definition("cosine", 8))
-    loaded.load({"vectors/index-0": section}, "vectors/index-0")
+    sections = index.dump("v")
+    sections[1].metadata["library"] = "absent"
+    loaded = index.reloaded(sections)
     assert loaded.search(rows[7].tolist(), 1, 1).slots.tolist() == [7] and search_mode(loaded) == "exact"
     loaded.replace(3, [rows[3].tolist()], [rows[4].tolist()], 2)
     loaded.seal()
     assert search_mode(loaded) == "hnsw"
+
+
+SHAPES = {
+    "plain": lambda rows: rows,
+    "offset": lambda rows: rows + 300,
+    "tight": lambda rows: rows * 1e-3 + rows[np.arange(len(rows)) % 4],
+    "drifting": lambda rows: rows * np.geomspace(1e-3, 1e3, len(rows))[:, None],
+    "outliers": lambda rows: rows * np.where(np.arange(len(rows)) % 97, 1, 1e30)[:, None],
+    "sparse": lambda rows: rows * (rows > 1),
+    "equal": np.ones_like,
+}
+
+
+@pytest.mark.parametrize("kind", ["cosine", "euclidean"])
+@pytest.mark.parametrize("shape", SHAPES)
+@pytest.mark.parametrize("dimensions", [3, 70])
+def test_a_scan_of_codes_loses_nothing(dimensions: int, shape: str, kind: str) -> None:
+    rows, index = SHAPES[shape](random_rows(800, dimensions, 1)), Stored(definition(kind, dimensions))
+    for slots in np.split(np.arange(800), 4):
+        index.add(slots, [ListColumn(rows[slots].tolist())], 1)
+        index.seal()
+    for query in (rows[::194] + 1e-4, -50 * rows[1:2] + 1):
+        for one in query.tolist():
+            assert index.search(one, 7, 1).slots.tolist() == index.search(one, 800, 1).slots[:7].tolist()
+
+
+def test_filters_keep_the_recall_and_few_vectors_are_read(monkeypatch: pytest.MonkeyPatch) -> None:
+    small_graphs(monkeypatch)
+    rows = random_rows(3_000, 12, 1) @ random_rows(12, 128, 2)
+    index = an_index(rows.tolist(), "euclidean")
+    index.seal()
+    assert index.memory_bytes < rows.size * 3
+    hits = []
+    for query in rows[:10] + 0.5:
+        order = np.argsort(((rows - query) ** 2).sum(axis=1))
+        for allowed in (order, order[::2], order[::10], order[::100], order[1_500:], order[2_700:]):
+            index.reads = 0
+            found = index.search(query.tolist(), 10, 1, BitMap(allowed))
+            assert np.isin(found.slots, allowed).all() and index.reads < 300
+            hits.append(np.isin(allowed[:10], found.slots).sum())
+    assert np.reshape(hits, (10, -1)).sum(axis=0).min() >= 95

@@ -1,0 +1,244 @@
+"""Segments: immutable runs of quantised vectors, called members, with or without a graph.
+
+A segment shortlists the members that may be nearest to a query, in the cheapest of the ways in ``vector_costs``. The
+two approximate ways check their own result, and leave a doubtful one to the next way.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.footprint import array_bytes
+from memoradb.core.regions import allocate
+
+from ..disk.section import Section, place
+from ..vector_costs import EF_MIN, fetched, kept_by_signs, ways
+from .libraries import HEADER_BYTES, LIBRARIES, Graph, Image, Settings, image_of
+from .quantiser import CODE_MAX, Quantiser, compared, signs, squares
+from .similarity import Points
+
+FILE_BYTES: Final = 2 << 20
+"""Bytes of an image per checkpoint file. A graph that has grown shares the files of its older codes."""
+
+LINKED_ROWS: Final = 64
+"""Members inserted into a graph in one call, which takes some 20 ms."""
+
+PROBES: Final = 32
+"""Number of searches that measure the recall of a new graph."""
+
+
+@dataclass(eq=False)
+class Segment:
+    """The codes of some rows of an index. Distances and errors are in steps of the quantiser."""
+
+    rows: IntArray
+    """The ascending row numbers of the members."""
+    quantiser: Quantiser
+    image: Image
+    errors: NDArray[np.float32]
+    squares: NDArray[np.float32]
+    """The squared length of each code."""
+    signs: NDArray[np.uint64]
+    graph: Graph | None = None
+    ef: int = 0
+    """The search width at which the graph has enough recall; 0 if there is none."""
+    saved: list[Section] = field(default_factory=list, init=False)
+    """The checkpoint files that hold this segment."""
+    _searching: threading.Lock = field(default_factory=threading.Lock, init=False)
+
+    @property
+    def codes(self) -> NDArray[Any]:
+        """The matrix of codes, as a view of the image."""
+        return np.ndarray((len(self.rows), len(self.quantiser.centre)), self.quantiser.dtype, self.image, HEADER_BYTES)
+
+    @property
+    def memory_bytes(self) -> int:
+        """Estimated memory use in bytes."""
+        private = 0 if self.graph is None else 16 * len(self.rows) + self.graph.copy_bytes * self.codes.size
+        return private + self.image.nbytes + array_bytes(self.rows, self.errors, self.squares, self.signs)
+
+    def of_members(self, by_row: NDArray[Any]) -> NDArray[Any]:
+        """Return the members' items of an array that is indexed by row."""
+        span = by_row[self.rows.item(0) : self.rows.item(-1) + 1]
+        return span if len(span) == len(self.rows) else by_row.take(self.rows)
+
+    # --- building
+
+    @staticmethod
+    def encoded(quantiser: Quantiser, pieces: Iterable[tuple[IntArray, Points]]) -> Segment | None:
+        """Make a segment without a graph from rows and their points. Return None if there are none."""
+        parts = []
+        for rows, points in pieces:
+            codes, errors = quantiser.rounded(quantiser.scaled(points))
+            parts.append((rows, codes, errors, squares(codes.astype(np.float32))))
+        if not parts:
+            return None
+        rows, codes, errors, squared = map(np.concatenate, zip(*parts, strict=True))
+        return Segment(rows, quantiser, image_of(codes), errors, squared, signs(codes))
+
+    def joined(self, later: Segment) -> Segment:
+        """Return a segment without a graph that has the members of both. They must share their quantiser."""
+        return Segment(
+            np.concatenate([self.rows, later.rows]),
+            self.quantiser,
+            image_of(np.concatenate([self.codes, later.codes])),
+            np.concatenate([self.errors, later.errors]),
+            np.concatenate([self.squares, later.squares]),
+            np.concatenate([self.signs, later.signs], axis=1),
+        )
+
+    def linked(self, library: type[Graph], settings: Settings, base: Segment | None) -> Segment:
+        """Return this segment with a graph, which continues that of ``base``."""
+        codes, known = self.codes, len(base.rows) if base else 0
+        graph = library(settings, base.image if base else None, len(codes) - known)
+        for start in range(known, len(codes), LINKED_ROWS):
+            check_cancelled()
+            graph.add(codes[start : start + LINKED_ROWS])
+        ef = self._sufficient_ef(graph)
+        image = graph.image(codes)
+        return replace(self, image=image, graph=library(settings, image), ef=ef)
+
+    def _sufficient_ef(self, graph: Graph) -> int:
+        """Return the search width that finds 98 % of ten neighbours, or 0 if the data does not suit a graph."""
+        codes, everything, probes = self.codes, np.arange(len(self.rows)), []
+        chosen = codes[:: max(1, len(codes) // PROBES)]
+        # Members themselves would be too easy, because they are linked to their neighbours.
+        for code in (0.75 * chosen + 0.25 * np.roll(chosen, 1, axis=0)).astype(codes.dtype):
+            check_cancelled()
+            distances = compared("sqeuclidean", codes, everything, code)
+            probes.append((code, distances <= kth(distances, 10)))
+        for ef in (EF_MIN, 2 * EF_MIN, 5 * EF_MIN):
+            check_cancelled()
+            if sum(near.take(graph.search(code, ef)[:10]).sum() for code, near in probes) >= 9.8 * len(probes):
+                return ef
+        return 0
+
+    # --- searching
+
+    def shortlist(
+        self, query: Points, k: int, allowed: BoolArray, is_exact: bool
+    ) -> tuple[IntArray, FloatArray, FloatArray]:
+        """Return rows that include the ``k`` nearest allowed members, with both bounds on their distances."""
+        probe, count, found = _Probe(self, query), int(np.count_nonzero(allowed)), None
+        if not is_exact:
+            costs = ways(len(allowed), count, k, len(query), self.ef)
+            if costs.graph == min(costs):
+                found = self._by_graph(probe, k, allowed, fetched(len(allowed), count, k, self.ef))
+            if found is None and costs.signs < costs.scan and hasattr(np, "bitwise_count"):  # new in NumPy 2
+                found = self._by_signs(probe, k, allowed.nonzero()[0])
+        members, squared = found or probe.measured(allowed.nonzero()[0])
+        return self.rows.take(members), *probe.bounds(members, squared, is_exact)
+
+    def _by_graph(self, probe: _Probe, k: int, allowed: BoolArray, ef: int) -> tuple[IntArray, FloatArray] | None:
+        """Return near members and their squared distances, unless too few are allowed or their codes are too alike."""
+        assert self.graph is not None
+        with self._searching:
+            members = self.graph.search(probe.code, ef)
+        members = members.compress(allowed.take(members))
+        if len(members) < 2 * k:
+            return None
+        members, squared = probe.measured(members)
+        noise = (probe.error + self.errors.item(members.item(k - 1))) / len(probe.code) ** 0.5
+        return (members, squared) if squared.item(-1) ** 0.5 - squared.item(k - 1) ** 0.5 >= 3 * noise else None
+
+    def _by_signs(self, probe: _Probe, k: int, members: IntArray) -> tuple[IntArray, FloatArray] | None:
+        """Return near members and their squared distances, unless signs predict distances badly."""
+        differing = np.zeros(len(self.rows), np.uint16)
+        for words, word in zip(self.signs, signs(probe.scaled[None]), strict=True):
+            differing += np.bitwise_count(words ^ word)
+        differing = differing.take(members)
+        ranks = np.bincount(differing).cumsum()
+        count = kept_by_signs(len(members), k)
+        while 3 * count < len(members):
+            kept = (differing <= int(ranks.searchsorted(count))).nonzero()[0]
+            found, squared = probe.measured(members.take(kept))
+            best = kept.compress(squared <= kth(squared, max(k, 20)))
+            # If the worse half by signs holds few of the best, then fewer still were left out.
+            if 10 * np.count_nonzero(differing.take(best) > ranks.searchsorted(count // 2)) <= len(best):
+                return found, squared
+            count *= 5
+        return None
+
+    # --- checkpoints
+
+    def dump(self, name: str) -> list[Section]:
+        """Return the segment as sections, without its row numbers."""
+        if self.saved and self.saved[0].name == name:
+            return self.saved
+        arrays = {"centre": self.quantiser.centre, "errors": self.errors, "squares": self.squares, "signs": self.signs}
+        library = self.graph.name if self.graph else ""
+        about = {"step": self.quantiser.step, "bytes": len(self.image), "library": library, "ef": self.ef}
+        return [Section(name, arrays, about), *(Section(n, {"image": part}) for n, part in _files(name, self.image))]
+
+    @staticmethod
+    def load(sections: Mapping[str, Section], name: str, first_row: int, settings: Settings) -> Segment:
+        """Map the output of ``dump``. A graph that no installed library can read is left out."""
+        arrays, about = sections[name].arrays, sections[name].metadata
+        image, saved = allocate(about["bytes"], np.uint8), [sections[name]]
+        for file, part in _files(name, image):
+            check_cancelled()
+            place(sections[file], "image", part)
+            saved.append(sections[file])
+        rows = np.arange(len(arrays["errors"])) + first_row
+        quantiser = Quantiser(arrays["centre"], about["step"], settings.dtype)
+        segment = Segment(rows, quantiser, image, arrays["errors"], arrays["squares"], arrays["signs"])
+        segment.saved = saved
+        with suppress(LookupError, ImportError, RuntimeError, ValueError):
+            segment.graph, segment.ef = LIBRARIES[about["library"]](settings, image), about["ef"]
+        return segment
+
+
+class _Probe:
+    """A query in the coordinates of one segment."""
+
+    def __init__(self, segment: Segment, query: Points) -> None:
+        self._segment = segment
+        self.scaled = scaled = segment.quantiser.scaled(query)
+        self.code, error = segment.quantiser.rounded(scaled)
+        self.error = float(error)
+        self._square = float(scaled @ scaled)
+        # Products use a code with a step of its own, because the query may lie outside the quantiser's range.
+        self._step = max(float(np.abs(scaled).max()) / CODE_MAX, 1e-6)
+        self._factor = np.rint(scaled / self._step)
+
+    def measured(self, members: IntArray) -> tuple[IntArray, FloatArray]:
+        """Return ``members`` and the approximate squared distances of their codes."""
+        segment = self._segment
+        if self.code.dtype != np.int8:
+            return members, compared("sqeuclidean", segment.codes, members, self.code)
+        products = compared("dot", segment.codes, members, self._factor.astype(np.int8))
+        return members, np.abs(self._square - 2 * self._step * products + segment.squares.take(members))
+
+    def bounds(self, members: IntArray, squared: FloatArray, is_exact: bool) -> tuple[NDArray[Any], NDArray[Any]]:
+        """Return the least and the greatest true distances that agree with the result of ``measured``."""
+        segment, slack = self._segment, 0.0
+        if self.error == np.inf:
+            slack = np.inf
+        elif self.code.dtype == np.int8:
+            lost = self.scaled - self._step * self._factor
+            longest = float(segment.squares.take(members).max())
+            slack = 2 * (longest * float(lost @ lost)) ** 0.5 + 1e-5 * (longest + self._square)
+        errors, step = segment.errors.take(members) * 1.0001, segment.quantiser.step
+        if not is_exact:
+            # Rounding errors point in random directions, so three standard deviations suffice. Clipping errors do not.
+            root = len(self.code) ** 0.5
+            errors, slack = np.where(errors < root / 2, errors * (3 / root), errors), slack * 3 / root
+        return (np.sqrt(np.maximum(squared - slack, 0)) - errors) * step, (np.sqrt(squared + slack) + errors) * step
+
+
+def kth(numbers: FloatArray, k: int) -> float:
+    """Return the ``k``-th smallest number, or infinity if there are fewer."""
+    return np.partition(numbers, k - 1).item(k - 1) if k <= len(numbers) else np.inf
+
+
+def _files(name: str, image: Image) -> list[tuple[str, Image]]:
+    return [(f"{name}-{at // FILE_BYTES}", image[at : at + FILE_BYTES]) for at in range(0, len(image), FILE_BYTES)]

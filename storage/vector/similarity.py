@@ -1,0 +1,80 @@
+"""Exact scores. A *point* is a vector as an index compares it: float32, and of length 1 under cosine similarity."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import Column, FloatArray, IntArray
+from memoradb.core.errors import ArgumentError
+from memoradb.core.packed_vectors import narrowed
+from memoradb.core.values import Value
+from memoradb.core.vector_columns import matrix_of, vector_column
+
+from ..view import IndexDefinition
+
+Points = NDArray[np.float32]
+
+STEP_NUMBERS: Final = 1 << 16
+"""Vector components converted between cancellation checks."""
+
+
+class Similarity:
+    """The dimension and the similarity function of an index."""
+
+    def __init__(self, definition: IndexDefinition) -> None:
+        options = dict(definition.options)
+        self._name = definition.name
+        self.dimensions = int(options.get("dimensions", 0))
+        self.is_cosine = options.get("similarity", "cosine") == "cosine"
+
+    def points(self, column: Column) -> Iterator[tuple[IntArray, Points]]:
+        """Yield the positions of the values that can be indexed and their points, in non-empty pieces."""
+        step = max(1, STEP_NUMBERS // max(1, self.dimensions))
+        for start in range(0, len(column), step):
+            check_cancelled()
+            positions, matrix = matrix_of(column.slice(start, min(start + step, len(column))), self.dimensions)
+            good, points = self._converted(matrix)
+            if len(points):
+                yield positions[good] + start, points
+
+    def _converted(self, matrix: NDArray[Any]) -> tuple[NDArray[np.bool_], Points]:
+        """Return a mask of the rows that have a point, and those points."""
+        if not self.is_cosine:
+            points = narrowed(matrix)
+            good = np.asarray(np.isfinite(points).all(axis=1))
+            return good, points[good]
+        wide = matrix.astype(np.float64)
+        lengths = np.sqrt(np.einsum("ij,ij->i", wide, wide))
+        good = (lengths > 0) & (lengths < np.inf)
+        if not good.all():
+            wide, lengths = wide[good], lengths[good]
+        wide *= 1 / lengths[:, None]
+        return good, wide.astype(np.float32)
+
+    def query(self, numbers: Sequence[float]) -> Points:
+        """Return the point of a query; raise ArgumentError if it has none."""
+        if len(numbers) != self.dimensions:
+            raise ArgumentError(f"Index `{self._name}` has {self.dimensions} dimensions, the query {len(numbers)}.")
+        _, points = self._converted(np.asarray(numbers, np.float64)[None])
+        if not len(points):
+            raise ArgumentError("A query vector must be finite and, for cosine, not all zeros.")
+        return points[0]
+
+    def scores(self, points: Points, query: Points) -> FloatArray:
+        """Score points against a query: (1 + cosine) / 2, or 1 / (1 + squared distance)."""
+        if self.is_cosine:
+            # Not ``points @ query``: BLAS starts a thread for each core, and on a busy machine waits for all of them.
+            return (1.0 + np.einsum("ij,j->i", points, query).astype(np.float64)) / 2.0
+        with np.errstate(over="ignore"):
+            difference = (points - query).astype(np.float64)
+        return 1.0 / (1.0 + np.einsum("ij,ij->i", difference, difference))
+
+    def scorer(self, numbers: Sequence[float]) -> Callable[[Value], float | None]:
+        """Return a function that scores any value against a query, giving None if it cannot be indexed."""
+        query = self.query(numbers)
+        return lambda value: next((self.scores(p, query).item() for _, p in self.points(vector_column([value]))), None)
