@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from itertools import islice
@@ -35,6 +36,8 @@ BATCH: Final = 32
 TEXT_MAX: Final = 4_000
 """Characters of each text passed to the embedder. Models only read the first few hundred words."""
 PAUSE_SECONDS_MAX: Final = 60.0
+GATHER_SECONDS: Final = 0.05
+"""Pause after catching up, so that memories stored one by one share a commit of vectors."""
 
 _MISSING: Final = """\
 MATCH (m:Memory) WHERE m.embedder IS NULL OR m.embedder <> $embedder
@@ -159,6 +162,8 @@ class VectorUpkeep:
                     self.error, pause = error, PAUSE_SECONDS_MAX
                 if pause != 0.0:
                     self._database.storage.history.wait_beyond(self._position or 0, pause)
+                elif not self._new:
+                    time.sleep(GATHER_SECONDS)
 
 
 def _texts(view: GraphView, ids: list[int]) -> dict[int, str]:

@@ -14,10 +14,11 @@ import numpy as np
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset
 from ..graph.bitmaps import contained
-from ..view import Element, IndexDefinition
+from ..view import ONLINE, Element, IndexDefinition, IndexKind
 from .index import Index
 from .populating import PopulatingIndex
 from .range_index import RangeIndex
@@ -147,7 +148,7 @@ def changing(store: GraphStore, element: Element, key: str, slots: IntArray, val
     """Return the positions at which ``values`` may differ from the stored ones. Upserts often rewrite their key."""
     column = store.columns[element].get(key)
     differs = np.ones(len(slots), np.bool_)
-    if column is not None and len(known := np.flatnonzero(slots >= 0)):
+    if column is not None and not isinstance(values, VectorColumn) and len(known := np.flatnonzero(slots >= 0)):
         old, new = column.gather(slots.take(known), _NEWEST).values(), values.take(known).values()
         if {*map(type, old), *map(type, new)} <= {int, str, type(None)}:
             differs[known] = list(map(operator.ne, old, new))
@@ -159,6 +160,14 @@ def replaced(
 ) -> None:
     """Update ``indexes`` for changed elements; ``before`` holds their previous values for each index."""
     for index, held in zip(indexes, before, strict=True):
+        definition = index.definition
+        takes_vectors = definition.kind is IndexKind.VECTOR and index.state is ONLINE
+        if takes_vectors and all(row is None or row[0] is None for row in held):
+            # First vectors, as from an embedder, are added together and stay packed.
+            column = store.columns[definition.element].get(definition.keys[0])
+            if column is not None and len(mine := slots.compress(_coverage(store, definition, slots))):
+                index.add(mine, [column.gather(mine, _NEWEST)], position)
+            continue
         rows = zip(slots.tolist(), held, rows_of(store, index.definition, slots), strict=True)
         _replace(index, [change for change in rows if _differ(change[1], change[2])], position)
 

@@ -145,3 +145,14 @@ def test_unstorable_vectors_count_as_a_failure_of_the_embedder(db: memoradb.Data
     upkeep = VectorUpkeep(db, SimpleNamespace(name="odd", embed_many=lambda texts: answer))  # pyright: ignore
     assert upkeep.step() == 1.0
     assert "vector" in str(upkeep.error)
+
+
+def test_a_batch_of_vectors_enters_the_index_together(db: memoradb.Database, monkeypatch: pytest.MonkeyPatch):
+    upkeep = VectorUpkeep(db, FunctionEmbedder(lengths))
+    db.memory.store("first")
+    until_idle(upkeep)
+    monkeypatch.delattr("memoradb.storage.vector.vector_index.VectorIndex.replace")
+    db.memory.storeAll([{"content": f"text {number}"} for number in range(BATCH)])
+    until_idle(upkeep)
+    search = "MATCH (m:Memory) SEARCH m IN (VECTOR INDEX memory_embedding FOR [1.0, 0.0] LIMIT 99) RETURN count(*)"
+    assert db.execute(search).value() == BATCH + 1
