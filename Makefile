@@ -87,6 +87,7 @@ bench-public: $(VENV)/.test
 # STORES is a directory in which to keep the filled stores for later runs.
 bench-retrieval: $(VENV)/.test
 	-$(PIP) apsw sqlite-vec tantivy
+	-HNSWLIB_NO_NATIVE=1 $(PIP) hnswlib
 	OPENBLAS_NUM_THREADS=1 $(BIN)/python bench/retrieval.py --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
 
 bench-served: $(VENV)/.test
