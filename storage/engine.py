@@ -480,6 +480,9 @@ class Engine:
         with self._timing:
             time_us = max(self._clock.now_ns() // 1_000, self._passed_us + 1)
             position = self._appended = sequencer.append(payload, time_us)
+        number = sequencer.transaction
+        if self._log_records is not None:  # before applying, after which another committer may publish it
+            self._log_records.append(position, number, time_us, payload)
         began = self._clock.monotonic_ns()
         try:
             apply(self.store, changeset, position, indexes and indexes.built)
@@ -488,11 +491,8 @@ class Engine:
             raise
         if self.checkpointer is not None:
             self.checkpointer.add_replay(prepared_ns + self._clock.monotonic_ns() - began)
-        number = sequencer.transaction
         if past is not None:
             past.append(position, number, time_us, changeset)
-        elif self._log_records is not None:
-            self._log_records.append(position, number, time_us, payload)
         self.memory.committed(transaction.overlay.memory, self.store)
         self.commits += 1
         return position, number

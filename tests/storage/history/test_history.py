@@ -465,3 +465,17 @@ def test_before_the_first_transaction_is_the_beginning_where_all_is_kept() -> No
     engine = Engine.open(None)
     commit(engine, lambda view: view.create_nodes(1, [], {}))
     assert engine.history.position_at(-1) == 0
+
+
+def test_the_feed_has_a_commit_as_soon_as_it_can_be_published(monkeypatch: pytest.MonkeyPatch) -> None:
+    engine, _ = opened(vfs=MemoryVfs())
+    commit(engine, node("first"))
+    before, seen = engine.position, list[int]()
+
+    def publish(*_: object) -> None:  # as another committer does whose sync covered this record
+        engine.store.publish(before + 1)
+        seen.extend(change.position for change in engine.history.changes(before))
+
+    monkeypatch.setattr(engine.checkpointer, "add_replay", publish)
+    commit(engine, node("second"))
+    assert seen == [before + 1]
