@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray
+from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, packed_values
+from memoradb.core.packed_vectors import Packed
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
@@ -33,7 +34,7 @@ _NEWEST: Final = 1 << 62
 """A position beyond every commit, used to read a column's latest values."""
 
 Row = list[Value] | None
-"""An element's indexed values in key order, or None if it is not indexed."""
+"""An element's indexed values in key order, or None if it is not indexed. A vector index may get ``Packed``."""
 
 
 def declare(
@@ -125,7 +126,8 @@ def rows_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> 
         return [row_of(store, definition, slot) for slot in slots.tolist()]
     covered = _coverage(store, definition, slots)
     columns, null = store.columns[definition.element], [None] * len(slots)
-    held = [columns[k].gather(slots, _NEWEST).values() if k in columns else null for k in definition.keys]
+    read = packed_values if definition.kind is IndexKind.VECTOR else operator.methodcaller("values")
+    held = [read(columns[k].gather(slots, _NEWEST)) if k in columns else null for k in definition.keys]
     rows = zip(covered.tolist(), map(list, zip(*held, strict=True)), strict=True)
     return [row if there and row.count(None) < len(row) else None for there, row in rows]
 
@@ -149,7 +151,7 @@ def changing(store: GraphStore, element: Element, key: str, slots: IntArray, val
     column = store.columns[element].get(key)
     differs = np.ones(len(slots), np.bool_)
     if column is not None and not isinstance(values, VectorColumn) and len(known := np.flatnonzero(slots >= 0)):
-        old, new = column.gather(slots.take(known), _NEWEST).values(), values.take(known).values()
+        old, new = packed_values(column.gather(slots.take(known), _NEWEST)), values.take(known).values()
         if {*map(type, old), *map(type, new)} <= {int, str, type(None)}:
             differs[known] = list(map(operator.ne, old, new))
     return np.flatnonzero(differs)
@@ -209,4 +211,6 @@ def _differ(old: Row, new: Row) -> bool:
         return old is not new
     if all(map(operator.is_, old, new)):
         return False
+    if type(old[0]) is Packed or type(new[0]) is Packed:
+        return type(old[0]) is not type(new[0]) or old != new
     return list(map(equivalence_key, old)) != list(map(equivalence_key, new))

@@ -10,6 +10,7 @@ import memoradb
 from memoradb.core import vector_columns
 from memoradb.core.columns import ListColumn
 from memoradb.core.errors import MemoryLimitExceeded
+from memoradb.core.packed_vectors import Layout
 from memoradb.core.vectors import Vector
 from memoradb.storage.disk.section import Section
 from memoradb.storage.opening.check import check
@@ -170,3 +171,14 @@ def test_queries_treat_stored_vectors_like_given_ones(kinds):
         for tail in tails:
             stored, given = (db.execute(head + tail, {"rows": rows}) for head in ("MATCH (n) ", "UNWIND $rows AS n "))
             assert stored.rows == given.rows, tail
+
+
+def test_updates_and_deletes_under_a_vector_index_unpack_nothing(monkeypatch):
+    with memoradb.open() as db:
+        db.execute("CREATE VECTOR INDEX v FOR (n:A) ON (n.e) OPTIONS {indexConfig: {`vector.dimensions`: 40}}")
+        db.import_nodes("A", {"i": range(40), "e": np.eye(40), "f": np.eye(40)[::-1]})
+        monkeypatch.delattr(Layout, "value")
+        db.execute("MATCH (n:A) SET n.e = n.f")
+        db.execute("MATCH (n:A) WHERE n.i < 20 DELETE n")
+        search = "MATCH (n:A) SEARCH n IN (VECTOR INDEX v FOR $q LIMIT 1) RETURN n.i"
+        assert db.execute(search, {"q": np.eye(40)[2]}).value() == 37
