@@ -481,7 +481,10 @@ class Engine:
             time_us = max(self._clock.now_ns() // 1_000, self._passed_us + 1)
             position = self._appended = sequencer.append(payload, time_us)
         number = sequencer.transaction
-        if self._log_records is not None:  # before applying, after which another committer may publish it
+        # History comes first, because another committer may publish the changeset as soon as it is applied.
+        if past is not None:
+            past.append(position, number, time_us, changeset)
+        elif self._log_records is not None:
             self._log_records.append(position, number, time_us, payload)
         began = self._clock.monotonic_ns()
         try:
@@ -491,8 +494,6 @@ class Engine:
             raise
         if self.checkpointer is not None:
             self.checkpointer.add_replay(prepared_ns + self._clock.monotonic_ns() - began)
-        if past is not None:
-            past.append(position, number, time_us, changeset)
         self.memory.committed(transaction.overlay.memory, self.store)
         self.commits += 1
         return position, number

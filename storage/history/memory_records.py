@@ -56,7 +56,7 @@ class MemoryRecords:
         return self._bytes
 
     def append(self, position: int, transaction: int, time_us: int, changeset: Changeset) -> None:
-        """Record an applied changeset, evicting the oldest entries if over budget."""
+        """Record a changeset, evicting the oldest entries if over budget."""
         if changeset.size <= ENCODED_ELEMENTS_MAX:
             payload = encode(changeset)
             size = ENTRY_BYTES + len(payload)
