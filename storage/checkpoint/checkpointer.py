@@ -234,9 +234,9 @@ class Checkpointer:
 
     def trim_log(self) -> None:
         """Before the final checkpoint, release the unused space of the log, if the disk allows it."""
-        if self._checkpointed != self._store.position:  # otherwise opening would start in a compressed segment
-            with suppress(StorageError):
-                self._writer.trim()
+        with suppress(StorageError):
+            if self._writer.bytes and self._writer.trim():
+                self._checkpointed = None  # otherwise opening would start in a compressed segment
 
     # --- writing
 

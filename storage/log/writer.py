@@ -136,8 +136,8 @@ class LogWriter:
         while self._failed is None and self.archive.pack_next(self._segment.header.number - waiting_max):
             pass
 
-    def trim(self) -> None:
-        """Compress the current segment and continue in a small one, if much of its preallocated space is unused.
+    def trim(self) -> bool:
+        """If much of the current segment is unused, compress it, continue in a small one and return True.
 
         Raises:
             StorageError: the disk is full or failed; the log remains intact.
@@ -147,11 +147,12 @@ class LogWriter:
             segment, header = self._segment, self._segment.header
             records = self._sequence - header.sequence
             if segment.end - segment.offset < max(TRIMMED_BYTES_MIN, TRIMMED_BYTES_A_RECORD * records):
-                return
+                return False
             segment.give_back()
             self._roll(0, SEGMENT_BYTES_FIRST)
             self._sync_file(segment.file)
         self.archive.pack(header.number)
+        return True
 
     def forget(self, before_index: int, group: int = 0) -> None:
         """Release a group's entries before ``before_index`` and remove the segments that no group needs.

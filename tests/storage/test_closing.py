@@ -18,6 +18,7 @@ def test_closing_releases_unused_log_if_it_can(tmp_path: Path, failing: str | No
     with pytest.MonkeyPatch.context() as patch, memoradb.open(tmp_path) as db:
         for size in (1_000_000, 10_000):
             db.execute("CREATE ({text: $text})", {"text": "x" * size})
+        db.checkpoint()
         if failing:
             patch.setattr(f"memoradb.storage.log.{failing}", no_space)
     sizes = [file.stat().st_size for file in sorted((tmp_path / "log").iterdir())]
