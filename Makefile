@@ -16,6 +16,8 @@ COMMIT ?= HEAD
 SCALE ?= 1
 MEMORIES ?= 100000
 
+# Otherwise hnswlib is built for this CPU, and the wheel that pip caches may crash on another.
+export HNSWLIB_NO_NATIVE := 1
 # Tests and benchmarks start many processes, each of which would otherwise compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 # Seconds that the tests spend on random and mutated statements.
@@ -87,7 +89,6 @@ bench-public: $(VENV)/.test
 # STORES is a directory in which to keep the filled stores for later runs.
 bench-retrieval: $(VENV)/.test
 	-$(PIP) apsw sqlite-vec tantivy
-	-HNSWLIB_NO_NATIVE=1 $(PIP) hnswlib
 	OPENBLAS_NUM_THREADS=1 $(BIN)/python bench/retrieval.py --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
 
 bench-served: $(VENV)/.test
@@ -127,6 +128,7 @@ $(VENV)/.run: $(VENV)/.made pyproject.toml
 $(VENV)/.test: $(VENV)/.made pyproject.toml
 	@echo "Installing MemoraDB and its test tools into $(VENV) (a minute the first time)"
 	@$(PIP) -e '.[fuzz,arrow,test]' --group lint
+	@$(PIP) hnswlib || echo "hnswlib needs a C++ compiler; its tests will be skipped."
 	@touch $@ $(VENV)/.run
 
 clean:

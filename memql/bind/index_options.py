@@ -177,21 +177,23 @@ def remarks_on_options(command: a.SchemaCommand) -> tuple[Remark, ...]:
 def _config(command: Command) -> dict[str, Value]:
     """Return the ``indexConfig`` map of a command.
 
+    A full-text setting may also stand directly in OPTIONS, without its prefix: ``OPTIONS {partition: 'space'}``.
     ``indexProvider`` selects an implementation in Neo4j. It is ignored, since each index kind has only one here.
     """
     options = _constant(command.options)
     if not isinstance(options, dict):
         raise _no_map(command)
+    short = {name.removeprefix("fulltext."): name for name in _SETTINGS[IndexKind.FULLTEXT]}
     for key in options:
-        if key not in ("indexConfig", "indexProvider"):
-            hint = did_you_mean(key, ["indexConfig"]) or "OPTIONS {indexConfig: {...}}"
+        if key not in ("indexConfig", "indexProvider", *short):
+            hint = did_you_mean(key, ["indexConfig", *short]) or "OPTIONS {indexConfig: {...}}"
             raise SemanticError(f"OPTIONS has no key `{key}`.", span=command.span, hint=hint)
     config, provider = options.get("indexConfig", {}), options.get("indexProvider", "")
     if type(provider) is not str:
         raise SemanticError(f"`indexProvider` is a string, not {type_name(provider)}.", span=command.span)
     if not isinstance(config, dict):
         raise _no_map(command)
-    return config
+    return {short[key]: value for key, value in options.items() if key in short} | config
 
 
 def _no_map(command: Command) -> SemanticError:
