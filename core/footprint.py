@@ -41,6 +41,9 @@ NUMBER_BYTES: Final = 24
 _SAMPLE: Final = 256
 """Maximum number of list items measured when sampling."""
 
+_SMALL_MAP: Final = 8
+"""Maximum number of entries in a map of numbers that is measured without looking for shared objects."""
+
 _COLUMN_BYTES: Final = 200
 """Fixed overhead of a column: the object and its array headers."""
 
@@ -52,6 +55,7 @@ _FIELD_BYTES: Final = 32
 
 _NUMBERS: Final = frozenset((int, float, bool, type(None)))
 _STRINGS: Final = frozenset((str, type(None)))
+_FLAT: Final = _NUMBERS | _STRINGS
 
 
 def value_bytes(value: Value, stored: bool = False) -> int:
@@ -75,6 +79,8 @@ def value_bytes(value: Value, stored: bool = False) -> int:
     if stored or kind is str or kind is bytes:
         return getsizeof(value)
     if kind is dict:
+        if len(value) <= _SMALL_MAP and _NUMBERS.issuperset(map(type, value.values())):
+            return sum(map(getsizeof, (value, *value, *value.values())))
         return getsizeof(value) + items_bytes(list(value)) + items_bytes(list(value.values()))
     if kind is NodeRef or kind is RelationshipRef:
         return _REFERENCE_BYTES
@@ -105,7 +111,7 @@ def items_bytes(items: Sequence[Value]) -> int:
         if ledger.bytes:
             ledger.share(items, sample)
     single = {id(v): v for v in sample}
-    total = sum(map(value_bytes, single.values()))
+    total = sum(map(getsizeof if _FLAT.issuperset(map(type, sample)) else value_bytes, single.values()))
     # If the sample mostly repeats the same objects, assume that the rest does too and do not extrapolate.
     return total if len(single) < len(sample) // 2 else total * count // len(sample)
 

@@ -59,6 +59,7 @@ _TYPES: Final[dict[Any, tuple[str, str]]] = {
     DateTime: ("DATETIME", "string"),
 }
 """MemQL and JSON Schema names of the scalar types."""
+_VALUES: Final = frozenset((*_TYPES, type(None)))
 
 
 def plain(kind: Any) -> tuple[Any, bool]:
@@ -209,17 +210,24 @@ def _moment(value: Value) -> DateTime:
 
 def to_value(item: Any) -> Any:
     """Convert a validated input or a result to a MemQL value; the inverse of ``read``."""
-    if item is None or type(item) in (str, float, int):
+    if type(item) in _VALUES:
         return item
+    if isinstance(item, dict):
+        return to_map(item)
     if isinstance(item, str):
         return str(item)
-    if isinstance(item, int) and not isinstance(item, bool):
+    if isinstance(item, int):
         return int(item)
     if isinstance(item, (list, tuple)):
         return [to_value(part) for part in item]
     if isinstance(item, msgspec.Struct) and not type(item).__module__.startswith("memoradb.core"):
-        return {name: to_value(getattr(item, name)) for name in item.__struct_fields__}
-    return {name: to_value(part) for name, part in item.items()} if isinstance(item, dict) else item
+        return to_map(msgspec.structs.asdict(item))
+    return item
+
+
+def to_map(items: Mapping[str, Any]) -> dict[str, Value]:
+    """Apply ``to_value`` to each value of a mapping."""
+    return {name: item if type(item) in _VALUES else to_value(item) for name, item in items.items()}
 
 
 def memql_type(kind: Any) -> str:

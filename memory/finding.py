@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
 
-from memoradb.core.pieces import checked
+from memoradb.core.pieces import CHECKED_ITEMS, checked, slices
 from memoradb.core.temporal import DateTime
 
 from .call import Call
@@ -51,8 +51,12 @@ def find(
     from .recall.ranking import recall
 
     check_period(selection)
-    recalled = recall(call, question, skip + count, selection)
-    return _shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else []
+    lap = call.context.profile and call.context.profile.stopwatch()
+    recalled = recall(call, question, skip + count, selection, lap)
+    found = _shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else []
+    if lap:
+        lap("ReadMemories", len(found))
+    return found
 
 
 def pinned(call: Call, space: str | None) -> list[Found]:
@@ -68,25 +72,37 @@ def pinned(call: Call, space: str | None) -> list[Found]:
     return _shown(call, 1.0, hits)
 
 
+def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Any, ...]]:
+    import numpy as np
+
+    from memoradb.storage.view import Element
+
+    for some in slices(hits, CHECKED_ITEMS):
+        slots = np.array([hit.slot for hit in some])
+        columns = [call.context.view.property(Element.NODE, slots, key).values() for key in _SHOWN]
+        yield from zip(some, *columns, strict=True)
+
+
 def _shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     from memoradb.storage.view import Element
 
     view, node, found = call.context.view, Element.NODE, list[Found]()
-    for hit in checked(hits):
-        id, content, at, speaker, status, source, trust = [view.item(node, hit.slot, key) for key in _SHOWN]
+    fit = round(fit, 3)
+    sessions = {slot: view.item(node, slot, "id") for slot in checked({hit.session for hit in hits}) if slot >= 0}
+    for hit, id, content, at, speaker, status, source, trust in _with_properties(call, hits):
         passage, types = content[hit.passage], [label for label in view.node_labels(hit.slot) if label != "Memory"]
         found.append(
             Found(
                 id=id,
                 content=passage,
                 score=round(hit.score, 3),
-                fit=round(fit, 3),
+                fit=fit,
                 why=hit.why,
                 parts={name: round(part, 3) for name, part in hit.parts.items()},
                 type=types[0].lower() if types else "observation",
                 at=at,
                 speaker=speaker,
-                session=None if hit.session < 0 else view.item(node, hit.session, "id"),
+                session=sessions.get(hit.session),
                 status=status or "active",
                 source=source,
                 trust=trust or 3,

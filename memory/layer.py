@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any, get_args, get_origin
 
 import msgspec
@@ -11,13 +12,14 @@ from memoradb.core.values import Value
 from memoradb.memql.procedures.registry import Procedure, make_procedure
 
 from .call import Call, Ids
-from .fields import memql_type, to_value
+from .fields import memql_type, to_map
 from .operation import OPTIONS, Operation, Parameter
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
 
     from .embed.embedder import Embedder
+    from .recall.kept import Kept
     from .recall.stand_in import StandIn
 
 
@@ -29,6 +31,8 @@ class MemoryLayer:
         """The embedder passed to ``memoradb.open``, if any."""
         self.stand_in: StandIn | None = None
         """The temporary index of the last state that was searched, if that state has no index of its own."""
+        self.kept: dict[object, Kept] = {}
+        """What recall computed from properties, by purpose."""
         self.ids = Ids()
         self.schema_seen: int | None = None
         """The last ``schema_version`` known to include all of the layer's indexes."""
@@ -50,7 +54,7 @@ class MemoryLayer:
                 context.origin(tool=f"memory.{operation.name}", reason=checked.get("reason"))
             answer = operation.function(Call(context, self), **checked)
             results = answer if operation.is_list else [answer]
-            return [{name: to_value(getattr(result, name)) for name in operation.fields} for result in results]
+            return [to_map(msgspec.structs.asdict(result)) for result in results]
 
         inputs = [(p.name, _argument_type(p)) for p in operation.parameters if not p.is_option]
         optional = sum(not p.is_required for p in operation.parameters if not p.is_option)
@@ -67,6 +71,7 @@ class MemoryLayer:
             description=operation.summary,
             wants_context=True,
             optional=optional,
+            stages=operation.stages and partial(operation.stages, self),
         )
 
 

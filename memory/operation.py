@@ -38,7 +38,12 @@ from memoradb.memql.syntax.suggest import did_you_mean
 from .fields import described, json_schema, read
 
 if TYPE_CHECKING:
+    from memoradb.storage.view import GraphView
+
     from .call import Call
+    from .layer import MemoryLayer
+
+    Stages = Callable[[MemoryLayer, GraphView], Iterator[tuple[str, str]]]
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -88,7 +93,10 @@ class Parameter(msgspec.Struct, frozen=True):
 class Operation(Generic[P, R]):
     """A declared operation. It is a descriptor, and acts as a method of ``Memory``."""
 
-    def __init__(self, function: Callable[Concatenate[Call, P], R], writes: bool, rows: str) -> None:
+    def __init__(
+        self, function: Callable[Concatenate[Call, P], R], writes: bool, rows: str, stages: Stages | None
+    ) -> None:
+        self.stages = stages
         self.function = function
         self.name = function.__name__
         self.writes = writes
@@ -101,9 +109,11 @@ class Operation(Generic[P, R]):
         """Whether the operation returns a list instead of a single result."""
         self.result: type[msgspec.Struct] = get_args(result)[0] if self.is_list else result
         self.parameters = tuple(_parameters(function, hints))
-        self.arguments = [p.name for p in self.parameters if not p.is_option]
+        self._positional = [p.name for p in self.parameters if not p.is_option]
+        self._options = frozenset(p.name for p in self.parameters if p.is_option)
+        self.arguments = [*self._positional]
         """Names of the procedure's arguments."""
-        if len(self.arguments) < len(self.parameters):
+        if self._options:
             self.arguments.append(OPTIONS)
         given = ", ".join(f"${name}" for name in self.arguments)
         self.fields = tuple(name for name in self.result.__struct_fields__ if name not in Written.__struct_fields__)
@@ -179,7 +189,11 @@ class Operation(Generic[P, R]):
 
     def answer(self, rows: Sequence[Mapping[str, Any]], transaction: int | None = None) -> R:
         """Build the typed result from the rows of ``statement`` and its transaction number."""
-        found = [read(self.result, row) for row in self._numbered(rows, transaction)]
+        rows = self._numbered(rows, transaction)
+        try:
+            found = [msgspec.convert(row, self.result) for row in rows]
+        except msgspec.ValidationError:  # some value does not have its field's type yet
+            found = [read(self.result, row) for row in rows]
         return cast("R", found if self.is_list else found[0])
 
     def json(self, rows: Sequence[Mapping[str, Any]], transaction: int | None = None) -> dict[str, Any]:
@@ -213,6 +227,8 @@ class Operation(Generic[P, R]):
             return self
 
         def method(*args: Any, **kwargs: Any) -> Any:
+            if len(args) == len(self._positional) and self._options.issuperset(kwargs):  # binding is slow
+                return instance.run(self, dict(zip(self._positional, args, strict=True), **kwargs))
             return instance.run(self, self.signature.bind(*args, **kwargs).arguments)
 
         method.__name__ = method.__qualname__ = self.name
@@ -236,7 +252,7 @@ class Operation(Generic[P, R]):
 
 
 def operation(
-    *, writes: bool = False, rows: str = "memories"
+    *, writes: bool = False, rows: str = "memories", stages: Stages | None = None
 ) -> Callable[[Callable[Concatenate[Call, P], R]], Operation[P, R]]:
     """Declare a function as an operation.
 
@@ -247,8 +263,9 @@ def operation(
     Args:
         writes: whether it modifies the graph. If not, it may also run in read-only statements.
         rows: the JSON key for a list of results.
+        stages: yields the names and descriptions that EXPLAIN lists below a call.
     """
-    return lambda function: Operation(function, writes, rows)
+    return lambda function: Operation(function, writes, rows, stages)
 
 
 def _parameters(function: Callable[..., Any], hints: Mapping[str, Any]) -> Iterator[Parameter]:

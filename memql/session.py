@@ -11,7 +11,7 @@ It is thread-safe and holds no client state: callers own their transactions and 
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from traceback import clear_frames
 from typing import TYPE_CHECKING, Final
@@ -55,7 +55,6 @@ from .exec.runtime.spill import SYSTEM_FILES, TemporaryFiles
 from .exec.runtime.traversal import unweighted
 from .functions.registry import FunctionRegistry
 from .nested import NestedTransaction
-from .notifications import Notification
 from .optimize.feedback import SLOW_NS
 from .optimize.planner import PhysicalPlan
 from .options import PLAIN_OPTIONS, Options
@@ -381,7 +380,7 @@ class QueryEngine:
             physical = physical.for_writer(overlay)
         logical = physical.logical
         if logical.mode is StatementMode.EXPLAIN:
-            return self._explained(text, physical, prepared.current(overlay or view))
+            return self._explained(text, prepared, physical, overlay or view)
         if options.read_only and not logical.read_only:
             raise MemQLError(
                 "This connection may only read, and the statement writes.",
@@ -452,7 +451,7 @@ class QueryEngine:
         counters = before if writer is None else writer.statement_counters(before)
         summary = Summary(text, logical.statement_type, counters, notifications=prepared.current(view))
         if profile is not None and logical.mode is StatementMode.PROFILE:
-            self._describe(summary, physical, profile)
+            self._describe(summary, physical, profile, view)
         return StatementResult(logical.columns, [], count, summary, pieces)
 
     def _straight(
@@ -520,18 +519,18 @@ class QueryEngine:
 
     # --- EXPLAIN and PROFILE
 
-    def _explained(self, text: str, physical: PhysicalPlan, notifications: Sequence[Notification]) -> StatementResult:
-        summary = Summary(text, physical.logical.statement_type, Counters(), notifications=notifications)
-        self._describe(summary, physical, None)
+    def _explained(self, text: str, prepared: Prepared, physical: PhysicalPlan, view: GraphView) -> StatementResult:
+        summary = Summary(text, physical.logical.statement_type, Counters(), notifications=prepared.current(view))
+        self._describe(summary, physical, None, view)
         return StatementResult((), [], 0, summary)
 
-    def _describe(self, summary: Summary, physical: PhysicalPlan, profile: Profile | None) -> None:
+    def _describe(self, summary: Summary, physical: PhysicalPlan, profile: Profile | None, view: GraphView) -> None:
         # Imported lazily: only EXPLAIN and PROFILE need these modules.
         from .explain.report import report
         from .explain.text import text_of
         from .explain.tree import tree_of
 
-        said = report(physical, profile)
+        said = report(physical, profile, lambda name: self.procedures.stages(name, view))
         summary.plan = text_of(said)
         summary.plan_tree = tree_of(said)
 

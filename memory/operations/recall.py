@@ -10,12 +10,13 @@ from ..finding import Found, find
 from ..operation import Limit, Range, Skip, operation
 from ..selection import Selection
 from ..similar import Similar, similar_to
+from ..stages import recall_stages
 
 _Question = Annotated[str, "What you want to know, in plain words, as you would ask a person."]
 _Fit = Annotated[float, "Return no matches if `fit` is below this; 0 always returns the best ones.", Range(0, 1)]
 
 
-@operation()
+@operation(stages=recall_stages)
 def recall(
     call: Call,
     question: _Question,
@@ -48,7 +49,7 @@ def similar(
     return [memory for memory in found if memory.id != to][:limit]
 
 
-@operation()
+@operation(stages=recall_stages)
 def context(
     call: Call,
     task: Annotated[str, "What you are about to do or answer."],

@@ -4,5 +4,6 @@
 - Query analysis: ``question``, ``dates`` and ``speakers``.
 - ``candidates`` chooses the passages to rank, within the ``filters``.
 - Score components: ``sessions``, ``times``, ``meaning`` and ``patterns``. ``why`` explains them.
+- ``kept`` saves ``times`` and ``meaning`` from reading the same properties for every question.
 - ``likeness`` is the simpler ranking of ``similar``.
 """

@@ -25,6 +25,8 @@ _IN_MAY: Final = re.compile(r"\b(?:in|on|of|during|since|by|until|last|this)\s+m
 _AGO: Final = re.compile(rf"\b(\d{{1,3}}|{'|'.join(_COUNTS)}) (day|week|month|year)s? ago\b")
 _LAST: Final = re.compile(r"\b(last|past|this) (?:(\d{1,3}) )?(day|week|month|year)s?\b")
 _NEAR: Final = re.compile(rf"\b(today|yesterday|(?:on|last) (?:{'|'.join(_WEEKDAYS)}))\b")
+_SIGN: Final = re.compile("|".join((r"-\d", *_UNIT_DAYS, *MONTHS)))
+"""Every date contains a match of this, which is much quicker to look for."""
 _EPOCH: Final = dt.date(1970, 1, 1).toordinal()
 
 
@@ -42,6 +44,8 @@ def dates_in(question: str, today: int | None, years: Callable[[], range]) -> li
     [(998, 998), (993, 1000)]
     """
     text, known = question.lower(), None
+    if not _SIGN.search(text):
+        return []
     found = [days for match in _ISO.finditer(text) for days in _days(int(match[1]), int(match[2]), match[3])]
     for match in _NAMED.finditer(text):
         day, month, year = match[1] or match[3], match[2], match[4]

@@ -7,13 +7,16 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import FloatArray, IntArray
 from memoradb.core.vector_columns import matrix_of
 from memoradb.storage.graph.bitmaps import bitmap_of
+from memoradb.storage.view import Element, GraphView, IndexDefinition
 
 from ..schema import vector_index
 from .filters import Filter, passing
+from .kept import Kept
 from .space import Space
 
 SAMPLE: Final = 128
@@ -29,36 +32,59 @@ class Meaning:
     def __init__(self, space: Space, vector: NDArray[np.float32], embedder: str) -> None:
         self._space, self._vector, self._embedder = space, vector, embedder
         self._heads = space.corpus.rows_with("part", (0,))
-        sample = self._cosines(self._heads[:: max(1, len(self._heads) // SAMPLE)])
+        slots = space.version.slots.take(self._heads[:: max(1, len(self._heads) // SAMPLE)])
+        kept = space.kept.setdefault((embedder, len(vector)), Kept(("embedder", "embedding")))
+        sample = self._cosines(kept.get(space.view, slots, self._vectors))
         sample = sample[~np.isnan(sample)]
         self._mean, self._spread = (sample.mean(), sample.std() or 1.0) if len(sample) else (0.0, 1.0)
 
-    def of(self, rows: IntArray) -> FloatArray:
-        """Return the z-score of each passage; 0 unless it is the first of a memory that has a vector."""
-        scores = (self._cosines(rows) - self._mean) / self._spread
-        return np.where(np.isnan(scores) | (self._space.version.columns["part"].take(rows) > 0), 0.0, scores)
-
     def nearest(self, k: int, filters: list[Filter]) -> IntArray:
-        """Return the first passages of those of the ``k`` nearest memories that score above ``ALONE``."""
+        """Return the first passages of the ``k`` nearest memories."""
         space, rows = self._space, passing(self._heads, filters)
-        view, version, index = space.view, space.version, vector_index(space.view)
-        fits = index is not None and dict(index.options)["dimensions"] == len(self._vector)
-        if index is not None and fits and view.index_state(index.name).is_online and (links := space.reader.links()):
+        view, version, index = space.view, space.version, online_index(space.view)
+        if index and dict(index.options)["dimensions"] == len(self._vector) and (links := space.reader.links()):
             is_all = len(rows) == len(view.nodes_with_label("Memory"))
             candidates = None if is_all else bitmap_of(version.slots.take(rows))
             last = links.last.take(view.vector_search(index.name, self._vector.tolist(), k, candidates).slots)
-            rows = (last - version.columns["part"].take(last)).astype(np.int64)
-        scores = self.of(rows)
-        best = np.argsort(-scores, kind="stable")[:k]
-        return rows.take(best.compress(scores.take(best) > ALONE))
+            return (last - version.columns["part"].take(last)).astype(np.int64)
+        return rows.take(np.argsort(-self._scores(rows), kind="stable")[:k])
 
-    def _cosines(self, rows: IntArray) -> FloatArray:
-        """Return the cosine of each passage's memory, or NaN."""
-        found = np.full(len(rows), np.nan)
+    def joined(self, chosen: IntArray, nearest: IntArray) -> tuple[IntArray, FloatArray]:
+        """Return in ascending order the ``chosen`` passages and the ``nearest`` above ``ALONE``, and their z-scores."""
+        rows = distinct(np.concatenate((chosen, nearest)))
+        scores = self._scores(rows)
+        counts = scores > ALONE
+        counts[rows.searchsorted(chosen)] = True
+        return rows.compress(counts), scores.compress(counts)
+
+    def _scores(self, rows: IntArray) -> FloatArray:
+        """Return the z-score of each passage; 0 unless it is the first of a memory that has a vector."""
+        version, cosines = self._space.version, np.empty(len(rows))
         for start in range(0, len(rows), _STEP_ROWS):
             check_cancelled()
-            some = rows[start : start + _STEP_ROWS]
-            own = np.flatnonzero([name == self._embedder for name in self._space.property(some, "embedder").values()])
-            valid, matrix = matrix_of(self._space.property(some.take(own), "embedding"), len(self._vector), np.float32)
-            found[start + own.take(valid)] = np.einsum("ij,j->i", matrix, self._vector)  # BLAS would start threads
+            some = slice(start, start + _STEP_ROWS)
+            cosines[some] = self._cosines(self._vectors(version.slots.take(rows[some])))
+        scores = (cosines - self._mean) / self._spread
+        return np.where(np.isnan(scores) | (version.columns["part"].take(rows) > 0), 0.0, scores)
+
+    def _cosines(self, vectors: NDArray[np.float32]) -> FloatArray:
+        return np.einsum("ij,j->i", vectors, self._vector).astype(np.float64)  # BLAS would start threads
+
+    def _vectors(self, slots: IntArray) -> NDArray[np.float32]:
+        """Return each memory's vector from this embedder, or a row of NaN."""
+        view, dimensions = self._space.view, len(self._vector)
+        names, own = view.property(Element.NODE, slots, "embedder").values(), np.arange(len(slots))
+        if names.count(self._embedder) < len(slots):
+            own = own.compress([name == self._embedder for name in names])
+        valid, matrix = matrix_of(view.property(Element.NODE, slots.take(own), "embedding"), dimensions, np.float32)
+        if len(valid) == len(slots):
+            return matrix
+        found = np.full((len(slots), dimensions), np.nan, np.float32)
+        found[own.take(valid)] = matrix
         return found
+
+
+def online_index(view: GraphView) -> IndexDefinition | None:
+    """Return the vector index on the embeddings of memories, if it can be searched."""
+    index = vector_index(view)
+    return index if index and view.index_state(index.name).is_online else None

@@ -50,8 +50,15 @@ class Question(Struct, frozen=True):
     wants_time: bool
     wants_replies: bool
     """Whether it asks for something the assistant said, or for a summary, which replies are likelier to contain."""
-    nameless: str
-    """The question without speaker names, as passed to the embedder."""
+    text: str
+    names: frozenset[str]
+    """The words that name speakers."""
+
+    def nameless(self) -> str:
+        """Return the question without speaker names, as passed to the embedder."""
+        text, names = self.text, self.names
+        rest = _TOKEN.sub(lambda token: "" if fold(token[1]) in names else token[0], text) if names else text
+        return " ".join(rest.split()) or text
 
 
 def understand(text: str, space: Space, today: int, years: Callable[[], range]) -> Question:
@@ -62,7 +69,7 @@ def understand(text: str, space: Space, today: int, years: Callable[[], range]) 
     named = named_in(asked, speakers, lambda name: len(space.rows_in(space.said_by(name))) > 0)
     names = frozenset[str]().union(*named.values())
     # A speaker's name is not a search term: texts that contain it usually just address that person.
-    rest = [token for token in asked if fold(token) not in names]
+    rest = [token for token in asked if fold(token) not in names] if names else asked
     words = _written(rest, space) or _written(asked, space)
     topic = {word: token for word, token in words.items() if word not in _ASKING}
     return Question(
@@ -71,7 +78,8 @@ def understand(text: str, space: Space, today: int, years: Callable[[], range]) 
         dates=list(dict.fromkeys(dates_in(text, today, years))),
         wants_time=_WHEN.search(text) is not None,
         wants_replies=_REPLIES.search(text) is not None,
-        nameless=" ".join(_TOKEN.sub(lambda token: "" if fold(token[1]) in names else token[0], text).split()) or text,
+        text=text,
+        names=names,
     )
 
 

@@ -23,10 +23,10 @@ still be among the best.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from functools import partial
+from collections.abc import Callable, Mapping
+from functools import partial, reduce
 from heapq import heappush, heappushpop
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 from msgspec import Struct
@@ -34,6 +34,7 @@ from msgspec import Struct
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
+from memoradb.storage.text.scoring import Scorer
 
 from ..schema import CURRENT
 from .candidates import candidates
@@ -49,6 +50,10 @@ from .why import why
 
 if TYPE_CHECKING:
     from ..call import Call
+    from ..embed.embedder import Embedder
+
+Lap: TypeAlias = Callable[[str, int], None]
+"""Under PROFILE, adds rows and the time since its last call to one of the ``stages``."""
 
 _FROM_TEXT: Final = {"time": names_time, "standing": is_standing}
 """The components that need a passage's text."""
@@ -89,15 +94,17 @@ class Recalled(Struct, frozen=True):
     hits: list[Hit]
 
 
-def recall(call: Call, question: str, k: int, selection: Mapping[str, Any]) -> Recalled:
+def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap: Lap | None = None) -> Recalled:
     """Return the ``k`` selected memories most relevant to a question, best first. Ties go to the newer memory.
 
     Apart from ``space`` and ``statuses``, the selection does not affect scores.
     """
     space = Space(call, selection.get("space"), selection.get("statuses") or CURRENT)
+    if lap:
+        lap("SearchPassages", 0)  # building a temporary index counts as searching
     if k < 1 or not space.corpus.size:
         return Recalled(0.0, [])
-    ranking, filters = _Ranking(call, space, question), list(filters_of(space, selection))
+    ranking, filters = _Ranking(call, space, question, lap), list(filters_of(space, selection))
     k = min(k, space.corpus.size)
     found = ranking.best(k, filters) or ranking.best(k, [*filters, partial(are_memories, space)])
     assert found is not None
@@ -107,71 +114,91 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any]) -> R
 class _Ranking:
     """Ranks the passages of a space for one question."""
 
-    def __init__(self, call: Call, space: Space, question: str) -> None:
+    def __init__(self, call: Call, space: Space, question: str, lap: Lap | None) -> None:
+        self._lap = lap
         self._space, self._calendar = space, Calendar(space)
         asked = self._asked = understand(question, space, call.now.days, self._calendar.years)
-        self._terms = space.corpus.postings(list(asked.words))
         self._assistants = space.groups(lambda speaker, role: role_of(speaker, role) == "assistant")
-        self._of_groups = {} if asked.wants_replies else {"assistant": self._assistants}
+        self._of_groups = {"assistant": self._assistants} if self._assistants.any() and not asked.wants_replies else {}
         """The components that follow from a passage's group in the index."""
         if asked.speaker is not None:
             self._of_groups["speaker"] = space.said_by(asked.speaker)
-        self._meaning = _meaning(call, space, asked.nameless)
+        if lap:
+            lap("AnalyseQuestion", len(asked.words))
+        self._meaning = (
+            None if (embedder := call.layer.embedder) is None else _meaning(embedder, space, asked.nameless(), lap)
+        )
+        signs = [term for term in STANDING_TERMS if term in space.version.vocabulary]
+        postings = space.corpus.postings([*asked.words, *signs])
+        self._terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
 
     def best(self, k: int, filters: list[Filter]) -> Recalled | None:
         """Rank the passages that pass the filters. Return None if a node among the best is not a memory."""
-        space, asked = self._space, self._asked
+        space, asked, lap = self._space, self._asked, self._lap
         scorer = space.reader.scorer(space.corpus, self._terms)
         named = [self._calendar.near(asked.dates)] if asked.dates else []
         if asked.speaker is not None:
             named.append(space.rows_in(self._of_groups["speaker"]))
-        leading, allowed = candidates(scorer, k, filters, named, self._bonus)
+        bonus, parts = self._bonus if self._of_groups or asked.dates else None, dict[str, Any]()
+        leading, allowed = candidates(scorer, k, _measured(filters, "SearchPassages", lap), named, bonus)
+        if lap:
+            lap("SearchPassages", len(allowed))
         if self._meaning is not None:
-            allowed = distinct(np.concatenate((allowed, self._meaning.nearest(2 * k, filters))))
-        if not len(allowed):
-            return Recalled(0.0, [])
-        rows = distinct(np.concatenate((leading, allowed)))
-        places, leads = rows.searchsorted(allowed), _among(rows, leading)
-        (text, covered), said = np.zeros((2, len(rows))), dict[str, BoolArray]()
+            nearest = self._meaning.nearest(2 * k, _measured(filters, "SearchVectors", lap))
+            if lap:
+                lap("SearchVectors", len(nearest))
+            allowed, parts["meaning"] = self._meaning.joined(allowed, nearest)
+        found = self._ranked(k, scorer, leading, allowed, parts) if len(allowed) else Recalled(0.0, [])
+        if lap:
+            lap("RankPassages", len(found.hits) if found else 0)
+        return found
+
+    def _ranked(
+        self, k: int, scorer: Scorer, leading: IntArray, allowed: IntArray, parts: dict[str, Any]
+    ) -> Recalled | None:
+        """Compute the remaining ``parts`` of the ``allowed`` passages, and choose the best."""
+        space = self._space
+        if allowed is leading:
+            rows, places, leads = leading, slice(None), np.ones(len(leading), np.bool_)
+        else:
+            rows = distinct(np.concatenate((leading, allowed)))
+            places, leads = rows.searchsorted(allowed), np.zeros(len(rows), np.bool_)
+            leads[rows.searchsorted(leading)] = True
+        rarities = space.rarity(np.array([term.documents for term in self._terms]))
+        rarity = dict(zip(self._asked.words, rarities.tolist(), strict=True))
+        text, covered, said = np.zeros(len(rows)), np.zeros(len(rows)), dict[str, BoolArray]()
         for terms, scores in scorer.look_up(scorer.terms, rows):
+            names, occurs = [term.name for term in terms], scores > 0
             text += (scores * scorer.shares).max(axis=1).sum(axis=0)
-            rarity = space.rarity(np.array([[term.documents] for term in terms]))
-            covered += (((scores > 0) * scorer.shares).max(axis=1) * rarity).sum(axis=0)
-            said.update(zip([term.name for term in terms], scores[:, 0].take(places, axis=1) > 0, strict=True))
+            covered += ((occurs * scorer.shares).max(axis=1) * [[rarity[name]] for name in names]).sum(axis=0)
+            said.update(zip(names, occurs[:, 0, places], strict=True))
         text = np.minimum(1.0, text / ((text * leads).max() or 1.0))
         sessions = sessions_of(space, rows)
         session = about_sessions(scorer, rows, sessions, text, leads)
-        parts = {"text": text.take(places), "session": session.take(places), **self._other_parts(allowed)}
-        hits = self._hits(
-            k, allowed, sessions.take(places), {name: parts[name] for name in WEIGHTS if name in parts}, said
-        )
-        whole = space.rarity(np.array([term.documents for term in self._terms])).sum()
-        return None if hits is None else Recalled(min(1.0, float(covered.take(places).max() / (whole or 1.0))), hits)
+        parts |= {"text": text[places], "session": session[places], **self._other_parts(allowed)}
+        hits = self._hits(k, allowed, sessions[places], {name: parts[name] for name in WEIGHTS if name in parts}, said)
+        fit = min(1.0, float(covered[places].max() / (rarities.sum() or 1.0)))
+        return None if hits is None else Recalled(fit, hits)
 
     def _bonus(self, rows: IntArray) -> FloatArray:
         """Return what the cheap components add, in units of ``text``, which also tends to raise ``session``."""
-        unit, bonus = WEIGHTS["text"] + WEIGHTS["session"] / 2, np.zeros(len(rows))
-        for name, part in self._cheap_parts(rows).items():
-            bonus += part * (WEIGHTS[name] / unit)
-        return bonus
+        unit = WEIGHTS["text"] + WEIGHTS["session"] / 2
+        return reduce(np.add, [part * (WEIGHTS[name] / unit) for name, part in self._cheap_parts(rows).items()])
 
     def _cheap_parts(self, rows: IntArray) -> dict[str, Any]:
-        groups = self._space.group_of(rows)
-        parts: dict[str, Any] = {name: mask.take(groups) for name, mask in self._of_groups.items()}
+        parts: dict[str, Any] = {name: mask.take(self._space.group_of(rows)) for name, mask in self._of_groups.items()}
         if self._asked.dates:
             parts["date"] = self._calendar.closeness(rows, self._asked.dates)
         return parts
 
     def _other_parts(self, rows: IntArray) -> dict[str, Any]:
-        """Return all components but ``text`` and ``session``. Those in ``_FROM_TEXT`` are upper bounds."""
+        """Return the cheap components, and upper bounds of those in ``_FROM_TEXT``."""
         space, parts = self._space, self._cheap_parts(rows)
-        if signs := [term for term in STANDING_TERMS if term in space.version.vocabulary]:
-            has_sign = np.any([_among(rows, term.rows) for term in space.corpus.postings(signs)], axis=0)
+        if self._signs:
+            has_sign = np.any([_among(rows, term.rows) for term in self._signs], axis=0)
             parts["standing"] = has_sign & ~self._assistants.take(space.group_of(rows))
         if self._asked.wants_time:
             parts["time"] = np.ones(len(rows))
-        if self._meaning is not None:
-            parts["meaning"] = self._meaning.of(rows)
         return parts
 
     def _hits(
@@ -201,7 +228,7 @@ class _Ranking:
             if slot not in best or score > best[slot][0]:
                 best[slot] = score, slot, place, shares
         hits: list[Hit] = []
-        spelled = [(word, said[term].tolist()) for term, word in checked(self._asked.words.items()) if term in said]
+        spelled = [(word, said[term].tobytes()) for term, word in checked(self._asked.words.items()) if term in said]
         for score, slot, place, shares in checked(sorted(best.values(), reverse=True)[:k]):
             words = list({word: None for word, holds in spelled if holds[place]})
             reason = why(words, self._asked.speaker if "speaker" in shares else None, shares)
@@ -215,13 +242,27 @@ def _among(rows: IntArray, ascending: IntArray) -> BoolArray:
     return ascending.searchsorted(rows) < ascending.searchsorted(rows, "right")
 
 
-def _meaning(call: Call, space: Space, question: str) -> Meaning | None:
-    """Embed a question. Return None if there is no embedder or it gives no usable vector."""
-    embedder = call.layer.embedder
-    if embedder is None:
-        return None
+def _measured(filters: list[Filter], search: str, lap: Lap | None) -> list[Filter]:
+    """Under PROFILE, make filters report their time apart from that of the ``search`` that calls them."""
+    if lap is None:
+        return filters
+
+    def run(test: Filter, rows: IntArray) -> BoolArray:
+        lap(search, 0)
+        passed = test(rows)
+        lap("FilterPassages", int(np.count_nonzero(passed)) if test is filters[-1] else 0)
+        return passed
+
+    return [partial(run, test) for test in filters]
+
+
+def _meaning(embedder: Embedder, space: Space, question: str, lap: Lap | None) -> Meaning | None:
+    """Embed a question. Return None if the embedder gives no usable vector."""
     try:
         vector = np.asarray(embedder.embed_many([question])[0], np.float32)
     except Exception:  # third-party code may raise anything; recall then ranks by words alone
-        return None
-    return Meaning(space, vector, embedder.name) if vector.any() and np.isfinite(vector).all() else None
+        vector = np.zeros(0, np.float32)
+    meaning = Meaning(space, vector, embedder.name) if vector.any() and np.isfinite(vector).all() else None
+    if lap:
+        lap("EmbedQuestion", int(meaning is not None))
+    return meaning

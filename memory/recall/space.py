@@ -40,6 +40,7 @@ class Space:
     def __init__(self, call: Call, name: str | None, statuses: Collection[str], *, noted: bool = True) -> None:
         view = call.context.view
         self.view = view.overlay if isinstance(view, Recorder) and not noted else view
+        self.kept = call.layer.kept
         self.reader = _reader(self.view, call.layer)
         version = self.version = self.reader.version
         self.voices: dict[int, tuple[str | None, str | None]] = {}
@@ -85,11 +86,19 @@ class Space:
         return idf(documents, self.corpus.size + OTHER_PASSAGES)
 
 
+def has_text_index(view: GraphView) -> bool:
+    """Return whether the full-text index of memories is online and defined as recall needs it."""
+    for index in view.indexes():
+        if index.name == TEXT_INDEX:
+            is_same = replace(index, options=tuple(sorted(index.options))) == _INDEX
+            return is_same and view.index_state(TEXT_INDEX).is_online
+    return False
+
+
 def _reader(view: GraphView, layer: MemoryLayer) -> TextReader:
     plain = view.overlay if isinstance(view, Recorder) else view
     known = layer.stand_in
-    own = next((index for index in plain.indexes() if index.name == TEXT_INDEX), None)
-    if own and replace(own, options=tuple(sorted(own.options))) == _INDEX and view.index_state(TEXT_INDEX).is_online:
+    if has_text_index(plain):
         layer.stand_in = None
         return view.text_reader(TEXT_INDEX)
     if isinstance(view, Recorder):

@@ -7,13 +7,16 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.arrays import run_starts
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
 from memoradb.core.pieces import checked, paced
 from memoradb.core.temporal import SECOND_NS, DateTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.storage.view import Element
 
 from .dates import Days
+from .kept import Kept
 from .space import Space
 
 _YEARS_MAX: Final = 50
@@ -30,11 +33,21 @@ class Calendar:
     def days(self) -> FloatArray:
         """Return days since 1970 by row; NaN for rows without a time or outside the space."""
         if self._days is None:
-            self._days, rows = np.full(self._space.version.count, np.nan), self._space.corpus.rows()
-            for some in np.array_split(rows, 1 + len(rows) // _STEP_ROWS):
-                check_cancelled()
-                self._days[some] = _local_days(self._space.property(some, "at"))
+            space, kept = self._space, self._space.kept.setdefault("days", Kept(("at",)))
+            if space.corpus.visible is None:
+                self._days = kept.get(space.view, space.version.slots, self._read)
+            else:
+                self._days, rows = np.full(space.version.count, np.nan), space.corpus.rows()
+                self._days[rows] = kept.get(space.view, space.version.slots.take(rows), self._read)
         return self._days
+
+    def _read(self, slots: IntArray) -> FloatArray:
+        days = np.empty(len(slots))
+        for start in range(0, len(slots), _STEP_ROWS):
+            check_cancelled()
+            some = slice(start, start + _STEP_ROWS)
+            days[some] = _local_days(self._space.view.property(Element.NODE, slots[some], "at"))
+        return days
 
     def years(self) -> range:
         """Return the years that the memories span, going back at most ``_YEARS_MAX`` from the newest."""
@@ -55,10 +68,11 @@ class Calendar:
 
     def closeness(self, rows: IntArray, dates: Sequence[Days]) -> FloatArray:
         """Return 1 within a date, falling by a factor of e every 3 days before it and every 7 days after it."""
-        days, nearest = self.days().take(rows), np.full(len(rows), -np.inf)
+        starts = run_starts(days := self.days().take(rows))  # consecutive passages are mostly of one day
+        days, nearest = days.take(starts), np.full(len(starts), -np.inf)
         for first, last in checked(dates):
             nearest = np.fmax(nearest, np.minimum(0, np.minimum((last - days) / 7, (days - first) / 3)))
-        return np.exp(nearest)
+        return np.exp(nearest).repeat(np.concatenate((starts[1:], [len(rows)])) - starts)
 
 
 def _local_days(times: Column) -> FloatArray:

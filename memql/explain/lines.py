@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from typing import TypeAlias
 
 from msgspec import Struct
 
 from memoradb.core.cancellation import check_cancelled
 
+from ..exec.rows.procedure import ProcedureCall
 from ..exec.runtime.operator import Alternative, Operator
-from ..exec.runtime.profile import Measured
+from ..exec.runtime.profile import Measured, Profile
 from ..plan import expr as e
 from ..plan import nodes
 from ..plan.printer import show_node, show_variable
@@ -74,7 +76,11 @@ def _subquery_line(subquery: e.Subquery, depth: int) -> PlanLine:
     return PlanLine(depth, subquery.kind.value, f"({arguments})", is_operator=False)
 
 
-def physical_lines(root: Operator, measured: Callable[[Operator], Measured | None] = lambda _: None) -> list[PlanLine]:
+Stages: TypeAlias = Callable[[str], Iterable[tuple[str, str]]]
+"""Takes the name of a procedure and returns the name and description of each of its stages."""
+
+
+def physical_lines(root: Operator, profile: Profile | None = None, stages: Stages | None = None) -> list[PlanLine]:
     """Flatten a physical plan into one line per operator, with measurements if available."""
     lines: list[PlanLine] = []
     waiting: list[tuple[Operator | PlanLine, int]] = [(root, 0)]
@@ -83,12 +89,16 @@ def physical_lines(root: Operator, measured: Callable[[Operator], Measured | Non
         if isinstance(at, PlanLine):
             lines.append(at)
             continue
-        lines.append(_line(at, depth, measured(at)))
+        lines.append(_line(at, depth, profile and profile.measured(at)))
         below: list[tuple[Operator | PlanLine, int]] = [(child, depth + 1) for child in at.children]
         for subquery in at.subqueries:
             below.append((_subquery_line(subquery, depth + 1), depth + 1))
             if isinstance(subquery.plan, Operator):
                 below.append((subquery.plan, depth + 2))
+        if stages is not None and isinstance(at, ProcedureCall):
+            for name, details in stages(at.procedure):
+                measured = profile and profile.measured_stage(at, name)
+                below.append((PlanLine(depth + 1, name, details, None, measured), depth + 1))
         waiting.extend(reversed(below))
     return lines
 

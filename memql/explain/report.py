@@ -12,7 +12,7 @@ from ..optimize.planner import PhysicalPlan
 from ..plan.nodes import LogicalNode
 from ..rewrite.driver import RULES, Firing
 from ..rewrite.switches import ALTERNATIVES
-from .lines import PlanLine, logical_lines, physical_lines
+from .lines import PlanLine, Stages, logical_lines, physical_lines
 from .wording import alternative_in_words, fact_in_words, rule_in_words, statistic_in_words
 
 WARNED_FROM: Final = 10.0
@@ -83,14 +83,14 @@ def numbered(lines: list[PlanLine]) -> list[tuple[int, PlanLine]]:
     return found
 
 
-def report(plan: PhysicalPlan, profile: Profile | None = None) -> Report:
+def report(plan: PhysicalPlan, profile: Profile | None = None, stages: Stages | None = None) -> Report:
     """Build the report for ``plan``, including measurements if ``profile`` is given."""
     verbose = plan.reasons is not None
     taken = {name: alternative_in_words(name) for name in plan.rules if name in ALTERNATIVES}
     return Report(
         verbose,
         logical_lines(plan.rewritten),
-        physical_lines(plan.root) if profile is None else physical_lines(plan.root, profile.measured),
+        physical_lines(plan.root, profile, stages),
         _fired(plan),
         taken,
         tuple(sorted(map(fact_in_words, plan.facts))),

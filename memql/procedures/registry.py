@@ -109,6 +109,8 @@ def _gathered(rows: Iterable[dict[str, Any]], context: Context) -> list[dict[str
     """Return a procedure's rows as a list, within the statement's time and memory limits."""
     rest = iter(rows)
     out = list(islice(rest, _CHECKED_ROWS))
+    if len(out) < _CHECKED_ROWS:
+        return out
     with context.held() as memory:
         while some := list(islice(rest, _CHECKED_ROWS)):
             context.check()
@@ -133,6 +135,8 @@ class Procedure(Struct, frozen=True):
     wants_context: bool = False
     optional: int = 0
     """The number of trailing inputs that may be omitted."""
+    stages: Callable[[GraphView], Iterable[tuple[str, str]]] | None = None
+    """Returns the names and descriptions that EXPLAIN lists below a call. ``Profile.stopwatch`` measures them."""
 
     @property
     def is_void(self) -> bool:
@@ -285,6 +289,11 @@ class ProcedureRegistry:
             self._make_further(name.partition(".")[0])
         return self._procedures.get(name)
 
+    def stages(self, name: str, view: GraphView) -> Iterable[tuple[str, str]]:
+        """Return the stages that a procedure would run on a view, if it declares any."""
+        found = self.lookup(name)
+        return found.stages(view) if found and found.stages else ()
+
     def __iter__(self) -> Iterator[Procedure]:
         for prefix in tuple(self.further):
             self._make_further(prefix)
@@ -300,6 +309,7 @@ def make_procedure(
     description: str = "",
     wants_context: bool = False,
     optional: int = 0,
+    stages: Callable[[GraphView], Iterable[tuple[str, str]]] | None = None,
 ) -> Procedure:
     """Build a procedure whose inputs and outputs are given as (name, type text) pairs."""
     return Procedure(
@@ -311,6 +321,7 @@ def make_procedure(
         description,
         wants_context,
         optional,
+        stages,
     )
 
 

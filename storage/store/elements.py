@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
+from weakref import ref
 
 import numpy as np
 from numpy.typing import NDArray
@@ -385,6 +386,15 @@ class Elements:
         if self.position < self.store.undo.horizon:
             self.check_undo()
         return value
+
+    def property_stamp(self, keys: Sequence[str]) -> object | None:
+        """Return a value that two snapshots share only if their common nodes agree in these properties, or None."""
+        stamp: list[object] = []
+        for column in map(self.store.columns[Element.NODE].get, keys):
+            if column is None or (changed := column.last_change) > self.position:
+                return None
+            stamp += ref(column), changed
+        return stamp
 
     def check_undo(self) -> None:
         """Raise SnapshotTooOld if needed undo was dropped. Call it after a read, as pruning is concurrent."""

@@ -7,9 +7,11 @@ from collections.abc import Iterator
 import numpy as np
 
 from memoradb.core.batch import Batch
+from memoradb.core.columns import Column, ListColumn
 from memoradb.core.errors import ProcedureError
 from memoradb.core.garbage import free_gradually
 from memoradb.core.pieces import slices
+from memoradb.core.values import NodeRef, RelationshipRef, Value
 
 from ...kernels.compile import compile_expression
 from ...plan.expr import Expr
@@ -17,6 +19,11 @@ from ...plan.printer import show
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import unweighted
+
+
+def _column(items: list[Value], context: Context) -> Column:
+    """Build a column. A few values that are not elements stay a list, since no kernel would repay converting them."""
+    return context.lifted(items) if type(items[0]) in (NodeRef, RelationshipRef) else context.typed(ListColumn(items))
 
 
 class ProcedureCall(Operator):
@@ -43,7 +50,7 @@ class ProcedureCall(Operator):
                 try:
                     for some in slices(rows, context.rows_max):
                         out = batch.take(np.full(len(some), i, np.int64))
-                        yield out.with_columns({v: context.lifted([r[f] for r in some]) for f, v in self.yields})
+                        yield out.with_columns({v: _column([r[f] for r in some], context) for f, v in self.yields})
                 finally:
                     free_gradually(rows)
 

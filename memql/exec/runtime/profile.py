@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from typing import Final
 
 from msgspec import Struct
 
@@ -33,13 +34,18 @@ class Measured(Struct, frozen=True):
     bytes_most: int = 0
 
 
+_NOT_RUN: Final = Measured(0, 0, 0, arguments=0, drained=False)
+
+
 class _Counter:
-    __slots__ = ("arguments", "batches", "bytes", "bytes_most", "ended", "rows", "started", "time_ns")
+    __slots__ = ("arguments", "batches", "bytes", "bytes_most", "ended", "rows", "stages", "started", "time_ns")
 
     def __init__(self) -> None:
         self.rows = self.batches = self.time_ns = 0
         self.arguments = self.started = self.ended = 0
         self.bytes = self.bytes_most = 0
+        self.stages: dict[str, tuple[int, int]] = {}
+        """The rows and nanoseconds of each stage of a procedure."""
 
     def hold(self, bytes: int) -> None:
         """Adjust the operator's memory use by ``bytes``, which may be negative, and update the peak."""
@@ -88,14 +94,34 @@ class Profile:
             counter.rows += batch.length if batch.weight is None else int(batch.weight.sum())
             yield batch
 
+    def stopwatch(self) -> Callable[[str, int], None]:
+        """Return a function that adds rows, and the time since its last call, to a stage of the running operator."""
+        stages, last = {} if self.running is None else self.running.stages, self._clock_ns()
+
+        def lap(stage: str, rows: int) -> None:
+            nonlocal last
+            started, last = last, self._clock_ns()
+            earlier_rows, earlier_ns = stages.get(stage, (0, 0))
+            stages[stage] = earlier_rows + rows, earlier_ns + last - started
+
+        return lap
+
+    def measured_stage(self, operator: Operator, stage: str) -> Measured:
+        """Return the measurements of a stage, summed over the operator's procedure calls."""
+        counter = self._counters.get(id(operator))
+        if counter is None or stage not in counter.stages:
+            return _NOT_RUN
+        rows, time_ns = counter.stages[stage]
+        return Measured(rows, 0, time_ns, total_ns=time_ns)
+
     def measured(self, operator: Operator) -> Measured | None:
         """Return the measurements of ``operator``, which are all zero if it never ran."""
         counter = self._counters.get(id(operator))
         if counter is None:
-            return Measured(0, 0, 0, arguments=0, drained=False)
+            return _NOT_RUN
         inner = (*operator.children, *(s.plan for s in operator.subqueries))
         below = sum(self._counters[id(c)].time_ns for c in inner if id(c) in self._counters)
-        time_ns = max(0, counter.time_ns - below)
+        time_ns = max(0, counter.time_ns - below - sum(ns for _, ns in counter.stages.values()))
         return Measured(
             counter.rows,
             counter.batches,

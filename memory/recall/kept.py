@@ -1,0 +1,34 @@
+"""Keep arrays that were computed from properties for later statements, until one of the properties is overwritten."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import numpy as np
+from msgspec import Struct
+from numpy.typing import NDArray
+
+from memoradb.core.columns import IntArray
+from memoradb.storage.store.snapshot import Snapshot
+from memoradb.storage.view import GraphView
+
+
+class Kept(Struct):
+    """The last result of one computation that gives an array entry per node. Racing readers need no lock."""
+
+    keys: tuple[str, ...]
+    """The properties that the computation reads."""
+    _last: tuple[object, IntArray, NDArray[Any]] | None = None
+
+    def get(self, view: GraphView, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]]) -> NDArray[Any]:
+        """Return ``compute(slots)``, not to be modified. If ``slots`` only grew, just the new ones are computed."""
+        stamp, last = view.property_stamp(self.keys) if type(view) is Snapshot else None, self._last
+        if stamp is None:
+            return compute(slots)
+        if last is None or last[0] != stamp or not np.array_equal(last[1], slots[: len(last[1])]):
+            values = compute(slots).copy()  # a view of stored data would keep its file mapped
+        elif len(values := last[2]) < len(slots):
+            values = np.concatenate((values, compute(slots[len(values) :])))
+        self._last = stamp, slots, values
+        return values

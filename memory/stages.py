@@ -1,0 +1,32 @@
+"""The stages of a recall, as EXPLAIN and PROFILE show them below its procedure call."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from .schema import TEXT_INDEX
+
+if TYPE_CHECKING:
+    from memoradb.storage.view import GraphView
+
+    from .layer import MemoryLayer
+
+
+def recall_stages(layer: MemoryLayer, view: GraphView) -> Iterator[tuple[str, str]]:
+    """Yield the name and description of each stage that ``finding.find`` runs on a view."""
+    from .recall.meaning import online_index
+    from .recall.space import has_text_index
+
+    yield "AnalyseQuestion", "terms, speaker, dates"
+    yield "SearchPassages", f"FULLTEXT INDEX {TEXT_INDEX}" if has_text_index(view) else "a temporary full-text index"
+    if layer.embedder is not None:
+        yield "EmbedQuestion", layer.embedder.name
+        if index := online_index(view):
+            dimensions = dict(index.options)["dimensions"]
+            yield "SearchVectors", f"VECTOR INDEX {index.name}, given {dimensions} dimensions"
+        else:
+            yield "SearchVectors", "a scan of all embeddings"
+    yield "FilterPassages", "by the options, during the search"
+    yield "RankPassages", "all parts of the score, the best of each memory"
+    yield "ReadMemories", "properties of the hits"
