@@ -24,9 +24,9 @@ def recall_stages(layer: MemoryLayer, view: GraphView) -> Iterator[tuple[str, st
         yield "EmbedQuestion", layer.embedder.name
         if index := online_index(view):
             dimensions = dict(index.options)["dimensions"]
-            yield "SearchVectors", f"VECTOR INDEX {index.name}, given {dimensions} dimensions"
+            yield "SearchVectors", f"VECTOR INDEX {index.name} (for {dimensions} dimensions)"
         else:
             yield "SearchVectors", "a scan of all embeddings"
     yield "FilterPassages", "by the options, during the search"
-    yield "RankPassages", "all parts of the score, the best of each memory"
+    yield "RankPassages", "by all parts of the score"
     yield "ReadMemories", "properties of the hits"

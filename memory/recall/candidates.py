@@ -72,8 +72,8 @@ def _best(rows: IntArray, scores: FloatArray, count: int) -> IntArray:
     """Return the best ``count`` rows in ascending order. Ties go to the newer ones."""
     if len(rows) <= count:
         return rows
-    if scores[-count:].min() >= scores[:-count].max():  # common among the passages of a speaker or a recent date
-        return rows[-count:]
+    if scores.item(-count) == scores.item(-1) and scores[-count:].min() >= scores[:-count].max():
+        return rows[-count:]  # common among the passages of a speaker or a recent date
     places = highest(scores, count)
     if len(places) > count:
         scores = scores.take(places)

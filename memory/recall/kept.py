@@ -27,8 +27,10 @@ class Kept(Struct):
         if stamp is None:
             return compute(slots)
         if last is None or last[0] != stamp or not np.array_equal(last[1], slots[: len(last[1])]):
-            values = compute(slots).copy()  # a view of stored data would keep its file mapped
+            values = compute(slots).copy()
         elif len(values := last[2]) < len(slots):
             values = np.concatenate((values, compute(slots[len(values) :])))
-        self._last = stamp, slots, values
+        else:
+            return values
+        self._last = stamp, slots.copy(), values  # views of stored data would keep its files mapped
         return values
