@@ -8,7 +8,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
 - Writes: ``storing``, ``changing`` and ``undoing``, supported by ``telling`` (inputs), ``texts`` (duplicate detection),
   ``facts`` (validity intervals) and ``writes`` (batching).
 - Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
-- ``recall/`` holds the ranking; ``embed/`` computes vectors.
+- ``recall/`` holds the ranking, which ``stages`` describes for EXPLAIN; ``embed/`` computes vectors.
 """
 
 if __name__ != "memoradb.memory":
