@@ -3,7 +3,7 @@
 - Storage: ``table`` holds the rows, ``segment`` their tokens and postings, and ``dictionaries`` the terms and
   partitions. ``settings`` makes rows from values, cutting long texts into ``passages``.
 - Search: ``query_syntax`` parses a query, ``corpus`` gives postings and statistics, ``links`` the neighbours of rows,
-  and ``scoring`` finds the best ones.
+  and ``scoring`` finds the best ones, with the ``ceilings`` of common terms.
 - Analysis: ``analyzer`` names the analyzers of ``analysis``, which use ``tokens``, ``unspaced``, ``stop_words``,
   ``stemming`` and ``detection``.
 """

@@ -5,8 +5,8 @@ Term frequencies are weighted, normalised by field length and summed over the fi
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from functools import cached_property
+from collections.abc import Hashable, Sequence
+from math import log
 from typing import Any, Final
 
 import numpy as np
@@ -43,6 +43,8 @@ class Postings(Struct, gc=False):
     values: Numbers
     documents: int
     weight: float
+    fields: tuple[int, ...] = ()
+    """The fields searched, if these are all the postings of one term."""
 
 
 def idf(documents: Any, total: Any) -> Any:
@@ -77,6 +79,9 @@ class Corpus:
             self._slopes.append(B * rows / np.maximum(self._total(lengths), 1))
         self._keeps_counts = version.fields == 1 and not is_mixed
         """Whether the values of postings are raw counts, so that rows that a search skips cost no arithmetic."""
+        self.slope = float(self._slopes[0]) if self._keeps_counts and self.size else 1.0
+        self.family: Hashable = round(16 * log(self.slope)) if self._keeps_counts else object()
+        """Among corpora of one family, impacts fall as ``slope`` rises, and at most in proportion."""
 
     def _total(self, values: Numbers) -> Any:
         """Sum a column over the corpus, by partition if it has several."""
@@ -121,6 +126,8 @@ class Corpus:
         for some in slices(terms, TERMS_A_STEP):
             lists = zip(*(self._lists(self.tokens(some, field)) for field in fields), strict=True)
             found += [self._weighed(term, fields, own) for term, own in zip(some, lists, strict=True)]
+        for postings in found:
+            postings.fields = tuple(fields)
         return found
 
     def phrase(self, terms: Sequence[str], fields: Sequence[int]) -> Postings:
@@ -200,15 +207,6 @@ class Corpus:
         if self._partitions is not None:
             slope = slope.take(self._partitions.take(rows))
         return self.version.lengths[field].take(rows) * (scale * slope) + scale * (1 - B)
-
-    @cached_property
-    def _least_damping(self) -> float:
-        return self._damping(self.version.lengths[0].argmin(keepdims=True), 0).item()
-
-    def ceiling(self, term: Postings) -> float:
-        """Return a score that the term exceeds in no row."""
-        most = float(term.values.max())
-        return term.weight * (most / (most + self._least_damping) if self._keeps_counts else most)
 
     def impacts(self, rows: Numbers, values: Numbers) -> FloatArray:
         """Convert the values of postings to fractions of their weight."""

@@ -69,7 +69,8 @@ class FulltextIndex:
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
         cached = self._cached
-        return cached.table.memory_bytes + sum(array_bytes(one.before, one.after, one.last) for one in cached.links)
+        links = sum(array_bytes(one.before, one.after, one.last) for one in cached.links)
+        return cached.table.memory_bytes + links + (cached.ceilings.memory_bytes if cached.ceilings else 0)
 
     def reader(self, position: int, graph: Graph | None = None) -> TextReader:
         """Return the index as of ``position``, where the relationships are those of ``graph``."""
@@ -79,8 +80,7 @@ class FulltextIndex:
     def forked(self, position: int, graph: Graph | None = None) -> FulltextIndex:
         """Return a private index that starts from the state at ``position``. It is changed and read at position 0."""
         reader, fork = self.reader(position, graph), FulltextIndex(self.definition)
-        links = reader.links()
-        fork._cached = Cached(Table.forked(reader.version), links=(links,) if links else ())
+        fork._cached = reader.forked()
         return fork
 
     # --- changes

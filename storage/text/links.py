@@ -6,6 +6,7 @@ of one partition are linked if the same relationship is the newest to leave one 
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 import numpy as np
@@ -14,7 +15,7 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import BoolArray, IntArray
 
 from ..view import Direction, GraphView
 from .segment import Numbers
@@ -48,6 +49,28 @@ class Links(Struct, frozen=True):
         rows, deaths, top = self.extent
         is_older = self.deleted is graph.deleted or self.deleted <= graph.deleted
         return is_older and rows <= version.count and deaths <= len(version.dead) and top <= graph.top
+
+
+class Neighbourhood:
+    """The shares that a row gets of the rows before and after it, nearest first. Without links it has only its own."""
+
+    def __init__(self, links: Links | None, before: Sequence[float], after: Sequence[float]) -> None:
+        self.links, self._steps = links, (len(before), len(after))
+        self.shares = np.array((1.0, *before, *after) if links else (1.0,))[:, None]
+
+    def around(self, rows: Numbers, visible: BoolArray | None, receiving: bool) -> Numbers:
+        """Return, in shape (shares, rows), the rows that each gets a share of, or else those ``receiving`` its own."""
+        found, links = [rows], self.links
+        if links is not None:
+            ways = (links.after, links.before) if receiving else (links.before, links.after)
+            for way, steps in zip(ways, self._steps, strict=True):
+                reached = rows
+                for _ in range(steps):
+                    reached = way.take(reached)
+                    if visible is not None:
+                        reached[~visible.take(reached)] = -1
+                    found.append(reached)
+        return np.array(found, np.intp)
 
 
 def linked(version: Version, graph: Graph, type: str, known: Links | None) -> Links:

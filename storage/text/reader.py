@@ -21,10 +21,11 @@ from memoradb.core.pieces import ITEMS, checked, paced, paced_sorted
 
 from ..graph.bitmaps import bitmap_of, contained, mask_of
 from ..view import TextHits, TextQuery, TextTerm
+from .ceilings import CHANGED_MAX, Ceilings
 from .corpus import Corpus, Postings
-from .links import Graph, Links, linked
+from .links import Graph, Links, Neighbourhood, linked
 from .query_syntax import Query, Term, parse
-from .scoring import Neighbourhood, Scorer
+from .scoring import Scorer
 from .settings import Settings
 from .table import Table, Version
 
@@ -42,6 +43,7 @@ class Cached(Struct):
     corpora: dict[tuple[Version, tuple[int, ...] | None], Corpus] = field(default_factory=dict)
     links: tuple[Links, ...] = ()
     """The links of the newest state that was read, and possibly of an older one."""
+    ceilings: Ceilings | None = None
 
     def release(self) -> None:
         """Drop what refers to the table's former segments."""
@@ -58,6 +60,12 @@ class TextReader:
             version = cached.version = Version(cached.table, *extent)
         self.version = version
         self._postings_bytes = 0
+
+    def forked(self) -> Cached:
+        """Return a private table with this state, and what is cached about it."""
+        links, ceilings = self.links(), self._cached.ceilings
+        shared = ceilings if ceilings and ceilings.count <= self.version.count else None
+        return Cached(Table.forked(self.version), links=(links,) if links else (), ceilings=shared)
 
     def corpus(self, groups: tuple[int, ...] | None = None) -> Corpus:
         """Return the corpus of some groups of one partition, or of all rows."""
@@ -82,8 +90,15 @@ class TextReader:
 
     def scorer(self, corpus: Corpus, terms: Iterable[Postings]) -> Scorer:
         """Return a scorer that gives rows the index's shares of their neighbours."""
-        links = self.links()
-        return Scorer(corpus, terms, links and Neighbourhood(links, self.settings.before, self.settings.after))
+        return Scorer(corpus, terms, Neighbourhood(self.links(), self.settings.before, self.settings.after))
+
+    def _ceilings(self, near: Neighbourhood) -> tuple[Ceilings, IntArray]:
+        """Return ceilings of this state or a slightly older one, and the rows that have changed since."""
+        known, count = self._cached.ceilings, self.version.count
+        if known is not None and known.count <= count and len(changed := known.changed(count, near)) <= CHANGED_MAX:
+            return known, changed
+        made = self._cached.ceilings = Ceilings(count, near)
+        return made, np.zeros(0, np.int64)
 
     def search(self, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None) -> TextHits:
         """Return the top ``k`` matching elements among ``candidates``. Ties go to the lower slot.
@@ -103,7 +118,8 @@ class TextReader:
         if matching is not None:
             candidates = matching = matching if candidates is None else matching & candidates
         scorer = self.scorer(corpus, terms)
-        rows, scores = scorer.best(k, None if candidates is None else mask_of(candidates, version.slots.max() + 1))
+        allowed = None if candidates is None else mask_of(candidates, version.slots.max() + 1)
+        rows, scores = scorer.best(k, allowed, self._ceilings)
         if matching is not None and len(rows) < min(k, len(matching)):  # a match by negation has no score
             last = version.last_rows().take(slots_of(matching - bitmap_of(version.slots.take(rows)))[: k - len(rows)])
             rows = np.append(rows, last - version.columns["part"].take(last))

@@ -1,93 +1,76 @@
 """Sum the scores of terms over rows, reading as few postings as possible.
 
-Rare terms are summed over their postings. Common ones, which are long and add little, are only looked up in the rows
-that can still be among the best (MaxScore; Turtle and Flood 1995).
+A search adds up small integers that bound each row's score: from the postings of rare terms, and from the cached
+``ceilings`` of common ones. Exact scores are looked up only for the rows with the highest bounds.
 
 With neighbours, a term counts in a row by the highest of its score there and the shares of its scores nearby.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_right
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cached_property
 from itertools import accumulate, pairwise
+from math import ceil
 from typing import Final
 
 import numpy as np
-from msgspec import Struct
 
 from memoradb.core.arrays import distinct, run_starts
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.core.pieces import slices
+from memoradb.core.pieces import checked, slices
 
+from .ceilings import LEVELS, Ceilings
 from .corpus import Corpus, Postings
-from .links import Links
+from .links import Neighbourhood
 from .segment import Numbers
 
-FIRST_POSTINGS: Final = 12_000
-"""Postings that are summed before the first attempt to skip the rest, counted once per share."""
-SKIPPED_SHARE: Final = 0.6
-"""The part of the k-th score that terms which are only looked up may add. A higher one leaves more rows to look up."""
+SUMMED_POSTINGS: Final = 8_000
+"""Up to this many postings, counted once per share, summing them all is faster than bounding scores."""
+LOOK_UP_COST: Final = 4
+"""The time to look up a term in a row, relative to that of summing a posting."""
+COMMON: Final = 32
+"""A term is common if more than one in this many rows has it."""
 STEP_POSTINGS: Final = 1 << 18
 """Maximum postings of several terms that are summed together."""
 LOOKED_UP_CELLS: Final = 1 << 16
 """Pairs of a term and a row that are looked up between cancellation checks."""
 
 
-class Neighbourhood(Struct, frozen=True):
-    """The shares that a row gets of the rows before and after it, nearest first."""
-
-    links: Links
-    before: Sequence[float]
-    after: Sequence[float]
-
-
 class Scorer:
     """Scores one query. ``advance`` adds terms to ``sums``, the weightiest first."""
 
-    def __init__(self, corpus: Corpus, terms: Iterable[Postings], near: Neighbourhood | None) -> None:
+    def __init__(self, corpus: Corpus, terms: Iterable[Postings], near: Neighbourhood) -> None:
         self.corpus, self._near = corpus, near
         self.terms = sorted((t for t in terms if t.documents and t.weight), key=lambda t: (-t.weight, t.name))
         self.waiting = self.terms
         """The terms that are not in ``sums`` yet."""
-        self.sums = np.zeros(corpus.version.count + 1)
+        self.shares = near.shares
+
+    @cached_property
+    def sums(self) -> FloatArray:
         """Partial scores by row. The spare last entry takes those of the missing neighbour, -1."""
-        self.shares = np.array((1.0, *near.before, *near.after) if near else (1.0,))[:, None]
+        return np.zeros(self.corpus.version.count + 1)
 
     def around(self, rows: Numbers, receiving: bool = False) -> Numbers:
-        """Return, in shape (shares, rows), the rows that each gets a share of, or else those ``receiving`` its own."""
-        found, near, visible = [rows], self._near, self.corpus.visible
-        if near is not None:
-            ways = (near.links.after, near.links.before) if receiving else (near.links.before, near.links.after)
-            for links, shares in zip(ways, (near.before, near.after), strict=True):
-                reached = rows
-                for _ in shares:
-                    reached = links.take(reached)
-                    if visible is not None:
-                        reached[~visible.take(reached)] = -1
-                    found.append(reached)
-        return np.array(found, np.intp)
+        """Return ``Neighbourhood.around`` within the corpus."""
+        return self._near.around(rows, self.corpus.visible, receiving)
 
     def advance(self, budget: int) -> None:
         """Add the next term, and further ones within ``budget`` postings."""
-        taken, budget = list[Postings](), min(budget, STEP_POSTINGS)
-        for term in self.waiting:
-            budget -= term.documents
-            if taken and budget < 0:
-                break
-            taken.append(term)
-        self.waiting = self.waiting[len(taken) :]
-        if taken:
-            self._add(taken)
+        if taken := next(_steps(self.waiting, min(budget, STEP_POSTINGS)), None):
+            self.waiting = self.waiting[len(taken) :]
+            self._add(taken, self.sums)
 
     def rows(self, least: float = 0.0, allowed: BoolArray | None = None) -> IntArray:
         """Return the rows whose sum is above ``least``, of the elements that a mask by slot allows."""
         rows = (self.sums[:-1] > least).nonzero()[0]
         return rows if allowed is None else rows.compress(allowed.take(self.corpus.version.slots.take(rows)))
 
-    def _add(self, terms: Sequence[Postings]) -> None:
-        corpus, sums, sizes = self.corpus, self.sums, [term.documents for term in terms]
+    def _add(self, terms: Sequence[Postings], sums: Numbers, unit: float | None = None) -> None:
+        """Add the scores of terms to ``sums``; with a ``unit``, as the next higher number of units."""
+        corpus, sizes = self.corpus, [term.documents for term in terms]
         rows = np.concatenate([term.rows for term in terms], dtype=np.intp)
         values = np.concatenate([term.values for term in terms])
         if corpus.visible is not None:
@@ -95,16 +78,15 @@ class Scorer:
             rows, values = rows.compress(seen), values.compress(seen)
         scores = corpus.impacts(rows, values) * np.array([term.weight for term in terms]).repeat(sizes)
         check_cancelled()
-        if self._near is None:
-            np.add.at(sums, rows, scores)
+        shared = scores * self.shares if unit is None else (scores / unit * self.shares).astype(sums.dtype) + 1
+        if len(shared) == 1:
+            np.add.at(sums, rows, shared[0])
             return
-        receivers, shared, most = self.around(rows, receiving=True), scores * self.shares, np.zeros(len(sums))
+        receivers = self.around(rows, receiving=True)
         for start, stop in pairwise(accumulate(sizes, initial=0)):
             check_cancelled()
             rows = receivers[:, start:stop].ravel()
-            np.maximum.at(most, rows, shared[:, start:stop].ravel())
-            sums[rows] = sums.take(rows) + most.take(rows)  # adds once to a row that is listed several times
-            most[rows] = 0.0
+            np.maximum.at(sums, rows, sums.take(rows) + shared[:, start:stop].ravel())
 
     def look_up(self, terms: Sequence[Postings], rows: IntArray) -> Iterator[tuple[Sequence[Postings], FloatArray]]:
         """Yield some terms at a time, with their scores in the rows ``around`` these: shape (terms, shares, rows)."""
@@ -125,45 +107,89 @@ class Scorer:
         for some, scores in self.look_up(terms, rows) if terms else ():
             yield from zip(some, (scores * self.shares).max(axis=1), strict=True)
 
-    def complete(self, rows: IntArray) -> FloatArray:
-        """Return the full scores of ``rows``. They do not depend on how many terms were summed."""
-        return sum((part for _, part in self.parts(self.waiting, rows)), self.sums.take(rows))
+    def best(
+        self, k: int, allowed: BoolArray | None, ceilings: Callable[[Neighbourhood], tuple[Ceilings, IntArray]]
+    ) -> tuple[IntArray, FloatArray]:
+        """Return the best row and score of the top ``k`` elements that a mask by slot allows; see ``best_owners``.
 
-    def best(self, k: int, allowed: BoolArray | None) -> tuple[IntArray, FloatArray]:
-        """Return the best row and score of the top ``k`` elements that a mask by slot allows; see ``best_owners``."""
-        slots = self.corpus.version.slots
-        mean = sum(term.documents for term in self.terms) / max(1, len(self.terms))
-        if allowed is not None and 16 * np.count_nonzero(allowed) < mean:  # looking up a few rows beats summing
-            rows = self.corpus.rows(allowed.take(slots))
+        ``ceilings`` returns those of the table, and the rows that have changed since.
+        """
+        corpus, postings = self.corpus, sum(term.documents for term in self.terms)
+        affordable = postings / max(1, LOOK_UP_COST * len(self.terms))
+        if allowed is not None and 16 * np.count_nonzero(allowed) < affordable:
+            return self._top(corpus.rows(allowed.take(corpus.version.slots)), k)
+        if postings * len(self.shares) > SUMMED_POSTINGS and k < min(affordable, corpus.size):
+            if found := self._best_by_bounds(k, allowed, affordable, *ceilings(self._near)):
+                return found
+        while self.waiting:
+            self.advance(STEP_POSTINGS)
+        return self._top(self.rows(0.0, allowed), k)
+
+    def _top(self, rows: IntArray, k: int) -> tuple[IntArray, FloatArray]:
+        """Return ``best`` among some rows. Looking up and summing give exactly the same scores."""
+        if self.waiting:
+            scores = sum((part for _, part in self.parts(self.terms, rows)), np.zeros(len(rows)))
         else:
-            rows = self._contenders(k, allowed)
-        scores = self.complete(rows)
-        best = best_owners(slots, rows, scores, k)
+            scores = self.sums.take(rows)
+        best = best_owners(self.corpus.version.slots, rows, scores, k)
         best = best.compress(scores.take(best) > 0)
         return rows.take(best), scores.take(best)
 
-    def _contenders(self, k: int, allowed: BoolArray | None) -> IntArray:
-        """Sum terms until few rows can be among the top ``k``, and return those rows."""
-        slots, budget = self.corpus.version.slots, FIRST_POSTINGS // len(self.shares) + 1
-        rows = leaders = np.zeros(0, np.int64)
-        while self.waiting and len(leaders) < k:
-            self.advance(budget)
-            rows, budget = self.rows(0.0, allowed), 2 * budget
-            if self.waiting:
-                leaders = rows.take(best_owners(slots, rows, self.sums.take(rows), 4 * k))
-        if not self.waiting:
-            return rows
-        reached = np.sort(self.complete(leaders))[-k] * (1 - 1e-9)  # allows for rounding
-        rests = [*accumulate(map(self.corpus.ceiling, reversed(self.waiting)), initial=0.0)]
-        skipped = bisect_right(rests, SKIPPED_SHARE * reached) - 1
-        while (needed := len(self.waiting) - skipped) > 0:
-            self.advance(sum(term.documents for term in self.waiting[:needed]))
-        rows = self.rows(reached - rests[skipped], allowed)
-        while self.waiting and len(rows) > 16 * k:  # each term that is looked up rules out more rows
-            ((_, part),), self.waiting = self.parts(self.waiting[:1], rows), self.waiting[1:]
-            self.sums[rows] += part
-            rows = rows.compress(self.sums.take(rows) > reached - rests[len(self.waiting)])
-        return rows
+    def _best_by_bounds(
+        self, k: int, allowed: BoolArray | None, affordable: float, ceilings: Ceilings, changed: IntArray
+    ) -> tuple[IntArray, FloatArray] | None:
+        """Return ``best``, or None if more than ``affordable`` rows would have to be looked up."""
+        corpus, (bounds, unit) = self.corpus, self._bounds(ceilings)
+        if corpus.visible is not None:
+            bounds *= corpus.visible[:-1]
+        if len(changed):
+            changed = corpus.among(self.around(changed, receiving=True).ravel())
+        if allowed is not None:
+            bounds *= (passes := allowed.take(corpus.version.slots))
+            changed = changed.compress(passes.take(changed))
+        least = int(0.94 * _reached_by(bounds, k))  # bounds are a few percent too high
+        bounds[changed] = (1 << 8 * bounds.itemsize) - 1
+        while len(rows := (bounds > least).nonzero()[0]) <= affordable:
+            rows, scores = self._top(rows, k)
+            reached = int(scores.item(-1) / unit * (1 - 1e-9)) if len(rows) == k else 3 * least // 4
+            if reached >= least:
+                return rows, scores
+            least = reached
+        return None
+
+    def _bounds(self, ceilings: Ceilings) -> tuple[Numbers, float]:
+        """Return an upper bound on the score of each unchanged row, as a number of units, and that unit."""
+        corpus, count = self.corpus, self.corpus.version.count
+        steps = max(900, 24 * len(self.terms))  # the bounds of an ordinary query fit 16 bits
+        step = max(sum(term.weight for term in self.terms) / steps, 1e-300)
+        bounds = np.zeros(count + 1, np.min_scalar_type(LEVELS * (steps + steps // 8)))
+        for rare in _steps((term for term in self.terms if COMMON * term.documents <= count), STEP_POSTINGS):
+            self._add(rare, bounds, step / LEVELS)
+        for term in checked([term for term in self.terms if COMMON * term.documents > count]):
+            levels, weight = ceilings.levels(corpus, term)
+            bounds[: len(levels)] += np.multiply(levels, ceil(weight / step) or 1, dtype=bounds.dtype)
+        return bounds[:-1], step / LEVELS
+
+
+def _steps(terms: Iterable[Postings], budget: int) -> Iterator[list[Postings]]:
+    """Yield lists of consecutive terms: one term, or several with at most ``budget`` postings."""
+    taken, size = list[Postings](), 0
+    for term in terms:
+        if taken and size + term.documents > budget:
+            yield taken
+            taken, size = [], 0
+        taken.append(term)
+        size += term.documents
+    if taken:
+        yield taken
+
+
+def _reached_by(values: Numbers, count: int) -> int:
+    """Return a value at or a little below the ``count``-th highest, in one fast pass."""
+    width = min(len(values), max(1_024, 16 * count))
+    maxima = values[len(values) % width :].reshape(-1, width).max(axis=0)
+    maxima.partition(-count)
+    return maxima.item(-count)
 
 
 def highest(values: FloatArray, count: int) -> IntArray:

@@ -69,7 +69,8 @@ def compare(view: Any, chance: random.Random) -> None:
 
 @pytest.mark.parametrize("seed", range(2))
 def test_every_state_scores_by_the_formula(seed, tmp_path, monkeypatch):
-    small = {"segment.OPEN_SIZE": 16, "segment.SIZE_MAX": 600, "scoring.FIRST_POSTINGS": 2, "table.COPIED_ROWS": 8}
+    small = {"segment.OPEN_SIZE": 16, "segment.SIZE_MAX": 600, "scoring.SUMMED_POSTINGS": 2, "table.COPIED_ROWS": 8}
+    small |= {"scoring.LOOK_UP_COST": 0, "scoring.COMMON": 3, "reader.CHANGED_MAX": 12}
     for name, value in {**small, "fulltext.COPIED_ROWS": 8}.items():
         monkeypatch.setattr(f"memoradb.storage.text.{name}", value)
     monkeypatch.setattr("memoradb.storage.store.graph_store.PRUNE_CHANGES", 4)
