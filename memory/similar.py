@@ -6,20 +6,24 @@ not judge whether there is one.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, Final
 
 import msgspec
 
-from memoradb.core.pieces import checked
+from memoradb.core.pieces import checked, slices
 
 from .schema import CURRENT
 
 if TYPE_CHECKING:
     from .call import Call
+    from .recall.space import Space
 
 SIMILAR_MAX: Final = 3
 _TEXT_MAX: Final = 1_000
 """Leading characters of the text that are compared."""
+_TEXTS_A_STEP: Final = 16
+"""Texts whose terms are looked up together."""
 _WORDS_MAX: Final = 5
 """Maximum shared words listed in ``why``."""
 
@@ -37,17 +41,33 @@ class Similar(msgspec.Struct):
 
 def similar_to(call: Call, text: str, space: str | None, limit: int = SIMILAR_MAX) -> list[Similar]:
     """Return the current memories most similar to a text, best first."""
-    # Imported lazily: code that only reads the declarations does not need NumPy.
-    from memoradb.storage.text.tokens import tokens
-    from memoradb.storage.view import Element
+    return similar_to_each(call, [(text, limit)], space)[0]
 
+
+def similar_to_each(call: Call, asked: Sequence[tuple[str, int]], space: str | None) -> list[list[Similar]]:
+    """Return ``similar_to`` for each pair of a text and a limit."""
+    # Imported lazily: code that only reads the declarations does not need NumPy.
     from .recall.likeness import alike
     from .recall.space import Space
 
-    within = Space(call, space, CURRENT, noted=False)
+    within, found = Space(call, space, CURRENT, noted=False), list[list[Similar]]()
+    for some in slices(asked, _TEXTS_A_STEP):
+        texts = [list(dict.fromkeys(within.reader.settings.analyze(text[:_TEXT_MAX]))) for text, _ in checked(some)]
+        ranked = alike(within, texts, [4 * limit for _, limit in some])
+        for (_, limit), terms, (passages, weights) in zip(some, texts, ranked, strict=True):
+            by_term = dict(zip(terms, weights.tolist(), strict=True))
+            found.append(_shown(call, within, passages, by_term, limit) if passages else [])
+    return found
+
+
+def _shown(
+    call: Call, within: Space, passages: list[tuple[int, float]], weights: dict[str, float], limit: int
+) -> list[Similar]:
+    """Describe the first ``limit`` memories among ranked passages."""
+    from memoradb.storage.text.tokens import tokens
+    from memoradb.storage.view import Element
+
     analyze = within.reader.settings.analyze
-    terms = list(dict.fromkeys(analyze(text[:_TEXT_MAX])))
-    passages, weights = alike(within, terms, 4 * limit)
     found: dict[int, Similar] = {}
     for row, likeness in checked(passages):
         slot = within.version.slots.item(row)

@@ -25,7 +25,7 @@ from .facts import Fact, Told, hold, predicate_name
 from .fields import to_value
 from .operation import Written
 from .schema import CURRENT, MEDIUM, TRUST, make_schema
-from .similar import SIMILAR_MAX, Similar, similar_to
+from .similar import SIMILAR_MAX, Similar, similar_to_each
 from .telling import Item
 from .texts import fold
 from .writes import Node, Writes, no_memory
@@ -65,13 +65,22 @@ def store_items(call: Call, items: Sequence[Item], *, with_similar: bool) -> lis
     storing = _Storing(call, keys)
     all_stored = list(map(storing.store, checked(items), folded, keys))
     if with_similar:  # search before writing: it is faster, and excludes the new memories
-        for item, stored in zip(checked(items), all_stored, strict=True):
-            if stored.status != "reinforced":
-                known = {*stored.ended, *(similar.id for similar in stored.similar)}
-                found = similar_to(call, item["content"], item.get("space"), SIMILAR_MAX + len(known))
-                stored.similar = [*stored.similar, *(one for one in found if one.id not in known)][:SIMILAR_MAX]
+        _add_similar(call, items, all_stored)
     storing.write()
     return all_stored
+
+
+def _add_similar(call: Call, items: Sequence[Item], all_stored: Sequence[Stored]) -> None:
+    """Complete the lists of similar memories, searching each space for all its items together."""
+    spaces: dict[str | None, list[tuple[str, Stored, set[str]]]] = {}
+    for item, stored in zip(checked(items), all_stored, strict=True):
+        if stored.status != "reinforced":
+            known = {*stored.ended, *(similar.id for similar in stored.similar)}
+            spaces.setdefault(item.get("space"), []).append((item["content"], stored, known))
+    for space, new in spaces.items():
+        each = similar_to_each(call, [(text, SIMILAR_MAX + len(known)) for text, _, known in new], space)
+        for (_, stored, known), found in zip(checked(new), each, strict=True):
+            stored.similar = [*stored.similar, *(one for one in found if one.id not in known)][:SIMILAR_MAX]
 
 
 class _Storing:

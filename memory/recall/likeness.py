@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
+from itertools import accumulate, pairwise
 from typing import Final
 
 import numpy as np
 
 from memoradb.core.arrays import run_starts
+from memoradb.core.columns import FloatArray, IntArray
 from memoradb.core.pieces import checked
 
 from .space import Space
@@ -17,29 +20,43 @@ POSTINGS_MAX: Final = 2_000
 """Postings of the rarest terms from which candidates are chosen. The rarest term always counts."""
 
 
-def alike(space: Space, terms: list[str], count: int) -> tuple[list[tuple[int, float]], dict[str, float]]:
-    """Return up to ``count`` passages with their similarity to distinct ``terms``, best first, and term weights."""
+def alike(
+    space: Space, texts: Sequence[list[str]], counts: Sequence[int]
+) -> Iterator[tuple[list[tuple[int, float]], FloatArray]]:
+    """For the distinct terms of each of a few texts, yield the most similar passages, best first, and term weights."""
     corpus, version = space.corpus, space.version
-    documents = corpus.documents(terms)
-    order = documents.argsort(kind="stable")[len(terms) - np.count_nonzero(documents) :]
-    if not len(order):
-        return [], {}
+    terms, edges = [term for own in texts for term in own], list(accumulate(map(len, texts), initial=0))
+    documents, tokens = corpus.documents(terms), corpus.tokens(terms)
     weights = space.rarity(documents)
-    total = weights.sum()
-    split = max(1, int(documents.take(order).cumsum().searchsorted(POSTINGS_MAX)))
-    rare, common = order[:split], order[split:]
-    numbers, rows = corpus.containing([terms[number] for number in rare.tolist()])
-    pairs = np.sort(rows.astype(np.int64) << 32 | numbers)
-    starts = run_starts(pairs >> 32)
-    rows, shared = pairs.take(starts) >> 32, np.add.reduceat(weights.take(rare).take(pairs & 0xFFFF_FFFF), starts)
-    # Estimate a passage's total weight from its length. The exact weight finds no more contradicted memories.
-    both = total + version.lengths[0].take(rows) * (total / len(terms))
-    best = np.argpartition(-shared / both, min(count, len(rows)) - 1)[:count]
-    rest = dict(zip(corpus.tokens(terms).take(common).tolist(), weights.take(common).tolist(), strict=True))
-    found: list[tuple[int, float]] = []
-    for place in checked(best.tolist()):
-        row = rows.item(place)
-        weight = sum(map(rest.__getitem__, rest.keys() & version.tokens(row).tolist()), shared.item(place))
-        if (likeness := min(1.0, weight / (both.item(place) - weight))) >= LIKENESS_MIN:
-            found.append((row, likeness))
-    return sorted(found, key=lambda hit: (-hit[1], hit[0])), dict(zip(terms, weights.tolist(), strict=True))
+    splits = [_split(documents[start:stop], start) for start, stop in pairwise(edges)]
+    rare = np.concatenate([own for own, _ in splits])
+    numbers, rows = corpus.containing([terms[number] for number in rare.tolist()]) if len(rare) else (rare, rare)
+    ends = numbers.searchsorted(list(accumulate((len(own) for own, _ in splits), initial=0))).tolist()
+    all_pairs, rare_weights = rows.astype(np.int64) << 32 | numbers, weights.take(rare)
+    for text, (_, common) in enumerate(checked(splits)):
+        own, pairs = weights[edges[text] : edges[text + 1]], all_pairs[ends[text] : ends[text + 1]]
+        if not len(pairs):
+            yield [], own
+            continue
+        pairs.sort()
+        starts, total = run_starts(rows := pairs >> 32), float(own.sum())
+        rows, shared = rows.take(starts), np.add.reduceat(rare_weights.take(pairs & 0xFFFF_FFFF), starts)
+        # Estimate a passage's total weight from its length. The exact weight finds no more contradicted memories.
+        both = total + version.lengths[0].take(rows) * (total / len(own))
+        best = (-shared / both).argpartition(min(counts[text], len(rows)) - 1)[: counts[text]]
+        rest = dict(zip(tokens.take(common).tolist(), weights.take(common).tolist(), strict=True))
+        found: list[tuple[int, float]] = []
+        for place in checked(best.tolist()):
+            row = rows.item(place)
+            weight = sum(map(rest.__getitem__, rest.keys() & version.tokens(row).tolist()), shared.item(place))
+            if (likeness := min(1.0, weight / (both.item(place) - weight))) >= LIKENESS_MIN:
+                found.append((row, likeness))
+        yield sorted(found, key=lambda hit: (-hit[1], hit[0])), own
+
+
+def _split(documents: IntArray, first: int) -> tuple[IntArray, IntArray]:
+    """Return the numbers, counted from ``first``, of the terms that choose candidates and of the other known ones."""
+    order = documents.argsort(kind="stable")[len(documents) - np.count_nonzero(documents) :]
+    split = max(1, documents.take(order).cumsum().searchsorted(POSTINGS_MAX).item())
+    order += first
+    return order[:split], order[split:]

@@ -14,6 +14,7 @@ from msgspec import Struct
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.footprint import ENTRY_BYTES
 from memoradb.core.pieces import slices, spend
 
 from .segment import Numbers
@@ -25,6 +26,11 @@ TERMS_A_STEP: Final = 64
 """Terms looked up together."""
 COUNTED_MAX: Final = 8_192
 """Maximum number of cached document frequencies."""
+CACHED_BYTES_A_ROW: Final = 384
+CACHED_BYTES_MAX: Final = 1 << 26
+"""Limits on the postings that a corpus caches."""
+COMMON: Final = 32
+"""A term is common if more than one in this many rows has it."""
 
 _NO_ROWS: Final = np.zeros(0, np.int32)
 _NO_COUNTS: Final = np.zeros(0, np.uint8)
@@ -45,6 +51,15 @@ class Postings(Struct, gc=False):
     weight: float
     fields: tuple[int, ...] = ()
     """The fields searched, if these are all the postings of one term."""
+    by_row: Numbers | None = None
+    """The values by row, 0 where absent and for -1. Only common terms that are searched repeatedly have them."""
+
+    def values_at(self, rows: Numbers) -> Numbers:
+        """Return the value in each of some 32-bit rows, or 0."""
+        if self.by_row is not None:
+            return self.by_row.take(rows)
+        at = self.rows.searchsorted(rows)
+        return self.values.take(at, mode="clip") * (self.rows.take(at, mode="clip") == rows)
 
 
 def idf(documents: Any, total: Any) -> Any:
@@ -63,6 +78,8 @@ class Corpus:
         """A mask of the corpus's rows, followed by False for the row -1. None if it has all rows."""
         self._selected: dict[tuple[str, tuple[int, ...]], IntArray] = {}
         self._counted: dict[str, int] = {}
+        self._postings: dict[tuple[str, tuple[int, ...]], Postings] = {}
+        self.cached_bytes = 0
         if groups is not None and len(groups) < len(version.groups.values):
             self.visible = np.append(self.group_mask(groups).take(version.columns["group"]), False)
             self.visible[version.dead] = False
@@ -121,13 +138,27 @@ class Corpus:
         return np.array([number(term, _UNKNOWN) * fields + field for term in terms], np.int32)
 
     def postings(self, terms: Sequence[str], fields: Sequence[int] = (0,)) -> list[Postings]:
-        """Return the postings of each term in one or more fields."""
+        """Return the postings of each term in one or more fields. Cached; do not modify them."""
+        if self.cached_bytes > min(CACHED_BYTES_MAX, CACHED_BYTES_A_ROW * self.size):
+            self._postings, self.cached_bytes = {}, 0
+        cached, fields, count = self._postings, tuple(fields), self.version.count
         found: list[Postings] = []
         for some in slices(terms, TERMS_A_STEP):
-            lists = zip(*(self._lists(self.tokens(some, field)) for field in fields), strict=True)
-            found += [self._weighed(term, fields, own) for term, own in zip(some, lists, strict=True)]
-        for postings in found:
-            postings.fields = tuple(fields)
+            missing: list[str] = []
+            for term in some:
+                if (known := cached.get((term, fields))) is None:
+                    missing.append(term)
+                elif known.by_row is None and COMMON * known.documents > count and self._keeps_counts:
+                    by_row = np.zeros(count + 1, known.values.dtype)
+                    by_row.put(known.rows, known.values)
+                    known.by_row = by_row
+                    self.cached_bytes += by_row.nbytes
+            lists = [self._lists(self.tokens(missing, field)) for field in fields if missing]
+            for term, *own in zip(missing, *lists, strict=True):
+                new = cached[term, fields] = self._weighed(term, fields, own)
+                new.fields = fields
+                self.cached_bytes += new.rows.nbytes + new.values.nbytes + 4 * ENTRY_BYTES + len(term)
+            found += [cached[term, fields] for term in some]
         return found
 
     def phrase(self, terms: Sequence[str], fields: Sequence[int]) -> Postings:
@@ -150,14 +181,16 @@ class Corpus:
         return np.array([counted[term] for term in terms], np.int64)
 
     def containing(self, terms: Sequence[str]) -> tuple[IntArray, Numbers]:
-        """Return the unordered (position in ``terms``, row) pairs of the first field's postings in the corpus."""
-        lists, bounds = [_NO_ROWS], np.array(self._bounds(self.tokens(terms)), np.int64).reshape(-1, 2, len(terms))
-        for segment, (begins, ends) in zip(self.version.segments, bounds.tolist(), strict=True):
-            rows = segment.inverted().rows
-            lists += [rows[begin:end] for begin, end in zip(begins, ends, strict=True) if begin < end]
-        sizes, rows = (bounds[:, 1] - bounds[:, 0]).ravel(), np.concatenate(lists)
+        """Return the (position in ``terms``, row) pairs of the first field's postings in the corpus, ascending."""
+        bounds = np.array(self._bounds(self.tokens(terms)), np.int64).reshape(-1, 2, len(terms))
+        lists = [segment.inverted().rows for segment in self.version.segments] * len(terms)
+        begins, ends = bounds.transpose(1, 2, 0).reshape(2, -1).tolist()
+        rows = np.concatenate([_NO_ROWS, *[own[a:b] for own, a, b in zip(lists, begins, ends, strict=True) if a < b]])
+        numbers = np.arange(len(terms)).repeat((bounds[:, 1] - bounds[:, 0]).sum(axis=0))
+        if self.visible is None and not self._has_newer_rows:
+            return numbers, rows
         seen = rows < self.size if self.visible is None else self.visible.take(rows, mode="clip")
-        return (np.arange(len(sizes)) % len(terms)).repeat(sizes).compress(seen), rows.compress(seen)
+        return numbers.compress(seen), rows.compress(seen)
 
     @property
     def _has_newer_rows(self) -> bool:

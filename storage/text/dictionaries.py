@@ -1,7 +1,8 @@
-"""The append-only dictionaries of a full-text index. Each supports one writer and concurrent readers."""
+"""The append-only dictionaries of a full-text index. Readers need no lock."""
 
 from __future__ import annotations
 
+import threading
 from bisect import bisect_left, bisect_right
 from collections.abc import Hashable, Iterable, Sequence
 from typing import Final
@@ -16,7 +17,7 @@ UNSORTED_MAX: Final = 2_048
 
 
 class Vocabulary(dict[str, int]):
-    """Numbers the terms in order of first use. Subscripting adds a term; readers call ``get``."""
+    """Numbers the terms in order of first use. Subscripting adds a term, in any thread; readers call ``get``."""
 
     def __init__(self, terms: Sequence[str] = ()) -> None:
         self.terms = list(terms)
@@ -24,17 +25,20 @@ class Vocabulary(dict[str, int]):
         self.has_tags = False
         """Whether any term may be tagged with a language, as ``haus/g`` is."""
         self._sorted: list[str] = []
+        self._adding = threading.Lock()
         for some in slices(self.terms):
             self.update(zip(some, range(len(self), len(self.terms)), strict=False))
             self.memory_bytes += ENTRY_BYTES * len(some) + len(joined := "".join(some))
             self.has_tags |= "/" in joined
 
     def __missing__(self, term: str) -> int:
-        self.terms.append(term)
-        self.memory_bytes += ENTRY_BYTES + len(term)
-        self.has_tags |= "/" in term
-        number = self[term] = len(self)
-        return number
+        with self._adding:
+            if term not in self:
+                self.terms.append(term)
+                self.memory_bytes += ENTRY_BYTES + len(term)
+                self.has_tags |= "/" in term
+                self[term] = len(self)
+        return self[term]
 
     def with_prefix(self, prefix: str) -> list[str]:
         """Return the terms that start with ``prefix``."""

@@ -5,15 +5,13 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from operator import call
-from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.columns import Column, IntArray
-from memoradb.core.footprint import array_bytes
 from memoradb.core.pieces import ITEMS, paced
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
@@ -21,23 +19,15 @@ from memoradb.core.values import Value
 from ..changeset import Changeset
 from ..disk.section import Section
 from ..index.rebuilt import Fill, RunBuild, differences
-from ..view import ONLINE, Element, IndexDefinition, IndexState
+from ..view import ONLINE, IndexDefinition, IndexState
 from .links import Graph
+from .prepared import Prepared
 from .reader import Cached, TextReader
-from .settings import Analysed, Settings, text_of
+from .settings import Settings
 from .table import COPIED_ROWS, LATEST, Row, Table, dumped
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
-
-PREPARED_CHARACTERS: Final = 1 << 24
-"""Characters of a commit that are analysed ahead of the writer lock. Their terms are held until it ends."""
-
-
-class _Prepared(threading.local):
-    """The analysed texts of the changeset that a thread is committing."""
-
-    texts: Mapping[str, Analysed] = MappingProxyType({})
 
 
 class FulltextIndex:
@@ -47,7 +37,7 @@ class FulltextIndex:
         self.definition = definition
         self._settings = Settings(definition)
         self._cached = Cached(Table(len(definition.fields)))
-        self._prepared = _Prepared()
+        self._prepared = Prepared()
         self._compaction: Generator[None, None, Table] | None = None
         self._dumped: Table | None = None
         """The table that the checkpoint in progress holds."""
@@ -68,9 +58,7 @@ class FulltextIndex:
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
-        cached = self._cached
-        links = sum(array_bytes(one.before, one.after, one.last) for one in cached.links)
-        return cached.table.memory_bytes + links + (cached.ceilings.memory_bytes if cached.ceilings else 0)
+        return self._cached.memory_bytes
 
     def reader(self, position: int, graph: Graph | None = None) -> TextReader:
         """Return the index as of ``position``, where the relationships are those of ``graph``."""
@@ -86,29 +74,25 @@ class FulltextIndex:
     # --- changes
 
     def prepare(self, changeset: Changeset | None) -> None:
-        """Analyse the texts that this thread will commit, while it blocks no writer. None discards them."""
-        texts, room = dict[str, Analysed](), PREPARED_CHARACTERS
-        self._prepared.texts = texts
-        for column in () if changeset is None else self._written(changeset):
-            for text in map(text_of, paced(column.values())):
-                if text is not None and text not in texts:
-                    texts[text] = self._settings.analysed(text)
-                    if (room := room - len(text) - 100) < 0:
-                        return
-
-    def _written(self, changeset: Changeset) -> list[Column]:
-        element, labels, fields = self.definition.element, set(self.definition.labels), self._settings.fields
-        if element is Element.NODE:
-            created = [new.properties for new in changeset.new_nodes if not labels.isdisjoint(new.labels)]
-        else:
-            created = [new.properties for new in changeset.new_relationships if new.type in labels]
-        changed = [put.values for put in changeset.properties if put.element is element and put.key in fields]
-        return [properties[key] for properties in created for key in fields if key in properties] + changed
+        """Index the texts that this thread will commit, while it blocks no writer. None discards them."""
+        self._prepared.clear()
+        if changeset is not None:
+            self._prepared.fill(changeset, self.definition, self._settings, self._cached.table.vocabulary)
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         self.settle()
-        self._cached.table.extend(self._rows(slots, values, position))
+        if not (self._prepared.drafts and self._adopted(slots, [column.values() for column in values], position)):
+            self._cached.table.extend(self._rows(slots, values, position))
         self._changed(len(slots))
+
+    def _adopted(self, slots: IntArray, values: Sequence[Sequence[Value]], position: int) -> bool:
+        """Append the draft of some elements, given their values by key. Return whether there is one."""
+        table = self._cached.table
+        draft = self._prepared.draft(values[: table.fields])
+        if draft is None or draft.vocabulary is not table.vocabulary:
+            return False
+        table.adopt(draft, slots, map(self._settings.group, paced(list(zip(*values, strict=True)))), position)
+        return True
 
     def _rows(self, slots: IntArray, values: Sequence[Column], position: int) -> Iterator[Row]:
         for start in range(0, len(slots), ITEMS):
@@ -121,7 +105,9 @@ class FulltextIndex:
         self.settle()
         table = self._cached.table
         table.remove(slot, position)
-        if new is not None:
+        if new is not None and not (
+            self._prepared.drafts and self._adopted(np.array([slot]), [[value] for value in new], position)
+        ):
             table.extend(self._settings.rows(slot, new, position, self._prepared.texts))
         self._changed(1)
 

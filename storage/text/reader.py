@@ -11,12 +11,14 @@ from typing import Final
 
 import numpy as np
 from msgspec import Struct, field
+from msgspec.structs import replace
 from pyroaring import BitMap
 
 from memoradb.core.allocation import require
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
+from memoradb.core.footprint import array_bytes
 from memoradb.core.pieces import ITEMS, checked, paced, paced_sorted
 
 from ..graph.bitmaps import bitmap_of, contained, mask_of
@@ -32,7 +34,7 @@ from .table import Table, Version
 BOOST_MAX: Final = 1e100
 """Keeps sums of scores finite."""
 CORPORA_MAX: Final = 16
-"""Maximum number of cached corpora. Each may take a byte per row."""
+"""Maximum number of cached corpora."""
 
 
 class Cached(Struct):
@@ -44,6 +46,13 @@ class Cached(Struct):
     links: tuple[Links, ...] = ()
     """The links of the newest state that was read, and possibly of an older one."""
     ceilings: Ceilings | None = None
+
+    @property
+    def memory_bytes(self) -> int:
+        """Estimated memory use in bytes."""
+        links = sum(array_bytes(one.before, one.after, one.last) for one in self.links)
+        postings = sum(corpus.cached_bytes for corpus in list(self.corpora.values()))
+        return self.table.memory_bytes + links + postings + (self.ceilings.memory_bytes if self.ceilings else 0)
 
     def release(self) -> None:
         """Drop what refers to the table's former segments."""
@@ -184,8 +193,7 @@ class TextReader:
         """Apply a boost, and count the postings against the statement's memory limit."""
         self._postings_bytes += postings.rows.nbytes + postings.values.nbytes
         require(self._postings_bytes)
-        postings.weight *= min(boost, BOOST_MAX)
-        return postings
+        return postings if boost == 1 else replace(postings, weight=postings.weight * min(boost, BOOST_MAX))
 
     def terms(self, slot: int | None = None) -> list[TextTerm]:
         """Run ``GraphView.text_terms``."""

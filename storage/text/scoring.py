@@ -22,7 +22,7 @@ from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked, slices
 
 from .ceilings import LEVELS, Ceilings
-from .corpus import Corpus, Postings
+from .corpus import COMMON, Corpus, Postings
 from .links import Neighbourhood
 from .segment import Numbers
 
@@ -30,10 +30,10 @@ SUMMED_POSTINGS: Final = 8_000
 """Up to this many postings, counted once per share, summing them all is faster than bounding scores."""
 LOOK_UP_COST: Final = 4
 """The time to look up a term in a row, relative to that of summing a posting."""
-COMMON: Final = 32
-"""A term is common if more than one in this many rows has it."""
 STEP_POSTINGS: Final = 1 << 18
 """Maximum postings of several terms that are summed together."""
+REPEATED_MAX: Final = 256
+"""Up to this many rows are looked up without removing duplicates first."""
 LOOKED_UP_CELLS: Final = 1 << 16
 """Pairs of a term and a row that are looked up between cancellation checks."""
 
@@ -91,16 +91,14 @@ class Scorer:
     def look_up(self, terms: Sequence[Postings], rows: IntArray) -> Iterator[tuple[Sequence[Postings], FloatArray]]:
         """Yield some terms at a time, with their scores in the rows ``around`` these: shape (terms, shares, rows)."""
         around = self.around(rows)
-        needed = distinct(around.ravel().astype(np.int32))
-        places = needed.searchsorted(around)
+        needed, places = around.ravel().astype(np.int32), None
+        if len(needed) > REPEATED_MAX:
+            needed = distinct(needed)
+            places = needed.searchsorted(around)
         for some in slices(terms, 1 + LOOKED_UP_CELLS // (1 + around.size)):
-            found, values = [], []
-            for term in some:
-                at = term.rows.searchsorted(needed)
-                found.append(term.rows.take(at, mode="clip"))
-                values.append(term.values.take(at, mode="clip"))
-            scores = self.corpus.impacts(needed, (np.array(values) * (np.array(found) == needed)).astype(np.float64))
-            yield some, (scores * np.array([[term.weight] for term in some])).take(places, axis=1)
+            scores = self.corpus.impacts(needed, np.array([term.values_at(needed) for term in some], np.float64))
+            scores *= np.array([term.weight for term in some])[:, None]
+            yield some, scores.reshape(len(some), *around.shape) if places is None else scores.take(places, axis=1)
 
     def parts(self, terms: Sequence[Postings], rows: IntArray) -> Iterator[tuple[Postings, FloatArray]]:
         """Yield each term with what it adds to the score of each row."""

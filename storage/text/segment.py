@@ -10,7 +10,7 @@ from typing import Any, Final, TypeAlias
 
 import numpy as np
 from msgspec import Struct
-from msgspec.structs import asdict, astuple
+from msgspec.structs import asdict, astuple, replace
 from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct, run_starts
@@ -97,6 +97,11 @@ class Segment:
         starts = self.starts[: stop - self.first + 1]
         return Segment(self.first, starts, self.tokens[: starts[-1]])
 
+    def shifted(self, rows: int) -> Segment:
+        """Return the segment with row numbers that are higher by ``rows``."""
+        inverted = self._inverted and replace(self._inverted, rows=self._inverted.rows + np.int32(rows))
+        return Segment(self.first + rows, self.starts, self.tokens, inverted)
+
     def phrase(self, wanted: Numbers) -> IntArray:
         """Return the row of each occurrence of a sequence of tokens, ascending."""
         inverted = self.inverted()
@@ -118,7 +123,7 @@ class Segment:
 def extended(segments: Sequence[Segment], new: Segment) -> tuple[Segment, ...]:
     """Return ``segments`` followed by ``new``, with the small ones at the end merged."""
     kept = list(segments)
-    if kept and kept[-1].size < OPEN_SIZE:
+    if kept and max(kept[-1].size, new.size) < OPEN_SIZE:
         new = _joined((kept.pop(), new))
     if new.size < OPEN_SIZE:
         return *kept, new

@@ -50,11 +50,15 @@ class Settings:
             found.append((start, stop, self.analyze(text[start:stop])))
         return found
 
+    def group(self, values: Sequence[Value]) -> list[Value]:
+        """Return the partition value and the stored values among an element's values."""
+        return [None if place is None else values[place] for place in self._group]
+
     def rows(self, slot: int, values: Sequence[Value], position: int, known: Mapping[str, Analysed]) -> Iterator[Row]:
         """Yield an element's rows; none if it has no text. ``known`` holds texts that are already analysed."""
         texts = map(text_of, values[: len(self.fields)])
         fields = [[] if text is None else known.get(text) or self.analysed(text) for text in texts]
-        group = [None if place is None else values[place] for place in self._group]
+        group = self.group(values)
         if self.has_passages:
             part = 0
             for field, found in enumerate(fields):

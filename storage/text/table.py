@@ -140,7 +140,7 @@ class Table:
         if self._shares_dictionaries:
             self.vocabulary, self.groups = Vocabulary(self.vocabulary.terms), Groups(self.groups.values[:])
             self._shares_dictionaries = False
-        first, stop, fields = self.count, self.count + len(rows), self.fields
+        fields = self.fields
         texts = [terms for row in rows for terms in row.terms]
         starts = np.array([0, *accumulate(map(len, texts))], np.int64)
         terms = chain.from_iterable(map(paced, texts))
@@ -149,14 +149,27 @@ class Table:
             tokens = tokens * fields + np.repeat(np.arange(len(texts), dtype=np.int32) % fields, np.diff(starts))
         numbers = self.groups.numbers
         cells = [(r.slot, r.part, r.field, r.start, r.stop, *numbers(r.group), *map(len, r.terms)) for r in rows]
-        for (name, column), values in zip(self.columns.items(), np.array(cells).T, strict=True):
+        segment = Segment(self.count, starts[::fields].copy(), tokens)
+        self._publish(np.array(cells).T, [row.born for row in rows], extended(self.segments, segment))
+
+    def adopt(self, draft: Version, slots: IntArray, groups: Iterable[Sequence[Value]], position: int) -> None:
+        """Append the rows of a table with the same vocabulary, whose slots index ``slots`` and ``groups``."""
+        group, partition = np.array(list(map(self.groups.numbers, groups))).take(draft.slots, axis=0).T
+        columns = draft.columns | {"slot": slots.take(draft.slots), "group": group, "partition": partition}
+        first, *rest = (segment.shifted(self.count) for segment in draft.segments)
+        self._publish(columns.values(), np.full(draft.count, position), (*extended(self.segments, first), *rest))
+
+    def _publish(self, columns: Iterable[Numbers], born: list[int] | Numbers, segments: tuple[Segment, ...]) -> None:
+        """Append the columns of new rows, which ``segments`` include."""
+        first, stop = self.count, self.count + len(born)
+        for (name, column), values in zip(self.columns.items(), columns, strict=True):
             self.columns[name] = _appended(column, first, values)
-        self.born = _appended(self.born, first, [row.born for row in rows])
+        self.born = _appended(self.born, first, born)
         if self._last is not None:
             slots = self.columns["slot"][first:stop]
             self._last = grown(self._last, slots.max() + 1, len(self._last), -1)
             self._last[slots] = np.arange(first, stop)
-        self.segments = extended(self.segments, Segment(first, starts[::fields].copy(), tokens))
+        self.segments = segments
         self.count = stop
 
     def remove(self, slot: int, position: int) -> None:

@@ -9,8 +9,10 @@ from pyroaring import BitMap
 
 import memoradb
 from memoradb.storage.opening.check import check
+from memoradb.storage.text.ceilings import Ceilings
 from memoradb.storage.text.passages import passages
 from memoradb.storage.text.settings import Settings
+from memoradb.storage.text.table import Table
 from memoradb.storage.view import Element, TextQuery, TextTerm
 
 WORDS = "ant bee cat dog eel fox gnu hen".split()
@@ -70,10 +72,11 @@ def compare(view: Any, chance: random.Random) -> None:
 @pytest.mark.parametrize("seed", range(2))
 def test_every_state_scores_by_the_formula(seed, tmp_path, monkeypatch):
     small = {"segment.OPEN_SIZE": 16, "segment.SIZE_MAX": 600, "scoring.SUMMED_POSTINGS": 2, "table.COPIED_ROWS": 8}
-    small |= {"scoring.LOOK_UP_COST": 0, "scoring.COMMON": 3, "reader.CHANGED_MAX": 12}
+    small |= {"scoring.LOOK_UP_COST": 0, "scoring.COMMON": 3, "reader.CHANGED_MAX": 12, "prepared.DRAFT_CHARACTERS": 20}
     for name, value in {**small, "fulltext.COPIED_ROWS": 8}.items():
         monkeypatch.setattr(f"memoradb.storage.text.{name}", value)
     monkeypatch.setattr("memoradb.storage.store.graph_store.PRUNE_CHANGES", 4)
+    monkeypatch.setattr("memoradb.storage.engine.PACED_BYTES_MIN", 0)
     chance = random.Random(seed)
     for opening in range(3):
         with memoradb.open(tmp_path) as db:
@@ -96,6 +99,42 @@ def test_every_state_scores_by_the_formula(seed, tmp_path, monkeypatch):
                 compare(db.snapshot(), chance)
                 compare(old, chance)
     assert check(str(tmp_path)).problems == []
+
+
+@pytest.mark.parametrize("owner", [None, "x"])
+def test_ceilings_outlast_writes_and_change_no_result(owner, monkeypatch):
+    chance, words, computed = random.Random(1), [f"w{'o' * i}" for i in range(150)], []
+
+    def text(size: int) -> str:
+        return " ".join(chance.choices(words, [1 / (1 + i) for i in range(150)], k=size))
+
+    compute = Ceilings._computed
+    monkeypatch.setattr(Ceilings, "_computed", lambda *args: computed.append(args[2].name) or compute(*args))
+    with memoradb.open(None) as db:
+        db.execute(INDEX)
+        texts = [text(chance.randrange(2, 20)) for _ in range(2_000)]
+        db.execute("UNWIND range(0, 1999) AS k CREATE (:N {k: k, t: $texts[k]})", {"texts": texts})
+        db.execute("MATCH (a:N), (b:N) WHERE b.k = a.k + 7 CREATE (a)-[:R]->(b)")
+        for _ in range(40):
+            query = f"w wo^0.3 {text(chance.choice((1, 4, 80)))}"
+            a = db.snapshot().text_search("i", query, 1).slots.item()
+            db.execute(chance.choice(WRITES), {"a": a, "b": chance.randrange(2_000), "p": owner, "t": text(6)})
+            for among in (None, BitMap(range(0, 2_100, 2))):
+                best, whole = (db.snapshot().text_search("i", query, k, among) for k in (5, None))
+                assert best.slots.tolist() == whole.slots.tolist()[:5]
+                assert best.scores.tolist() == whole.scores.tolist()[:5]
+    assert owner or computed.count("w") == 1
+
+
+def test_batches_and_long_texts_are_indexed_before_the_commit(monkeypatch):
+    with memoradb.open(None) as db:
+        db.execute(INDEX)
+        adopted, adopt = [], Table.adopt
+        monkeypatch.setattr(Table, "adopt", lambda *args: adopted.append(args[1].count) or adopt(*args))
+        db.execute("UNWIND range(0, 199) AS k CREATE (:N {k: k, ownerId: k % 2, t: $t})", {"t": "ant " * 30})
+        db.execute("MATCH (n {k: 3}) SET n.t = $t", {"t": "bee " * 8_000})
+        assert adopted == [200, 100]
+        assert db.snapshot().text_search("i", TextQuery("bee", partition=(1,))).slots.tolist() == [3]
 
 
 def test_overwritten_texts_do_not_pile_up():

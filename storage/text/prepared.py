@@ -1,0 +1,84 @@
+"""The indexing that a commit does before it takes the writer lock.
+
+It analyses its texts, and indexes new batches and long texts in *drafts*: private tables that the index only appends.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Hashable, Iterator, Sequence
+from itertools import chain
+from typing import Final, TypeAlias
+
+from memoradb.core.pieces import paced
+from memoradb.core.values import Value
+
+from ..changeset import Changeset
+from ..view import Element, IndexDefinition
+from .dictionaries import Vocabulary
+from .settings import Analysed, Settings, text_of
+from .table import LATEST, Table, Version
+
+PREPARED_CHARACTERS: Final = 1 << 24
+"""Characters of a commit that are prepared. Their terms are held until it ends."""
+DRAFT_CHARACTERS: Final = 1 << 14
+"""Minimum characters of a draft."""
+
+Batch: TypeAlias = Sequence[Sequence[Value]]
+"""For each field, the values of some elements."""
+
+
+class Prepared(threading.local):
+    """The analysed texts and the drafts of the changeset that a thread is committing."""
+
+    def __init__(self) -> None:
+        self.texts: dict[str, Analysed] = {}
+        self.drafts: dict[Hashable, Version] = {}
+
+    def clear(self) -> None:
+        """Discard everything."""
+        self.texts, self.drafts = {}, {}
+
+    def fill(self, changeset: Changeset, index: IndexDefinition, settings: Settings, vocabulary: Vocabulary) -> None:
+        """Prepare a changeset. The terms of drafts are added to the index's ``vocabulary``."""
+        texts, room = self.texts, PREPARED_CHARACTERS
+        for batch in _batches(changeset, index):
+            key, size = _texts(batch), 0
+            for text in filter(None, chain.from_iterable(map(paced, key))):
+                if room < 0:
+                    return
+                if text not in texts:
+                    texts[text] = settings.analysed(text)
+                    room -= len(text) + 100
+                size += len(text)
+            if size >= DRAFT_CHARACTERS and key not in self.drafts:
+                table, others = Table(len(batch)), (None,) * len(index.keys)
+                table.vocabulary = vocabulary
+                elements = enumerate(zip(*map(paced, key), strict=True))
+                table.extend(row for place, own in elements for row in settings.rows(place, own + others, 0, texts))
+                if table.count:
+                    self.drafts[key] = table.at(LATEST)
+
+    def draft(self, batch: Batch) -> Version | None:
+        """Return the draft of exactly these texts, if there is one."""
+        return self.drafts.get(_texts(batch))
+
+
+def _texts(batch: Batch) -> tuple[tuple[str | None, ...], ...]:
+    return tuple(tuple(map(text_of, paced(values))) for values in batch)
+
+
+def _batches(changeset: Changeset, index: IndexDefinition) -> Iterator[Batch]:
+    """Yield the elements that are created together, then each changed value as if it were its element's only one."""
+    labels, fields = set(index.labels), index.fields
+    if index.element is Element.NODE:
+        created = [new.properties for new in changeset.new_nodes if not labels.isdisjoint(new.labels)]
+    else:
+        created = [new.properties for new in changeset.new_relationships if new.type in labels]
+    for columns in created:
+        if count := max((len(columns[key]) for key in fields if key in columns), default=0):
+            yield [columns[key].values() if key in columns else [None] * count for key in fields]
+    for put in changeset.properties:
+        if put.element is index.element and put.key in fields:
+            for value in paced(put.values.values()):
+                yield [[value if key == put.key else None] for key in fields]
