@@ -30,7 +30,7 @@ def alike(
     weights = space.rarity(documents)
     splits = [_split(documents[start:stop], start) for start, stop in pairwise(edges)]
     rare = np.concatenate([own for own, _ in splits])
-    numbers, rows = corpus.containing([terms[number] for number in rare.tolist()]) if len(rare) else (rare, rare)
+    numbers, rows = corpus.containing(tokens.take(rare)) if len(rare) else (rare, rare)
     ends = numbers.searchsorted(list(accumulate((len(own) for own, _ in splits), initial=0))).tolist()
     all_pairs, rare_weights = rows.astype(np.int64) << 32 | numbers, weights.take(rare)
     for text, (_, common) in enumerate(checked(splits)):

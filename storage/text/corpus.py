@@ -180,13 +180,13 @@ class Corpus:
         counted.update({p.name: p.documents for p in self.postings([term for term in terms if term not in counted])})
         return np.array([counted[term] for term in terms], np.int64)
 
-    def containing(self, terms: Sequence[str]) -> tuple[IntArray, Numbers]:
-        """Return the (position in ``terms``, row) pairs of the first field's postings in the corpus, ascending."""
-        bounds = np.array(self._bounds(self.tokens(terms)), np.int64).reshape(-1, 2, len(terms))
-        lists = [segment.inverted().rows for segment in self.version.segments] * len(terms)
+    def containing(self, tokens: Numbers) -> tuple[IntArray, Numbers]:
+        """Return the (position in ``tokens``, row) pairs of their postings in the corpus, ascending."""
+        bounds = np.array(self._bounds(tokens), np.int64).reshape(-1, 2, len(tokens))
+        lists = [segment.inverted().rows for segment in self.version.segments] * len(tokens)
         begins, ends = bounds.transpose(1, 2, 0).reshape(2, -1).tolist()
         rows = np.concatenate([_NO_ROWS, *[own[a:b] for own, a, b in zip(lists, begins, ends, strict=True) if a < b]])
-        numbers = np.arange(len(terms)).repeat((bounds[:, 1] - bounds[:, 0]).sum(axis=0))
+        numbers = np.arange(len(tokens)).repeat((bounds[:, 1] - bounds[:, 0]).sum(axis=0))
         if self.visible is None and not self._has_newer_rows:
             return numbers, rows
         seen = rows < self.size if self.visible is None else self.visible.take(rows, mode="clip")
