@@ -191,6 +191,7 @@ class TextReader:
 
     def _boosted(self, postings: Postings, boost: float) -> Postings:
         """Apply a boost, and count the postings against the statement's memory limit."""
+        check_cancelled()
         self._postings_bytes += postings.rows.nbytes + postings.values.nbytes
         require(self._postings_bytes)
         return postings if boost == 1 else replace(postings, weight=postings.weight * min(boost, BOOST_MAX))
