@@ -23,6 +23,8 @@ from .table import Version
 
 LINKED_NODES: Final = 16_384
 """Nodes linked between cancellation checks."""
+EXTENDED_MAX: Final = 256
+"""Maximum number of new relationships that are followed one by one."""
 
 
 class Graph(Struct, frozen=True):
@@ -90,9 +92,13 @@ def linked(version: Version, graph: Graph, type: str, known: Links | None) -> Li
         last[born] = np.arange(first, version.count)
         last[ended.compress(last.take(ended) == dead)] = -1
         changed = np.concatenate((np.arange(top, graph.top), slots_of(graph.deleted - known.deleted)))
-        nodes = distinct(np.concatenate((born, ended, *view.endpoints(changed))))
-        nodes = distinct(np.concatenate((nodes, view.far_ends(nodes, (type,), Direction.BOTH))))
-        nodes = nodes.compress(last.take(nodes) >= 0)
+        only_grew = len(known.deleted) == len(graph.deleted) and not len(dead) and (born >= len(known.last) - 1).all()
+        if only_grew and _extend_chains(version, view, type, changed, first, before, after, last):
+            nodes = changed[:0]
+        else:
+            nodes = distinct(np.concatenate((born, ended, *view.endpoints(changed))))
+            nodes = distinct(np.concatenate((nodes, view.far_ends(nodes, (type,), Direction.BOTH))))
+            nodes = nodes.compress(last.take(nodes) >= 0)
     parts, partitions = version.columns["part"], version.columns["partition"]
     inner = np.flatnonzero(parts[first:]) + first
     before[inner], after[inner - 1] = inner - 1, inner
@@ -112,6 +118,26 @@ def newest_neighbours(view: GraphView, nodes: IntArray, type: str, direction: Di
     found, ends = view.expand(nodes, (type,), direction), np.full(len(nodes), -1)
     ends[found.source_position] = found.node
     return ends
+
+
+def _extend_chains(version: Version, view: GraphView, type: str, added: IntArray, first: int, *links: Numbers) -> bool:
+    """Follow a few ``added`` relationships that each lead from the end of a chain to a node with rows from ``first``.
+
+    This needs no adjacency. Return False at any other relationship; the caller then links all their nodes anew.
+    """
+    if len(added) > EXTENDED_MAX:
+        return False
+    (before, after, last), parts, partitions = links, version.columns["part"], version.columns["partition"]
+    for name, source, target in zip(view.relationship_type(added), *view.endpoints(added), strict=True):
+        if name == type:
+            end, new = last.item(source), last.item(target)
+            if end < 0 or new < first or end == new or partitions[end] != partitions[new]:
+                return False
+            start = new - parts.item(new)
+            if after[end] >= 0 or before[start] >= 0:
+                return False
+            before[start], after[end] = end, start
+    return True
 
 
 def _partners(view: GraphView, nodes: IntArray, type: str, direction: Direction) -> IntArray:
