@@ -53,8 +53,8 @@ class Overwrites:
     """The version chains of one column. Single writer; readers consult them after reading the column."""
 
     def __init__(self) -> None:
-        self.by_slot: dict[int, list[tuple[int, Value]]] = {}
-        """Per slot, a copy-on-write list of (position of the overwrite, previous value), oldest first."""
+        self.by_slot: dict[int, tuple[tuple[int, Value], ...]] = {}
+        """Per slot, (position of the overwrite, previous value), oldest first. Lists would cause full collections."""
         self._log = (0, array("q"), array("q"))
         """(number of entries trimmed, slots, positions) of the overwrites, in write order."""
         self._dropped = 0
@@ -65,7 +65,7 @@ class Overwrites:
 
     def add(self, slot: int, value: Value, position: int) -> None:
         """Record the old ``value`` of ``slot`` before it is overwritten at ``position``."""
-        self.by_slot[slot] = [*self.by_slot.get(slot, ()), (position, value)]
+        self.by_slot[slot] = (*self.by_slot.get(slot, ()), (position, value))
         _, slots, positions = self._log
         slots.append(slot)
         positions.append(position)
@@ -75,10 +75,10 @@ class Overwrites:
         by_slot = self.by_slot
         changes = list(zip(repeat(position), values))
         if by_slot.keys().isdisjoint(slots):
-            by_slot.update(zip(slots, [[change] for change in changes], strict=True))
+            by_slot.update(zip(slots, [(change,) for change in changes], strict=True))
         else:
             for slot, change in zip(slots, changes, strict=True):
-                by_slot[slot] = [*by_slot.get(slot, ()), change]
+                by_slot[slot] = (*by_slot.get(slot, ()), change)
         _, logged, positions = self._log
         logged.extend(slots)
         positions.extend(repeat(position, len(slots)))
@@ -92,7 +92,7 @@ class Overwrites:
                 if changes[-1][0] <= position:
                     del by_slot[slot]
                 else:
-                    by_slot[slot] = [change for change in changes if change[0] > position]
+                    by_slot[slot] = tuple([change for change in changes if change[0] > position])
         self._dropped += len(slots)
         dropped, logged, positions = self._log
         done = self._dropped - dropped
