@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
 BATCH: Final = 32
 """Texts per call of the embedder."""
+COMMITTED_MAX: Final = 8 * BATCH
+"""Vectors per commit, if the embedder makes that many within ``GATHER_SECONDS``."""
 TEXT_MAX: Final = 4_000
 """Characters of each text passed to the embedder. Models only read the first few hundred words."""
 PAUSE_SECONDS_MAX: Final = 60.0
@@ -70,29 +72,40 @@ class VectorUpkeep:
         """The last failure."""
 
     def step(self) -> float | None:
-        """Embed one batch. Return the seconds to wait at most before the next step, or None to wait for a commit."""
+        """Embed and commit some texts. Return the seconds to wait at most afterwards, or None to wait for a commit."""
         self._follow()
-        waiting, count = (self._new, BATCH) if self._new else (self._failed, 1)
+        waiting, count = (self._new, COMMITTED_MAX) if self._new else (self._failed, 1)
         ids = list(islice(waiting, count))
         if not ids:
             return None
         texts = _texts(self._database.storage.snapshot(), ids)
-        try:
-            vectors = self._embed(texts) if texts else {}
-        except Exception as error:  # third-party code may raise anything
-            self.error = error
-            if not self._failures:
-                logging.getLogger(__name__).warning("The embedder failed and will be retried: %r", error)
-            self._failures += 1
-            self._take(ids)
-            self._failed |= dict.fromkeys(ids)
-            return min(2.0 ** (self._failures - 1), PAUSE_SECONDS_MAX)
+        vectors: dict[int, Packed] = {}
+        done, pause, deadline = 0, 0.0, time.monotonic() + GATHER_SECONDS
+        while batch := ids[done : done + BATCH]:
+            try:
+                if some := {id: texts[id] for id in batch if id in texts}:
+                    vectors |= self._embed(some)
+            except Exception as error:  # third-party code may raise anything
+                pause = self._fail(batch, error)
+                break
+            done, self._failures = done + BATCH, 0
+            if time.monotonic() > deadline:
+                break
         if vectors:
             self._write(texts, vectors)
             self._index()
+        self._take(ids[:done])
+        return pause
+
+    def _fail(self, ids: list[int], error: Exception) -> float:
+        """Queue nodes for a retry, and return the seconds to wait."""
+        self.error = error
+        if not self._failures:
+            logging.getLogger(__name__).warning("The embedder failed and will be retried: %r", error)
+        self._failures += 1
         self._take(ids)
-        self._failures = 0
-        return 0.0
+        self._failed |= dict.fromkeys(ids)
+        return min(2.0 ** min(self._failures - 1, 32), PAUSE_SECONDS_MAX)
 
     def _embed(self, texts: dict[int, str]) -> dict[int, Packed]:
         matrix = checked_vectors(self._embedder.embed_many(list(texts.values())), len(texts), self._embedder.name)
@@ -107,7 +120,7 @@ class VectorUpkeep:
             transaction = storage.begin(exclusive=True)
         with transaction:
             view = transaction.view
-            if ids := [id for id, text in _texts(view, list(texts)).items() if text == texts[id]]:
+            if ids := [id for id, text in _texts(view, list(vectors)).items() if text == texts[id]]:
                 slots = view.slots_of_ids(Element.NODE, np.array(ids, np.int64))
                 view.set_property(Element.NODE, slots, "embedding", vector_column([vectors[id] for id in ids]))
                 view.set_property(Element.NODE, slots, "embedder", ConstantColumn(self._embedder.name, len(ids)))
