@@ -228,6 +228,8 @@ def matrix_of(column: Column, dimensions: int, dtype: DTypeLike | None = None) -
     """
     parts: list[tuple[Block, IntArray, IntArray]] = []
     if isinstance(column, VectorColumn):
+        if dtype is None and (few := _few_rows(column, dimensions)) is not None:
+            return np.arange(len(few)), few
         parts += (part for part in column.by_block() if part[0].layout.dimensions == dimensions)
         if column.others is not None:
             parts += _unpacked_rows(column.other_values(), dimensions)
@@ -244,6 +246,17 @@ def matrix_of(column: Column, dimensions: int, dtype: DTypeLike | None = None) -
         for block, positions, rows in parts:
             matrix[positions if len(held) == len(column) else held.searchsorted(positions)] = block.read(rows)
     return held, matrix
+
+
+def _few_rows(column: VectorColumn, dimensions: int) -> NDArray[Any] | None:
+    """Return the matrix of a short column of one layout. Copying its rows singly is faster than grouping them."""
+    if not 0 < len(column) <= 64 or not all(references := column.references.tolist()):
+        return None
+    blocks = [column.blocks[reference >> ROW_BITS] for reference in references]
+    if blocks[0].layout.dimensions != dimensions or len({block.layout for block in blocks}) > 1:
+        return None
+    rows = [block.matrix[reference & ROW_MASK] for block, reference in zip(blocks, references, strict=True)]
+    return np.array(rows, np.float64 if blocks[0].layout.tag == FLOAT64_LIST else np.float32)
 
 
 _NUMBERS: Final[frozenset[type]] = frozenset((int, float))

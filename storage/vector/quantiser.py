@@ -72,7 +72,8 @@ class Quantiser(Struct, frozen=True):
     def scaled(self, points: Points) -> Points:
         """Return coordinates in steps from the centre."""
         with np.errstate(over="ignore"):
-            return ((points - self.centre) / np.float32(self.step)).clip(-SCALED_MAX, SCALED_MAX)
+            scaled = (points - self.centre) / np.float32(self.step)
+        return np.maximum(np.minimum(scaled, SCALED_MAX, out=scaled), -SCALED_MAX, out=scaled)
 
     def rounded(self, scaled: Points) -> tuple[NDArray[Any], NDArray[np.float32]]:
         """Return the codes of scaled points and their errors in steps, which are infinite beyond ``SCALED_MAX``."""

@@ -128,8 +128,9 @@ class Segment:
         self, query: Points, k: int, allowed: BoolArray, is_exact: bool
     ) -> tuple[IntArray, FloatArray, FloatArray]:
         """Return rows that include the ``k`` nearest allowed members, with both bounds on their distances."""
-        probe, count, found = _Probe(self, query), int(np.count_nonzero(allowed)), None
+        probe, found = _Probe(self, query), None
         if not is_exact:
+            count = int(np.count_nonzero(allowed))
             costs = ways(len(allowed), count, k, len(query), self.ef)
             if costs.graph == min(costs):
                 found = self._by_graph(probe, k, allowed, fetched(len(allowed), count, k, self.ef))
@@ -203,36 +204,48 @@ class _Probe:
     def __init__(self, segment: Segment, query: Points) -> None:
         self._segment = segment
         self.scaled = scaled = segment.quantiser.scaled(query)
+        reach, dtype = float(np.abs(scaled).max()), segment.quantiser.dtype
+        self._factor = None
+        """The query rounded with a step of its own, if it lies outside the quantiser's range."""
+        if reach <= CODE_MAX and dtype == np.int8:
+            rounded = np.rint(scaled)
+            lost = scaled - rounded
+            self.code, self.error = rounded.astype(dtype), float(lost.dot(lost)) ** 0.5
+            return
         self.code, error = segment.quantiser.rounded(scaled)
         self.error = float(error)
-        self._square = float(scaled @ scaled)
-        # Products use a code with a step of its own, because the query may lie outside the quantiser's range.
-        self._step = max(float(np.abs(scaled).max()) / CODE_MAX, 1e-6)
-        self._factor = np.rint(scaled / self._step)
+        if dtype == np.int8:
+            self._square, self._step = float(scaled.dot(scaled)), reach / CODE_MAX
+            self._factor = np.rint(scaled / self._step)
 
     def measured(self, members: IntArray) -> tuple[IntArray, FloatArray]:
         """Return ``members`` and the approximate squared distances of their codes."""
         segment = self._segment
-        if self.code.dtype != np.int8:
+        if self._factor is None:
             return members, compared("sqeuclidean", segment.codes, members, self.code)
         products = compared("dot", segment.codes, members, self._factor.astype(np.int8))
         return members, np.abs(self._square - 2 * self._step * products + segment.squares.take(members))
 
     def bounds(self, members: IntArray, squared: FloatArray, is_exact: bool) -> tuple[NDArray[Any], NDArray[Any]]:
         """Return the least and the greatest true distances that agree with the result of ``measured``."""
-        segment, slack = self._segment, 0.0
-        if self.error == np.inf:
-            slack = np.inf
-        elif self.code.dtype == np.int8:
-            lost = self.scaled - self._step * self._factor
-            longest = float(segment.squares.take(members).max())
-            slack = 2 * (longest * float(lost @ lost)) ** 0.5 + 1e-5 * (longest + self._square)
-        errors, step = segment.errors.take(members) * 1.0001, segment.quantiser.step
-        if not is_exact:
+        segment, share = self._segment, 1.0001
+        errors, step = segment.errors.take(members), segment.quantiser.step
+        if is_exact:
+            errors *= share
+        else:
             # Rounding errors point in random directions, so three standard deviations suffice. Clipping errors do not.
             root = len(self.code) ** 0.5
-            errors, slack = np.where(errors < root / 2, errors * (3 / root), errors), slack * 3 / root
-        return (np.sqrt(np.maximum(squared - slack, 0)) - errors) * step, (np.sqrt(squared + slack) + errors) * step
+            share = 3 / root
+            np.multiply(errors, share, out=errors, where=errors < root / 2)
+        if self._factor is None or self.error == np.inf:
+            least = most = np.sqrt(squared)
+            errors += self.error * share
+        else:
+            lost = self.scaled - self._step * self._factor
+            longest = float(segment.squares.take(members).max())
+            slack = share * (2 * (longest * float(lost.dot(lost))) ** 0.5 + 1e-5 * (longest + self._square))
+            least, most = np.sqrt(np.maximum(squared - slack, 0)), np.sqrt(squared + slack)
+        return (least - errors) * step, (most + errors) * step
 
 
 def kth(numbers: FloatArray, k: int) -> float:

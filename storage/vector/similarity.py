@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from math import sqrt
 from typing import Any, Final
 
 import numpy as np
@@ -60,7 +61,10 @@ class Similarity:
         """Return the point of a query; raise ArgumentError if it has none."""
         if len(numbers) != self.dimensions:
             raise ArgumentError(f"Index `{self._name}` has {self.dimensions} dimensions, the query {len(numbers)}.")
-        _, points = self._converted(np.asarray(numbers, np.float64)[None])
+        wide = np.asarray(numbers, np.float64)
+        if self.is_cosine and 0 < (square := float(np.einsum("j,j", wide, wide))) < np.inf:
+            return (wide * (1 / sqrt(square))).astype(np.float32)
+        _, points = self._converted(wide[None])
         if not len(points):
             raise ArgumentError("A query vector must be finite and, for cosine, not all zeros.")
         return points[0]

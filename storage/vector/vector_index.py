@@ -45,6 +45,9 @@ ALIVE: Final = np.iinfo(np.int64).max
 FRESH_ROWS_MAX: Final = 128
 """Number of vectors up to which reading them all is cheaper than using codes."""
 
+SEARCHED_FRESH_MAX: Final = 32
+"""Number of fresh rows above which a search encodes them, if it uses codes anyway."""
+
 SAMPLE_ROWS: Final = 512
 """Approximate number of vectors to which a quantiser is fitted."""
 
@@ -70,6 +73,11 @@ class _Encoded(NamedTuple):
     since: int = 0
 
 
+def _joined(parts: Sequence[Sequence[Any]]) -> Sequence[Any]:
+    """Concatenate the corresponding arrays of ``parts``."""
+    return parts[0] if len(parts) == 1 else [*map(np.concatenate, zip(*parts, strict=True))]
+
+
 class VectorIndex:
     """A nearest-neighbour index on one label and one key."""
 
@@ -86,7 +94,8 @@ class VectorIndex:
         self._died: IntArray = np.zeros(0, np.int64)
         self._row_after: IntArray = np.zeros(0, np.int64)
         """By slot, one more than its live row, or 0."""
-        self._last_death = 0
+        self._last_death = -1
+        """The position at which a row last died; -1 if all are alive."""
         self._encoded = _Encoded()
         self._linking: Segment | None = None
         """The segment that is getting a graph, and must not be extended meanwhile."""
@@ -153,7 +162,7 @@ class VectorIndex:
         parts = [(some, self._similarity.scores(points, point)) for some, points in self._points(rows, source)]
         if not parts:
             return Scored(np.zeros(0, np.int64), np.zeros(0))
-        rows, scores = map(np.concatenate, zip(*parts, strict=True))
+        rows, scores = _joined(parts)
         slots = self._slots.take(rows)
         order = np.lexsort((slots, -scores))[:k]
         return Scored(slots.take(order), scores.take(order))
@@ -161,7 +170,7 @@ class VectorIndex:
     def _shortlist(self, point: Points, k: int, source: Source, candidates: BitMap | None) -> IntArray:
         """Return the rows to score exactly."""
         if candidates is None or len(candidates) > FRESH_ROWS_MAX:
-            while self._encode(source):
+            while self._encode(source, SEARCHED_FRESH_MAX if self._encoded.segments else FRESH_ROWS_MAX):
                 pass
         segments, top, since = self._encoded  # read first, so that the mask covers all of its rows
         visible = self._visible(source.position, candidates)
@@ -176,7 +185,7 @@ class VectorIndex:
         exact = is_exact(self._living, count)
         found = [s.shortlist(point, k, allowed, exact) for s in segments if (allowed := s.of_members(visible)).any()]
         if found:
-            rows, least, most = map(np.concatenate, zip(*found, strict=True))
+            rows, least, most = _joined(found)
             rounding = 2e-6 if self._similarity.is_cosine else 1e-15  # of a score, as a squared distance
             parts.append(rows.compress(least <= (kth(most, k) ** 2 * 1.0001 + rounding) ** 0.5))
         return np.concatenate(parts)
@@ -198,7 +207,7 @@ class VectorIndex:
                 padded[np.minimum(after, top + 1, out=after)] = True
                 padded[top + 1] = False
                 return visible
-        visible[:top] = self._died[:top] > position
+        visible[:top] = self._last_death < 0 or self._died[:top] > position
         if candidates is not None:
             visible[:top] &= contained(self._slots[:top], candidates)
         return visible
@@ -264,11 +273,11 @@ class VectorIndex:
                 return segment
         return None
 
-    def _encode(self, source: Source) -> bool:
+    def _encode(self, source: Source, fresh_max: int = FRESH_ROWS_MAX) -> bool:
         """Move some fresh rows into a segment. Return False if there are too few. Any thread may call this."""
         before = self._encoded
         top = self._top(source.position)
-        if top - before.top <= FRESH_ROWS_MAX:
+        if top - before.top <= fresh_max:
             return False
         size = min(HNSW_ROWS_MIN, self._capacity())
         base = before.segments[-1] if before.segments else None
@@ -381,6 +390,7 @@ class VectorIndex:
             if self._pending is not None:
                 self._slots, self._born = np.maximum(slots, 0), np.zeros(len(slots), np.int64)
                 self._died = np.where(slots >= 0, ALIVE, 0)
+                self._last_death = 0 if len(living) < len(slots) else -1
                 self._row_after = np.zeros(slots.max(initial=0) + 1, np.int64)
                 self._row_after[slots.take(living)] = living + 1
                 self.count, self._living = len(slots), len(living)
