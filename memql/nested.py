@@ -95,7 +95,8 @@ def run(
     elif overlay is None and procedure.mode == UNDECLARED:
         view = engine.storage.snapshot()
     past = view is caller.view and caller.is_past
-    prepared = engine.preparation.prepare(text, overlay or view, options.disabled_rules, past, given)
+    turn = None if overlay is None else engine.storage.position
+    prepared = engine.preparation.prepare(text, overlay or view, options.disabled_rules, past, given, turn)
     compiled = engine.clock.monotonic_ns()
     logical = prepared.plan.logical
     if logical.mode is StatementMode.EXPLAIN or not logical.writes(options.read_only):

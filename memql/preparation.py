@@ -91,6 +91,8 @@ class Preparation(Struct):
     feedback: Feedback = field(default_factory=Feedback)
     """The run-time feedback for plans on the current graph."""
     _timed: PlanCache[Timed] = field(default_factory=PlanCache)
+    _renewed_at: int = -1
+    """The ``turn`` in which a plan was last renewed."""
 
     def prepare(
         self,
@@ -99,11 +101,13 @@ class Preparation(Struct):
         disabled_rules: Collection[str] = (),
         past: bool = False,
         given: Mapping[str, Value] | None = None,
+        turn: int | None = None,
     ) -> Prepared:
         """Return the plan for ``text``, compiling it on a cache miss.
 
         ``past`` marks ``view`` as historical; such plans are cached per schema version and approximate graph size.
-        ``given`` holds the parameter values that the plan will run with.
+        ``given`` holds the parameter values that the plan will run with. Calls with the same ``turn`` renew only one
+        plan of the previous generation, so that no writer pays for all statements of a procedure.
 
         Raises:
             MemQLError: the statement is invalid; the error includes its position.
@@ -116,6 +120,10 @@ class Preparation(Struct):
         plans = self.past if past else self.present
         version = (view.schema_version, _size(view) if past else view.generation)
         prepared = plans.by_text.get(text, version)
+        if prepared is None and turn is not None and (previous := plans.by_text.previous(text, version)):
+            if self._renewed_at == turn:
+                prepared = previous
+            self._renewed_at = turn
         if prepared is None or prepared.plan.runs.stale:
             prepared = self._by_fingerprint(text, view, past, version, given)
         variant, unpinned = "", ()

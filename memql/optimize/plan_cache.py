@@ -52,6 +52,11 @@ class PlanCache(Generic[T]):
                     self._newest = key
         return entry[1]
 
+    def previous(self, key: str, version: tuple[int, int]) -> T | None:
+        """Return the entry for ``key`` if it is from the generation just before ``version``, or else None."""
+        entry = self._entries.get(key)
+        return entry[1] if entry is not None and entry[0] == (version[0], version[1] - 1) else None
+
     def put(self, key: str, version: tuple[int, int], value: T) -> None:
         """Store ``value``, evicting the least recently used entry if the cache is full."""
         if len(key) > PLAN_CACHE_TEXT_BYTES:

@@ -36,6 +36,9 @@ if TYPE_CHECKING:
 ONLINE_ROWS_MIN: Final = 20_000
 """Minimum number of elements for a background build. Smaller builds cause no noticeable pause."""
 
+POSTPONED_TEXTS_MIN: Final = 256
+"""Minimum number of elements for which recovery leaves a full-text index to the background. Analysis is slow."""
+
 ROWS: Final = 4_096
 """Elements indexed per step. A step takes a few milliseconds, after which other threads can run."""
 

@@ -34,7 +34,7 @@ from ..index.composite_index import CompositeIndex
 from ..index.declared import POSTPONED, Declared, failed
 from ..index.index import Index
 from ..index.point_index import PointIndex
-from ..index.populating import ONLINE_ROWS_MIN
+from ..index.populating import ONLINE_ROWS_MIN, POSTPONED_TEXTS_MIN
 from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
 from ..index.text_index import TextIndex
@@ -182,8 +182,9 @@ class GraphStore:
         self._changes += changed
         self._prune_due -= changed
         if self._changes * 5 > self.nodes.count + self.relationships.count + 100:
+            # A sudden change skips a generation, because plans of the previous one may serve a little longer.
+            self.generation += 2 if 2 * changed > self._changes else 1
             self._changes = 0
-            self.generation += 1
         self._head = self.pin()
         self._unpublished.append(self._head)
         self._renew_due -= changed
@@ -323,7 +324,8 @@ class GraphStore:
             return None
         is_on_nodes = definition.element is Element.NODE
         sizes = (len(self.labels.get(n, ())) if is_on_nodes else self.live_by_type.get(n, 0) for n in definition.labels)
-        if sum(sizes) < ONLINE_ROWS_MIN or not self.make_index(definition).state.is_online:
+        rows_min = POSTPONED_TEXTS_MIN if definition.kind is IndexKind.FULLTEXT else ONLINE_ROWS_MIN
+        if sum(sizes) < rows_min or not self.make_index(definition).state.is_online:
             return None
         return Declared(definition, POSTPONED)
 

@@ -17,6 +17,7 @@ from memoradb.core.errors import (
     QueryMemoryExceeded,
     TransactionClosed,
 )
+from memoradb.memql.preparation import Preparation
 from memoradb.memql.procedures.registry import make_procedure
 from memoradb.memql.session import Options
 
@@ -124,6 +125,25 @@ def test_what_another_thread_asks_is_not_a_part_of_the_statement(db):
     db.register_procedure("x.ask", [], [], ask)
     db.execute("CALL x.ask()")
     assert found == [0]
+
+
+def test_a_writing_procedure_renews_one_plan_per_commit_unless_the_change_was_sudden(db, monkeypatch):
+    def write():
+        for label in "ABC":
+            db.execute(f"CREATE (:{label})")
+
+    def renewed():
+        planned.clear()
+        db.execute("CALL x.write()")
+        return sum(text.startswith("CREATE") for text in planned)
+
+    planned, compile = [], Preparation._compile
+    monkeypatch.setattr(Preparation, "_compile", lambda *given: planned.append(given[1]) or compile(*given))
+    db.register_procedure("x.write", [], [], write, mode="WRITE")
+    assert renewed() == 3
+    assert max(renewed() for _ in range(40)) == 1
+    db.execute("UNWIND range(1, 1000) AS i CREATE (:A)")
+    assert renewed() == 3
 
 
 def test_procedures_call_procedures(db):

@@ -189,6 +189,25 @@ def test_opening_after_a_kill_builds_nothing_and_only_searches_wait(
         assert not any(index.verify(store) for index in store.indexes.values())
 
 
+def test_recovery_leaves_even_a_small_full_text_index_to_the_background(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with memoradb.open(tmp_path / "live") as db:
+        monkeypatch.setattr(db.storage.checkpointer, "due", lambda: False)
+        db.execute("UNWIND range(1, 300) AS i CREATE (:Memory {id: toString(i), content: 'note'})")
+        db.memory.store("Ada likes green tea")
+        shutil.copytree(tmp_path / "live", tmp_path / "killed", ignore=shutil.ignore_patterns("*.tmp"))
+    opened, fill = threading.Event(), PopulatingIndex.fill
+    monkeypatch.setattr(PopulatingIndex, "fill", lambda *arguments: opened.wait(30) and fill(*arguments))
+    with memoradb.open(tmp_path / "killed") as db:
+        assert isinstance(db.storage.store.indexes["memory_text"], PopulatingIndex)
+        with db.storage.writer_lock:  # keeps the placeholder in place
+            opened.set()
+            assert db.memory.recall("tea")[0].content == "Ada likes green tea"
+            db.memory.store("Ada likes black tea")
+        assert db.memory.recall("black")[0].content == "Ada likes black tea"
+
+
 def test_an_index_that_is_dropped_while_it_is_built_is_gone(database: memoradb.Database) -> None:
     gate = Gate(database.storage)
     database.execute("CREATE INDEX plain FOR (n:P) ON (n.a)")
