@@ -162,7 +162,7 @@ class Segment:
         while 3 * count < len(members):
             kept = (differing <= int(ranks.searchsorted(count))).nonzero()[0]
             found, squared = probe.measured(members.take(kept))
-            best = kept.compress(squared <= kth(squared, max(k, 20)))
+            best = kept.compress(squared <= kth(squared, max(k, 50)))
             # If the worse half by signs holds few of the best, then fewer still were left out.
             if 10 * np.count_nonzero(differing.take(best) > ranks.searchsorted(count // 2)) <= len(best):
                 return found, squared

@@ -328,3 +328,12 @@ def test_filters_keep_the_recall_and_few_vectors_are_read(monkeypatch: pytest.Mo
             assert np.isin(found.slots, allowed).all() and index.reads < 300
             hits.append(np.isin(allowed[:10], found.slots).sum())
     assert np.reshape(hits, (10, -1)).sum(axis=0).min() >= 95
+
+
+def test_signs_are_not_trusted_on_data_without_structure(monkeypatch: pytest.MonkeyPatch) -> None:
+    small_graphs(monkeypatch)
+    rows, queries = random_rows(6_000, 128, 1), random_rows(60, 128, 2)
+    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", len(rows))
+    index = an_index(rows.tolist(), "euclidean")
+    hits = [np.isin(((rows - q) ** 2).sum(axis=1).argsort()[:10], index.search(q, 10, 1).slots) for q in queries]
+    assert np.mean(hits) >= 0.98
