@@ -9,7 +9,7 @@ import numpy as np
 from report import Row, publish
 from retrieval_data import DIMENSIONS, embed, memories, questions
 
-from memoradb.storage.vector.libraries import Graph, Hnswlib, Settings, Usearch
+from memoradb.core.hnsw import Graph, Hnswlib, Settings, Usearch
 from memoradb.storage.vector.quantiser import Quantiser
 
 QUERIES = 200

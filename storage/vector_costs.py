@@ -10,6 +10,9 @@ from memoradb.core.limits import HNSW_ROWS_MIN
 EXACT_CANDIDATES_MAX: Final = HNSW_ROWS_MIN
 EXACT_FRACTION: Final = 0.05
 
+IMAGE_BYTES_MAX: Final = 30 << 20
+"""Maximum size of a graph. The libraries hold the interpreter lock for up to 1 ms per MB to save or load one."""
+
 EF_MIN: Final = 32
 """Minimum number of results fetched from a graph."""
 
@@ -28,6 +31,12 @@ class Ways(NamedTuple):
 def unit_costs(dimensions: int) -> tuple[float, float]:
     """Return the cost of one hit from a graph, for which two are fetched, and of one candidate in a scan."""
     return 4_000 + 16 * dimensions, 30 + dimensions / 6
+
+
+def index_costs(rows: float, dimensions: int) -> tuple[float, float]:
+    """Return ``unit_costs`` for a whole index, which fetches every hit from each of its graphs."""
+    hit, candidate = unit_costs(dimensions)
+    return hit * (1 + rows * dimensions // IMAGE_BYTES_MAX), candidate
 
 
 def is_exact(rows: float, candidates: float) -> bool:

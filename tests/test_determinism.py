@@ -95,7 +95,7 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ): "Fills an index beside the writer, who puts it in its place: it holds "
     "what the columns hold, whenever it is ready.",
     ("storage/index/populating.py", "threading"): "A search waits for a resumed build; its answer is the same.",
-    ("storage/vector/libraries.py", "os"): "Reads which library builds the graphs, which are not part of the state.",
+    ("core/hnsw.py", "os"): "Reads which library builds the graphs, which are not part of the state.",
     ("storage/index/composite_index.py", "hash"): "Asks whether a value can be hashed; the number is thrown away.",
     ("storage/index/composite_run.py", "set"): "Only asks which slots are among those that left: their order is lost.",
     ("storage/index/frozen.py", "set"): "Only asks which slots are among those that left: their order is lost.",

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from msgspec.structs import replace
 
-from memoradb.storage.vector_costs import unit_costs
+from memoradb.storage.vector_costs import index_costs
 from memoradb.storage.view import Element, IndexKind
 
 from ..cost.evaluation import evaluation_ns
@@ -96,11 +96,12 @@ def _index_costs(ranking: Ranking, catalog: PlanningCatalog) -> SearchCosts:
     size = statistics.nodes_with_label if ranking.element is Element.NODE else statistics.relationships
     online = [arm.index for arm in ranking.arms if arm.index in catalog.indexes()]  # others may have invalid options
     dimensions = max((int(dict(index.options).get("dimensions", 0)) for index in online), default=0)
+    rows = sum(map(size, ranking.labels))
     index_ns = {
-        IndexKind.VECTOR: unit_costs(dimensions),
+        IndexKind.VECTOR: index_costs(rows, dimensions),
         IndexKind.FULLTEXT: (costs.fulltext_hit_ns, costs.fulltext_hit_ns),
     }
-    return SearchCosts(sum(map(size, ranking.labels)), index_ns, bitmap_row_ns=costs.bitmap_row_ns)
+    return SearchCosts(rows, index_ns, bitmap_row_ns=costs.bitmap_row_ns)
 
 
 def _candidates(node: nodes.Search, reads: tuple[str, ...]) -> LogicalNode:

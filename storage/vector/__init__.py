@@ -4,5 +4,6 @@ vector_index    start here: which vectors a snapshot sees, and which segment to 
 segment         an immutable run of quantised vectors, and the three ways to search it
 quantiser       one byte per dimension, with known errors
 similarity      which values are indexed, and their exact scores
-libraries       usearch and hnswlib, which build the graphs, behind one interface
+
+``core.hnsw`` builds the graphs.
 """

@@ -18,11 +18,11 @@ from numpy.typing import NDArray
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import array_bytes
+from memoradb.core.hnsw import HEADER_BYTES, LIBRARIES, Graph, Image, Settings, image_of
 from memoradb.core.regions import allocate
 
 from ..disk.section import Section, place
 from ..vector_costs import EF_MIN, fetched, kept_by_signs, ways
-from .libraries import HEADER_BYTES, LIBRARIES, Graph, Image, Settings, image_of
 from .quantiser import CODE_MAX, Quantiser, compared, signs, squares
 from .similarity import Points
 
@@ -153,10 +153,9 @@ class Segment:
 
     def _by_signs(self, probe: _Probe, k: int, members: IntArray) -> tuple[IntArray, FloatArray] | None:
         """Return near members and their squared distances, unless signs predict distances badly."""
-        differing = np.zeros(len(self.rows), np.uint16)
-        for words, word in zip(self.signs, signs(probe.scaled[None]), strict=True):
-            differing += np.bitwise_count(words ^ word)
-        differing = differing.take(members)
+        words = self.signs.take(members, axis=1)
+        words ^= signs(probe.scaled[None])
+        differing = np.bitwise_count(words).sum(axis=0, dtype=np.uint16)
         ranks = np.bincount(differing).cumsum()
         count = kept_by_signs(len(members), k)
         while 3 * count < len(members):

@@ -23,6 +23,7 @@ from memoradb.core.arrays import slots_of
 from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
+from memoradb.core.hnsw import Settings, chosen
 from memoradb.core.limits import HNSW_ROWS_MIN
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import vector_column
@@ -30,9 +31,8 @@ from memoradb.core.vector_columns import vector_column
 from ..disk.section import Section
 from ..graph.bitmaps import contained
 from ..index.rebuilt import PROBLEMS_MAX, differences
-from ..vector_costs import is_exact
+from ..vector_costs import IMAGE_BYTES_MAX, is_exact
 from ..view import ONLINE, Element, IndexDefinition, IndexState, Scored
-from .libraries import Settings, chosen
 from .quantiser import Quantiser, squares
 from .segment import Segment, kth
 from .similarity import Points, Similarity
@@ -53,9 +53,6 @@ SAMPLE_ROWS: Final = 512
 
 READ_ROWS: Final = 1_024
 """Vectors read from the column at a time."""
-
-IMAGE_BYTES_MAX: Final = 30 << 20
-"""Maximum size of a graph. The libraries hold the interpreter lock for up to 1 ms per MB to save or load one."""
 
 
 class Source(NamedTuple):

@@ -10,11 +10,11 @@ from pyroaring import BitMap
 
 from memoradb.core.columns import ListColumn
 from memoradb.core.errors import ArgumentError
+from memoradb.core.hnsw import LIBRARIES
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
-from memoradb.storage.vector.libraries import LIBRARIES
 from memoradb.storage.vector.vector_index import Source, VectorIndex
 from memoradb.storage.vector_costs import Ways
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, Scored

@@ -16,7 +16,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.columns import IntArray
+from .columns import IntArray
 
 Image = NDArray[np.uint8]
 
