@@ -50,6 +50,11 @@ class Endpoint:
         await asyncio.sleep(0)  # let the last handlers send their responses
         self.core.transactions.roll_back_endpoint(self)
 
+    def expect_takeover(self) -> None:
+        """Keep recovery short, because a joined process will take over the store if this one ends."""
+        if (checkpointer := self.core.database.storage.checkpointer) is not None:
+            checkpointer.expect_takeover()
+
     def note_activity(self) -> None:
         """Ask long statements to stand back for a request, even one that needs no session."""
         self.core.scheduler.note_activity()

@@ -18,6 +18,8 @@ FILE_VARIABLE: Final = "MEMORADB_CONFIG"
 _OF_TESTS: Final = ("campaign_", "each_rule_", "factorised_", "isolation_", "rewrite_", "scrambled_", "simulate_")
 """Prefixes of the variables that tune the test suite."""
 
+_READ_ELSEWHERE: Final = (FILE_VARIABLE, "MEMORADB_VECTOR_LIBRARY")
+
 _TRUTH: Final = {
     "true": True,
     "yes": True,
@@ -139,7 +141,12 @@ class Settings:
     def _in_environment(self, environment: Mapping[str, str]) -> Iterator[tuple[str, object, str]]:
         for variable, value in environment.items():
             name = variable.removeprefix(PREFIX).lower()
-            if not variable.startswith(PREFIX) or not value or variable == FILE_VARIABLE or name.startswith(_OF_TESTS):
+            if (
+                not variable.startswith(PREFIX)
+                or not value
+                or variable in _READ_ELSEWHERE
+                or name.startswith(_OF_TESTS)
+            ):
                 continue
             if name in SETTINGS:
                 yield name, value, f"environment {variable}"

@@ -76,10 +76,11 @@ def _are_weights(value: Value) -> bool:
 def _are_neighbours(value: Value) -> bool:
     if type(value) is not dict or not _is_name(value.get("type")) or not value.keys() <= {"type", "before", "after"}:
         return False
-    return all(
-        type(shares) is list and len(shares) <= 4 and all(type(one) in (int, float) and 0 < one <= 1 for one in shares)
-        for shares in (value.get("before", []), value.get("after", []))
-    )
+    return _are_shares(value.get("before", [])) and _are_shares(value.get("after", []))
+
+
+def _are_shares(value: Value) -> bool:
+    return type(value) is list and len(value) <= 4 and all(type(one) in (int, float) and 0 < one <= 1 for one in value)
 
 
 _NEIGHBOURS: Final = "a map like {type: 'NEXT', before: [0.7], after: [0.4]} with up to 4 shares in (0, 1] each way"

@@ -25,8 +25,7 @@ async def serve(endpoint: Endpoint, connection: socket, address: str = "") -> No
     async def ready() -> Endpoint:
         return endpoint
 
-    if (checkpointer := endpoint.core.database.storage.checkpointer) is not None:
-        checkpointer.expect_takeover()
+    endpoint.expect_takeover()
     with Lines(connection, is_joined=True) as lines:
         await _converse(ready, lines, address)
 

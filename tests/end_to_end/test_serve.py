@@ -19,7 +19,7 @@ from tests.end_to_end.processes import READY, Ports, environment, memoradb_comma
 LONG = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN count(*) AS n"
 
 
-def refused(*arguments: str | Path, env: dict[str, str] | None = None) -> str:
+def refused(*arguments: str | Path, env: dict[str, str] | None = None, status: int = 1) -> str:
     """Run a command that must fail to start, and return its output."""
     found = subprocess.run(
         [str(a) for a in memoradb_command(*arguments)],
@@ -29,7 +29,7 @@ def refused(*arguments: str | Path, env: dict[str, str] | None = None) -> str:
         timeout=60,
         check=False,
     )
-    assert found.returncode == 1
+    assert found.returncode == status
     assert "Traceback" not in found.stderr
     return found.stderr
 
@@ -83,7 +83,7 @@ def test_a_taken_port_is_said_before_anything_is_made(tmp_path: Path) -> None:
 
 def test_what_needs_the_directory_itself_is_told_who_has_it(tmp_path: Path) -> None:
     with served(tmp_path / "data", Ports(http=False)) as server:
-        said = refused("sample", "python", "--data", tmp_path / "data")
+        said = refused("check", "--data", tmp_path / "data", status=2)
         assert "DatabaseLocked" in said
         assert f"process {server.pid}" in said
 

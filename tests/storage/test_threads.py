@@ -9,6 +9,7 @@ import random
 import sys
 import threading
 from collections.abc import Callable
+from contextvars import Context
 from functools import partial
 
 import numpy as np
@@ -265,7 +266,8 @@ def test_a_writer_whose_turn_comes_inside_a_step_of_the_interpreter() -> None:
             if turns % 20 == 0:
                 gc.disable()
                 word = f"w{turns}"
-                commit(engine, partial(add, word))
+                # Like another thread: changing a context while it is being changed crashes CPython 3.11.
+                Context().run(commit, engine, partial(add, word))
                 gc.enable()
 
     thresholds = gc.get_threshold()

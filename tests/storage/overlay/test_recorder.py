@@ -6,6 +6,7 @@ import pytest
 
 from memoradb.storage.engine import Engine
 from memoradb.storage.overlay.recorder import Recorder
+from memoradb.storage.text.reader import TextSearches
 from memoradb.storage.view import GraphView, GraphWriter
 
 UNCHANGING = {"relationship_type", "coded_types", "endpoints", "ids", "element_id"}
@@ -21,11 +22,14 @@ def members(protocol: type) -> set[str]:
 
 def test_every_way_to_read_takes_a_note() -> None:
     reading = members(GraphView) - UNCHANGING - FOR_PLANS
-    assert reading <= vars(Recorder).keys(), "a new way to read: see storage/overlay/read_set.py"
+    methods = {**vars(TextSearches), **vars(Recorder)}
+    assert reading <= methods.keys(), "a new way to read: see storage/overlay/read_set.py"
     for name in reading:
-        source = inspect.getsource(vars(Recorder)[name])
-        # Statistics read through the recorder, so their reads are tracked indirectly.
-        assert any(part in source for part in ("self._reads", "self._index_scan", "Statistics(self)")), name
+        source = inspect.getsource(methods[name])
+        # Statistics and text searches read through the recorder, so their reads are tracked indirectly.
+        assert any(part in source for part in ("self._reads", "self._index_scan", "Statistics(self)", "self.text_")), (
+            name
+        )
 
 
 def test_every_way_to_write_is_passed_on() -> None:

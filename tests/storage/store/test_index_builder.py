@@ -13,12 +13,12 @@ import pytest
 import memoradb
 from memoradb.core.columns import ListColumn
 from memoradb.core.errors import DeadlineExceeded, SchemaError
+from memoradb.core.hnsw import Usearch
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.index.condition import Keys, TextMatch
 from memoradb.storage.index.populating import PopulatingIndex
 from memoradb.storage.store.index_builder import IndexBuilder
-from memoradb.storage.vector.libraries import Usearch
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 from tests.storage.internals import search_mode
