@@ -281,7 +281,12 @@ def _truth(expr: e.Expr, read: Callable[[Column], T]) -> Callable[[Batch, Contex
     span = getattr(expr, "span", NOWHERE)
 
     def truth(batch: Batch, context: Context) -> T:
-        found = evaluate(batch, context)
+        try:
+            found = evaluate(batch, context)
+        except MemQLError:
+            if not isinstance(expr, e.And):
+                raise
+            found = _term_by_term(expr, batch, context)
         try:
             return read(found)
         except MemQLError as error:
@@ -289,6 +294,21 @@ def _truth(expr: e.Expr, read: Callable[[Column], T]) -> Callable[[Batch, Contex
             raise
 
     return truth
+
+
+def _term_by_term(expr: e.And, batch: Batch, context: Context) -> Column:
+    """Test each term only where all earlier ones are true.
+
+    AND goes on after a null. A filter must not: its terms may come from separate clauses, of which the first drops the
+    row before the second can fail on it.
+    """
+    rows = np.arange(batch.length)
+    for term in e.conjuncts(expr):
+        if len(rows):
+            rows = rows.take(compile_predicate(term)(batch.take(rows), context))
+    holds = np.zeros(batch.length, np.bool_)
+    holds[rows] = True
+    return TypedColumn(Kind.BOOLEAN, holds)
 
 
 def true_count(column: Column) -> int:
