@@ -100,11 +100,11 @@ def between(
         return
     step = 1 + len(starts) // SAMPLE_PAIRS
     sides = ((starts, ends, direction), (ends, starts, direction.reversed))
-    # Marks are set once for all pairs that share a node, which beats a comparison per pair.
+    # Marks are set once for all pairs that share a node, which beats more than two comparisons per pair.
     is_shared = step > SCAN_DEGREE and min(map(_runs, (starts, ends))) * 2 * SCAN_DEGREE < len(starts)
-    for near, far, way in () if is_shared else sides:
+    for near, far, way in sides:
         sample = context.view.degrees(near[::step].copy(), types or None, way)
-        if int(sample.sum()) <= SCAN_DEGREE * len(sample):
+        if int(sample.sum()) <= (2 if is_shared else SCAN_DEGREE) * len(sample):
             degrees = sample if step == 1 else context.view.degrees(near, types or None, way)
             if int(degrees.sum()) <= 2 * SCAN_DEGREE * len(near):
                 for first, stop in degree_slices(degrees, 4 * context.expand_rows_max):

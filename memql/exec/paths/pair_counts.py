@@ -18,12 +18,12 @@ from memoradb.storage.view import Direction
 
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
-from .connecting_relationships import SCAN_DEGREE, between
+from .connecting_relationships import SAMPLE_PAIRS, SCAN_DEGREE, between
 
 SIDE: Final = 4_000
 """The number of rows and of columns. A cell has one byte, and unused rows are never touched."""
 
-PAIRS_MIN: Final = 65_536
+PAIRS_MIN: Final = 24_576
 """The number of requested pairs from which a matrix is used. An attempt that overflows wastes milliseconds."""
 
 
@@ -67,7 +67,7 @@ class PairCounts:
         if self._fits and self._asked >= PAIRS_MIN and context.unchanging:
             rows = self._rows.of(starts)
             if not rows.all():
-                self._fits = self._fill(self._rows.missing(starts), context)
+                self._fits = self._pays(starts, context) and self._fill(self._rows.missing(starts), context)
                 rows = self._rows.of(starts)
             if not self._fits:
                 self._cells = None
@@ -78,6 +78,12 @@ class PairCounts:
         for pairs, _ in between(starts, ends, self._types, self._direction, context):
             np.add.at(counts, pairs, 1)
         return counts
+
+    def _pays(self, starts: IntArray, context: Context) -> bool:
+        """Return False if ``starts`` have so few neighbours that comparing them is as quick as a matrix."""
+        sample = starts[:: 1 + len(starts) // SAMPLE_PAIRS].copy()
+        degrees = context.view.degrees(sample, self._types or None, self._direction)
+        return self._cells is not None or len(starts) < SIDE or int(degrees.sum()) > 2 * len(sample)
 
     def _fill(self, nodes: IntArray, context: Context) -> bool:
         """Add rows for ``nodes``, unless too few requests justify that yet. Return False if they do not fit."""
