@@ -53,7 +53,7 @@ def run_starts(ordered: NDArray[Any]) -> NDArray[np.int64]:
     >>> run_starts(np.array([0, 0, 4, 7, 7]))
     array([0, 2, 3])
     """
-    return np.flatnonzero(_changes(ordered))
+    return _changes(ordered).nonzero()[0]
 
 
 def _changes(ordered: NDArray[Any]) -> NDArray[np.bool_]:

@@ -69,7 +69,7 @@ def value_bytes(value: Value, stored: bool = False) -> int:
         return 0 if stored else getsizeof(value)
     if kind is list:
         if not stored:
-            return getsizeof(value) + items_bytes(value)
+            return getsizeof(value) + (items_bytes(value) if value else 0)
         if value and type(value[0]) in _NUMBERS:
             return getsizeof(value) + NUMBER_BYTES * len(value)
         # A generator lets other threads run, without a cancellation check that would break a running total.
@@ -110,8 +110,12 @@ def items_bytes(items: Sequence[Value]) -> int:
         spend(len(sample) + 8)  # shared nested values are visited once per path to them
         if ledger.bytes:
             ledger.share(items, sample)
-    single = {id(v): v for v in sample}
-    total = sum(map(getsizeof if _FLAT.issuperset(map(type, sample)) else value_bytes, single.values()))
+    single = {id(v): v for v in sample}.values()
+    kinds = set(map(type, single))
+    if kinds == {float}:
+        total = NUMBER_BYTES * len(single)
+    else:
+        total = sum(map(str.__sizeof__ if kinds == {str} else getsizeof if kinds <= _FLAT else value_bytes, single))
     # If the sample mostly repeats the same objects, assume that the rest does too and do not extrapolate.
     return total if len(single) < len(sample) // 2 else total * count // len(sample)
 
@@ -121,6 +125,8 @@ def column_bytes(column: Column, item_bytes: int | None = None) -> int:
 
     If ``item_bytes`` is given, each row that is a Python object is charged that flat amount instead of being measured.
     """
+    if type(column) is ListColumn and item_bytes is None:
+        return _COLUMN_BYTES + 8 * len(column.items) + items_bytes(column.items)
     if isinstance(column, TypedColumn):
         return _COLUMN_BYTES + column.data.nbytes + (0 if column.mask is None else column.mask.nbytes)
     if isinstance(column, StringColumn):
@@ -143,8 +149,7 @@ def column_bytes(column: Column, item_bytes: int | None = None) -> int:
         return _COLUMN_BYTES + len(column) * item_bytes
     if isinstance(column, VectorColumn):  # at the size of its values, which the holder may ask for at any time
         return _COLUMN_BYTES + 8 * len(column) + _unpacked_bytes(column) + items_bytes(column.other_values())
-    items = column.items if isinstance(column, ListColumn) else column.values()
-    return _COLUMN_BYTES + 8 * len(items) + items_bytes(items)
+    return column_bytes(ListColumn(column.values()))
 
 
 def _unpacked_bytes(column: VectorColumn) -> int:

@@ -219,7 +219,7 @@ def to_value(item: Any) -> Any:
     if isinstance(item, int):
         return int(item)
     if isinstance(item, (list, tuple)):
-        return [to_value(part) for part in item]
+        return list(map(to_value, item))
     if isinstance(item, msgspec.Struct) and not type(item).__module__.startswith("memoradb.core"):
         return to_map(msgspec.structs.asdict(item))
     return item
@@ -227,7 +227,11 @@ def to_value(item: Any) -> Any:
 
 def to_map(items: Mapping[str, Any]) -> dict[str, Value]:
     """Apply ``to_value`` to each value of a mapping."""
-    return {name: item if type(item) in _VALUES else to_value(item) for name, item in items.items()}
+    found = dict(items)
+    for name, item in items.items():
+        if type(item) not in _VALUES:
+            found[name] = to_value(item)
+    return found
 
 
 def memql_type(kind: Any) -> str:

@@ -37,10 +37,10 @@ class Found(msgspec.Struct):
     passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
 
 
-_SHOWN: Final = ("id", "content", "at", "speaker", "status", "source", "trust")
+_SHOWN: Final = ("at", "speaker", "status", "source", "trust")
 _PINNED: Final = """\
 MATCH (m:Memory) WHERE m.pinned AND m.status IN $statuses AND coalesce(m.space, '') = coalesce($space, '')
-RETURN id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1]"""
+RETURN id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"""
 
 
 def find(
@@ -64,11 +64,12 @@ def pinned(call: Call, space: str | None) -> list[Found]:
     from memoradb.storage.view import Element
 
     from .recall.ranking import Hit
+    from .recall.space import Passage
 
     hits: list[Hit] = []
-    for ids in call.rows(_PINNED, space=space, statuses=list(CURRENT)):
+    for *ids, name, content in call.rows(_PINNED, space=space, statuses=list(CURRENT)):
         slot, session = (-1 if id is None else call.context.view.slot_of_id(Element.NODE, id) for id in ids)
-        hits.append(Hit(slot, session, slice(None), 0.0, {}, "pinned"))
+        hits.append(Hit(slot, session, Passage(name, content, []), 0.0, {}, "pinned"))
     return _shown(call, 1.0, hits)
 
 
@@ -89,12 +90,12 @@ def _shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     view, node, found = call.context.view, Element.NODE, list[Found]()
     fit = round(fit, 3)
     sessions = {slot: view.item(node, slot, "id") for slot in checked({hit.session for hit in hits}) if slot >= 0}
-    for hit, id, content, at, speaker, status, source, trust in _with_properties(call, hits):
-        passage, types = content[hit.passage], [label for label in view.node_labels(hit.slot) if label != "Memory"]
+    for hit, at, speaker, status, source, trust in _with_properties(call, hits):
+        types = [label for label in view.node_labels(hit.slot) if label != "Memory"]
         found.append(
             Found(
-                id=id,
-                content=passage,
+                id=hit.passage.id,
+                content=hit.passage.text,
                 score=round(hit.score, 3),
                 fit=fit,
                 why=hit.why,
@@ -106,7 +107,7 @@ def _shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 status=status or "active",
                 source=source,
                 trust=trust or 3,
-                passage=[] if len(passage) == len(content) else [hit.passage.start, hit.passage.stop],
+                passage=hit.passage.offsets,
             )
         )
     return found

@@ -71,13 +71,13 @@ def _shown(
     found: dict[int, Similar] = {}
     for row, likeness in checked(passages):
         slot = within.version.slots.item(row)
-        if len(found) < limit and slot not in found and (passage := within.text(row)) is not None:
+        if len(found) < limit and slot not in found and (passage := within.passage(row)) is not None:
             both = {
                 token: max(weights.get(term, 0.0) for term in own + variants)
-                for token, own, variants in analyze.searched(tokens(passage), within.version.vocabulary.has_tags)
+                for token, own, variants in analyze.searched(tokens(passage.text), within.version.vocabulary.has_tags)
             }
             most = sorted(filter(both.get, both), key=both.__getitem__, reverse=True)[:_WORDS_MAX]
             why = "both say " + ", ".join(f'"{token}"' for token in most)
-            id, source, trust = (call.context.view.item(Element.NODE, slot, key) for key in ("id", "source", "trust"))
-            found[slot] = Similar(id, passage, round(likeness, 3), why, source, trust)
+            source, trust = (call.context.view.item(Element.NODE, slot, key) for key in ("source", "trust"))
+            found[slot] = Similar(passage.id, passage.text, round(likeness, 3), why, source, trust)
     return list(found.values())

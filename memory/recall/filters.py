@@ -53,7 +53,7 @@ def passing(rows: IntArray, filters: list[Filter]) -> IntArray:
 
 
 def are_memories(space: Space, rows: IntArray) -> BoolArray:
-    """Return a mask of the passages for which ``Space.text`` is not None."""
+    """Return a mask of the passages for which ``Space.passage`` is not None."""
     pairs = zip(space.property(rows, "id").values(), space.property(rows, "content").values(), strict=True)
     return np.array([type(id) is str and type(content) is str for id, content in pairs])
 

@@ -43,7 +43,7 @@ from .meaning import Meaning
 from .patterns import STANDING_TERMS, is_standing, names_time
 from .question import understand
 from .sessions import about_sessions, sessions_of
-from .space import Space
+from .space import Passage, Space
 from .speakers import role_of
 from .times import Calendar
 from .why import why
@@ -78,8 +78,7 @@ class Hit(Struct, frozen=True):
     slot: int
     session: int
     """The slot of its session; negative if it has none."""
-    passage: slice
-    """The passage's range in the memory's text."""
+    passage: Passage
     score: float
     parts: dict[str, float]
     """The weighted contribution of each component to the score."""
@@ -208,7 +207,8 @@ class _Ranking:
         space, slots = self._space, self._space.version.slots.take(rows)
         table = np.array(list(parts.values()))
         bounds = (table * np.array([[WEIGHTS[name]] for name in parts])).sum(axis=0)
-        best: dict[int, tuple[float, int, int, dict[str, float]]] = {}
+        best: dict[int, tuple[float, int, int, dict[str, float], Passage]] = {}
+        unsure = [name for name in _FROM_TEXT if name in parts]
         least: list[tuple[float, int]] = []  # a heap with a score of each of k memories
         for place in checked(np.lexsort((-slots, -bounds)).tolist()):
             score, slot = bounds.item(place), slots.item(place)
@@ -216,24 +216,24 @@ class _Ranking:
                 break
             if slot in best and score <= best[slot][0]:
                 continue
-            if (passage := space.text(rows.item(place))) is None:
+            if (passage := space.passage(rows.item(place))) is None:
                 return None
-            shares = {name: share for name, share in zip(parts, table[:, place].tolist(), strict=True) if share}
-            for name, holds in _FROM_TEXT.items():
-                if name in shares and not holds(passage):
+            shares = {name: share for line, name in enumerate(parts) if (share := table.item(line, place))}
+            for name in unsure:
+                if name in shares and not _FROM_TEXT[name](passage.text):
                     del shares[name]
                     score = sum(WEIGHTS[name] * share for name, share in shares.items())
             if slot not in best:
                 (heappush if len(least) < k else heappushpop)(least, (score, slot))
             if slot not in best or score > best[slot][0]:
-                best[slot] = score, slot, place, shares
+                best[slot] = score, slot, place, shares, passage
         hits: list[Hit] = []
         spelled = [(word, said[term].tobytes()) for term, word in checked(self._asked.words.items()) if term in said]
-        for score, slot, place, shares in checked(sorted(best.values(), reverse=True)[:k]):
+        for score, slot, place, shares, passage in checked(sorted(best.values(), reverse=True)[:k]):
             words = list({word: None for word, holds in spelled if holds[place]})
             reason = why(words, self._asked.speaker if "speaker" in shares else None, shares)
             adds = {name: WEIGHTS[name] * share for name, share in shares.items()}
-            hits.append(Hit(slot, sessions.item(place), space.span(rows.item(place)), score, adds, reason))
+            hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason))
         return hits
 
 

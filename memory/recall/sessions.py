@@ -28,12 +28,12 @@ def about_sessions(
     Only ``leading`` rows count for other rows, so that a score does not depend on the filters or the limit.
     """
     counted = text * leading
-    order = np.argsort(sessions - counted / (2 * counted.max() or 1.0))  # by session, the best first
+    order = (sessions - counted / (2 * counted.max() or 1.0)).argsort()  # by session, the best first
     starts = run_starts(sessions.take(order))
     group = starts.searchsorted(places := np.arange(len(rows)), "right") - 1
     best = counted.take(order) * (places - starts.take(group) < 3)
     # The passages within two steps of a row tell whether its session has fewer than three.
-    near = (scorer.around(rows)[:3] >= 0).sum(axis=0) + (scorer.around(rows, receiving=True)[1:3] >= 0).sum(axis=0)
+    near = (np.concatenate((scorer.around(rows)[:3], scorer.around(rows, receiving=True)[1:3])) >= 0).sum(axis=0)
     own = np.empty(len(rows), np.int64)
     own[order] = group
     sizes = np.minimum(3, np.maximum(near, np.bincount(group, best > 0).take(own)))

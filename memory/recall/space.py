@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any, Final
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.core.columns import BoolArray, Column, IntArray
@@ -29,6 +30,15 @@ _KEYS: Final = ("content", TEXT_OPTIONS["partition"], *TEXT_OPTIONS["stored"])
 _INDEX: Final = IndexDefinition(
     TEXT_INDEX, IndexKind.FULLTEXT, Element.NODE, ("Memory",), _KEYS, tuple(sorted(TEXT_OPTIONS.items()))
 )
+
+
+class Passage(Struct, frozen=True):
+    """All or part of the text of the memory ``id``."""
+
+    id: str
+    text: str
+    offsets: list[int]
+    """Where it starts and ends in the memory's text; empty if it is the whole."""
 
 
 class Space:
@@ -71,15 +81,14 @@ class Space:
         """Read a property of each passage's memory."""
         return self.view.property(Element.NODE, self.version.slots.take(rows), key)
 
-    def span(self, row: int) -> slice:
-        """Return a passage's range in the text of its memory."""
-        return slice(self.version.columns["start"].item(row), self.version.columns["stop"].item(row))
-
-    def text(self, row: int) -> str | None:
-        """Return a passage, or None if its node has the label ``Memory`` but is not a memory."""
-        slot = self.version.slots.item(row)
-        id, content = self.view.item(Element.NODE, slot, "id"), self.view.item(Element.NODE, slot, "content")
-        return content[self.span(row)] if type(id) is str and type(content) is str else None
+    def passage(self, row: int) -> Passage | None:
+        """Read a passage. Return None if its node has the label ``Memory`` but is not a memory."""
+        slot, columns, node = self.version.slots.item(row), self.version.columns, Element.NODE
+        id, content = self.view.item(node, slot, "id"), self.view.item(node, slot, "content")
+        if type(id) is not str or type(content) is not str:
+            return None
+        start, stop = columns["start"].item(row), columns["stop"].item(row)
+        return Passage(id, content[start:stop], [start, stop] if stop - start < len(content) else [])
 
     def rarity(self, documents: Any) -> Any:
         """Return how much a term tells, given the number of passages that have it; also for an array."""
@@ -90,7 +99,7 @@ def has_text_index(view: GraphView) -> bool:
     """Return whether the full-text index of memories is online and defined as recall needs it."""
     for index in view.indexes():
         if index.name == TEXT_INDEX:
-            is_same = replace(index, options=tuple(sorted(index.options))) == _INDEX
+            is_same = index == _INDEX or replace(index, options=tuple(sorted(index.options))) == _INDEX
             return is_same and view.index_state(TEXT_INDEX).is_online
     return False
 

@@ -29,10 +29,12 @@ def why(words: Sequence[str], speaker: str | None, shares: Mapping[str, float]) 
     >>> why([], None, {"text": 0.4})
     'stands beside what says it'
     """
-    reasons = ["says " + ", ".join(f'"{word}"' for word in words)] if words else []
+    reasons = ['says "' + '", "'.join(words) + '"'] if words else []
     if not words and shares.get("text"):
         reasons.append("stands beside what says it")
     if speaker is not None:
         reasons.append(f"said by {speaker}")
-    reasons += [_REASONS[part] for part, share in shares.items() if part in _REASONS and share > _LEAST.get(part, 0.0)]
+    for part, share in shares.items():
+        if part in _REASONS and share > _LEAST.get(part, 0.0):
+            reasons.append(_REASONS[part])
     return "; ".join(reasons)

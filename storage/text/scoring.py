@@ -32,7 +32,7 @@ LOOK_UP_COST: Final = 4
 """The time to look up a term in a row, relative to that of summing a posting."""
 STEP_POSTINGS: Final = 1 << 18
 """Maximum postings of several terms that are summed together."""
-REPEATED_MAX: Final = 256
+REPEATED_MAX: Final = 1_024
 """Up to this many rows are looked up without removing duplicates first."""
 LOOKED_UP_CELLS: Final = 1 << 16
 """Pairs of a term and a row that are looked up between cancellation checks."""

@@ -21,8 +21,7 @@ def said(*lines: str, speaker: str = "Ann", session: int | None = 1, first: int 
 
 def best(question: str, *memories: Memory, now: DateTime | None = None) -> str:
     """Return the text of the top hit."""
-    hit = recall(stored(memories), question, now=now).hits[0]
-    return next(memory.text for memory in memories if memory.id == hit.slot)[hit.passage]
+    return recall(stored(memories), question, now=now).hits[0].passage.text
 
 
 def test_an_answer_is_found_by_the_question_before_it():

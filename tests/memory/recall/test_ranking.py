@@ -214,8 +214,8 @@ def test_few_passages_are_read_and_the_rest_is_still_within_reach(monkeypatch):
         "CREATE (:Memory {key: i, id: toString(i), content: ['ski', 'dog', 'dog lake'][i % 3]})"
     )
     db.execute("UNWIND range(1, 300) AS i CREATE (:Memory {content: 'mine'})")
-    read, text = [], Space.text
-    monkeypatch.setattr(Space, "text", lambda space, row: read.append(row) or text(space, row))
+    read, passage = [], Space.passage
+    monkeypatch.setattr(Space, "passage", lambda space, row: read.append(row) or passage(space, row))
     assert len(recall(db, "ski dog").hits) == len(read) == 10
     assert len(recall(db, "lake").hits) == 10
     assert [hit.slot for hit in recall(db, "ski dog", 5, {"speaker": "bo"}).hits] == [1]
