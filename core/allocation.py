@@ -6,14 +6,16 @@ drops those that nothing else refers to. As the last owner, it can also free a h
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextvars import ContextVar
+from itertools import chain
 from sys import getrefcount, getsizeof
 from typing import Any, Final, Protocol, TypeVar
 
 from . import limits
 from .errors import LimitError, QueryMemoryExceeded
 from .garbage import untracked
+from .huge_text import HUGE, assembled
 from .pieces import ITEMS, paced, slices, spend
 from .values import Value
 
@@ -166,9 +168,25 @@ def new_list(length: int, what: str, item_bytes: int = 0) -> list[Value]:
     return counted(made, length * (8 + item_bytes)) if length > SHORT_LIST else made
 
 
+class _Chained:
+    """The elements of several lists. Given their number, ``extend`` allocates once and never moves the list."""
+
+    def __init__(self, parts: Sequence[Sequence[Value]]) -> None:
+        self._parts = parts
+
+    def __len__(self) -> int:
+        return sum(map(len, self._parts))
+
+    def __iter__(self) -> Iterator[Value]:
+        return chain.from_iterable(chain.from_iterable(map(slices, self._parts)))
+
+
 def joined_list(parts: Sequence[Sequence[Value]], what: str, item_bytes: int = 0) -> list[Value]:
     """Concatenate ``parts`` into a counted list."""
-    made = new_list(sum(map(len, parts)), what, item_bytes)
+    made = new_list(length := sum(map(len, parts)), what, item_bytes)
+    if 4 * length >= HUGE and length > ITEMS * len(parts):
+        made.extend(_Chained(parts))
+        return made
     for part in parts:
         for piece in slices(part) if len(part) > ITEMS else (part,):
             made += piece
@@ -191,13 +209,23 @@ def joined_text(pieces: Iterable[str], length: int, *sources: str) -> str:
     """Concatenate ``pieces`` into a counted string. They have about ``length`` characters, taken from ``sources``."""
     width = 1 if all(map(str.isascii, sources)) else max(min(4, getsizeof(s) // (len(s) or 99)) for s in sources)
     _admit_text(length, width)
-    made = ""
-    for piece in pieces:
-        if len(made) + len(piece) > length:
-            _admit_text(len(made) + len(piece), width)
-        made += piece  # CPython grows the string in place; ``join`` would copy everything in one call
+    made, pieces = "", _admitted(pieces, length, width)
+    if length >= HUGE:
+        made = assembled(pieces, length)
+    else:
+        for piece in pieces:
+            made += piece  # CPython grows the string in place; ``join`` would copy everything in one call
     is_new = id(made) not in map(id, sources)  # a closure over ``made`` would prevent growing it in place
     return counted(made, getsizeof(made)) if is_new and len(made) > SHORT_TEXT else made
+
+
+def _admitted(pieces: Iterable[str], length: int, width: int) -> Iterator[str]:
+    """Yield the pieces, checking the limits again once they exceed ``length``."""
+    total = 0
+    for piece in pieces:
+        if (total := total + len(piece)) > length:
+            _admit_text(total, width)
+        yield piece
 
 
 def _admit_text(length: int, width: int) -> None:

@@ -25,6 +25,7 @@ from .cancellation import check_cancelled
 from .codec import read_varint, unzigzag, write_varint, zigzag
 from .columns import Column, ConstantColumn, Kind, ListColumn, TypedColumn, lift, packed, with_packed
 from .errors import ArithmeticOverflow, CorruptionError, LimitError, TypeMismatch
+from .huge_text import HUGE, utf8
 from .limits import VALUE_DEPTH_MAX
 from .packed_vectors import TAGS, VECTOR, narrowed, pack, read_packed
 from .spatial import CRS_NAMES, Point
@@ -66,7 +67,7 @@ def encode_into(out: bytearray, value: Value, depth: int = 0) -> None:
     elif kind is bytes:
         out.append(_BYTES)
         write_varint(out, len(value))
-        out += value
+        _extend(out, value)
     elif kind is list or kind is dict:
         if depth >= VALUE_DEPTH_MAX:
             raise LimitError(
@@ -86,9 +87,23 @@ def encode_into(out: bytearray, value: Value, depth: int = 0) -> None:
 
 
 def _text(out: bytearray, value: str) -> None:
-    raw = value.encode("utf-8", "surrogatepass")
+    raw = value.encode("utf-8", "surrogatepass") if len(value) < HUGE else utf8(value)
     write_varint(out, len(raw))
-    out += raw
+    if len(raw) < HUGE:
+        out += raw
+    else:
+        _extend(out, raw)
+
+
+def _extend(out: bytearray, raw: bytes) -> None:
+    """Append in pieces, between which other threads run."""
+    for start in range(0, len(raw), HUGE):
+        out += raw[start : start + HUGE]
+
+
+def _frozen(out: bytearray) -> bytes:
+    """Return ``bytes(out)``, copied in pieces. Joining bytes releases the interpreter lock."""
+    return b"".join([bytes(out[start : start + HUGE]) for start in range(0, len(out), HUGE)])
 
 
 def _encode_other(out: bytearray, value: Value) -> None:
@@ -131,7 +146,7 @@ def encode(value: Value) -> bytes:
     """Encode ``value`` as bytes."""
     out = bytearray()
     encode_into(out, value)
-    return bytes(out)
+    return bytes(out) if len(out) < HUGE else _frozen(out)
 
 
 class _Reader:
@@ -409,7 +424,7 @@ def _encode_values(values: list[Value]) -> bytes:
     write_varint(out, len(values))
     for value in values:
         encode_into(out, value)
-    return bytes(out)
+    return bytes(out) if len(out) < HUGE else _frozen(out)
 
 
 def encode_column(column: Column) -> bytes:
@@ -447,13 +462,12 @@ def encode_column(column: Column) -> bytes:
     if values and set(map(type, values)) <= _STRINGS:
         out.append(_COLUMN_STRING)
         write_varint(out, count)
-        raw = [b"" if v is None else v.encode("utf-8", "surrogatepass") for v in values]
+        raw = [b"" if v is None else v.encode("utf-8", "surrogatepass") if len(v) < HUGE else utf8(v) for v in values]
         lengths = np.fromiter(map(len, raw), "<i4", count)
         if None in values:
             lengths[[v is None for v in values]] = -1
         out += lengths.tobytes()
-        out += b"".join(raw)
-        return bytes(out)
+        return b"".join([bytes(out), *raw])
     if values and all(type(v) is list and v and type(v[0]) is float for v in values):
         size = len(values[0])
         if size >= 8 and all(len(v) == size and all(type(x) is float for x in v) for v in values):

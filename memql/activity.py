@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock
-from memoradb.core.errors import Cancelled
+from memoradb.core.errors import Cancelled, WriteConflict
 
 from .exec.runtime.calls import Active
 from .plan import nodes
@@ -23,6 +23,9 @@ if TYPE_CHECKING:
 
 FAVOURED_EVERY: Final = 4
 """Every fourth run of an auto-commit write is favoured: other writers wait seconds before they overtake it."""
+
+RUNS_MAX: Final = 3 * FAVOURED_EVERY
+"""Runs after which an auto-commit write that is always overtaken fails."""
 
 IMPORT_ROWS_MIN: Final = 500
 """Minimum rows for which releasing the lock is worth the cost of recording reads."""
@@ -92,12 +95,21 @@ class Statement(Cancellation):
         return own
 
     def retry(self) -> bool:
-        """After a conflict, move to the next attempt and return True if another writer had taken the lock."""
+        """After a conflict, move to the next attempt and return True if another writer had taken the lock.
+
+        Raises:
+            WriteConflict: that was the last of ``RUNS_MAX`` attempts.
+        """
         own, self.own = self.own, None
         if own is None or not own.was_preempted:
             return False
-        self.attempt += 1
         self.check()
+        if self.attempt == RUNS_MAX:
+            raise WriteConflict(
+                f"The statement ran {RUNS_MAX} times, and each time another writer changed its data first.",
+                hint="Nothing was written. Try again later, or split the statement with IN TRANSACTIONS.",
+            ) from None
+        self.attempt += 1
         return True
 
 

@@ -120,7 +120,7 @@ class Task(Cancellation):
 
 
 class _Commit(Cancellation):
-    """Pauses a commit while an event loop is active. Writers wait too, so this at most about doubles its time."""
+    """Pauses a long commit while an event loop is active. Writers wait too, so this about doubles its time."""
 
     def __init__(self, scheduler: Scheduler) -> None:
         super().__init__(scheduler._clock)
@@ -128,7 +128,9 @@ class _Commit(Cancellation):
         self._started_ns, self._started_cpu_ns = self._clock.monotonic_ns(), scheduler._cpu_ns()
 
     def check(self) -> None:
-        end = self._started_ns + LONG_NS + 2 * (self._scheduler._cpu_ns() - self._started_cpu_ns)
+        if (used_ns := self._scheduler._cpu_ns() - self._started_cpu_ns) < LONG_NS:
+            return
+        end = self._started_ns + LONG_NS + 2 * used_ns
         while (left := min(end, self._scheduler._active_ns + LINGER_NS) - self._clock.monotonic_ns()) > 0:
             self._clock.sleep(left)
 

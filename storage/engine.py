@@ -48,6 +48,7 @@ from .opening.recovery import Progress, recover
 from .store.apply import apply, settle_indexes
 from .store.graph_store import GraphStore
 from .store.index_builder import IndexBuilder
+from .store.prepared import ROWS_MIN, prepared
 from .store.replay import Replay
 from .store.snapshot import Snapshot
 from .text.fulltext import FulltextIndex
@@ -439,10 +440,14 @@ class Engine:
                 if changeset.create_indexes and not changeset.size:
                     indexes = NewIndexes(overlay.base, changeset)
                 payload = b"" if isinstance(self._sequencer, MemorySequencer) else encode(changeset)
+                ready = changeset
                 if len(payload) >= PACED_BYTES_MIN or not payload:
+                    created = changeset.new_relationships or changeset.new_nodes
+                    if payload or (created and created[0].count >= ROWS_MIN):
+                        ready = prepared(self.store, changeset)
                     analysing = [index for index in self.store.indexes.values() if type(index) is FulltextIndex]
                     for index in analysing:
-                        index.prepare(changeset)
+                        index.prepare(ready)
                 prepared_ns = self._clock.monotonic_ns() - began
                 token = CURRENT.get() if len(payload) >= PACED_BYTES_MIN else None
                 must_lock = not transaction.keep_lock()
@@ -452,7 +457,7 @@ class Engine:
                 try:
                     if must_lock:
                         transaction.check_committable()
-                    position, number = self._write(transaction, changeset, payload, indexes, prepared_ns)
+                    position, number = self._write(transaction, changeset, ready, payload, indexes, prepared_ns)
                 finally:
                     CURRENT.reset(previous)
                     if must_lock:
@@ -467,11 +472,15 @@ class Engine:
         self,
         transaction: Transaction,
         changeset: Changeset,
+        ready: Changeset,
         payload: bytes,
         indexes: NewIndexes | None,
         prepared_ns: int,
     ) -> tuple[int, int]:
-        """Validate, log and apply under the writer lock. Return (log position, transaction number)."""
+        """Validate, log and apply under the writer lock. Return (log position, transaction number).
+
+        ``ready`` is ``changeset`` itself, or its ``prepared`` equivalent.
+        """
         self._check_writable()
         check_commit(self.store, transaction, changeset if indexes is None else indexes.catch_up())
         past, sequencer = self._past, self._sequencer
@@ -488,7 +497,7 @@ class Engine:
             self._log_records.append(position, number, time_us, payload)
         began = self._clock.monotonic_ns()
         try:
-            apply(self.store, changeset, position, indexes and indexes.built)
+            apply(self.store, ready, position, indexes and indexes.built)
         except BaseException as error:
             self._failed = error  # fully logged but partly applied: only reopening repairs the store
             raise

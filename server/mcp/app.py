@@ -224,7 +224,8 @@ class HttpApp:
             return
         # The SDK lets only the user who opened an MCP session use it, cancel its requests or end it.
         scope["user"] = AuthenticatedUser(AccessToken(token="", client_id=principal, scopes=[]))
-        await guarded(self._app, scope, receive, send, has_token=self._endpoint.tokens.required)
+        limit_ms = self._endpoint.config.query_timeout_ms
+        await guarded(self._app, scope, receive, send, has_token=self._endpoint.tokens.required, limit_ms=limit_ms)
 
 
 def _http_session(endpoint: Endpoint, scope: Any, name: str = "") -> Session:

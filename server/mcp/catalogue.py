@@ -26,6 +26,9 @@ INSTRUCTIONS: Final = (
 
 # --- tools
 
+TIMEOUT_MS: Final = 10_000
+"""The time limit of a query that gives none."""
+
 SKIP: Final = "skip"
 
 PARTS: Final[dict[str, Any]] = {
@@ -80,7 +83,7 @@ QUERY: Final = Tool(
             "timeout_ms": {
                 "type": "integer",
                 "minimum": 1,
-                "default": 10_000,
+                "default": TIMEOUT_MS,
                 "description": "Timeout in milliseconds.",
             },
         },

@@ -57,7 +57,7 @@ class Connection(H11Protocol):
         self._writing.stop()
 
 
-async def guarded(app: Any, scope: Any, receive: Any, send: Any, *, has_token: bool) -> None:
+async def guarded(app: Any, scope: Any, receive: Any, send: Any, *, has_token: bool, limit_ms: int) -> None:
     """Check where a request comes from, receive its body, and pass it to the SDK's ASGI application."""
     headers = {name: value.decode("latin-1") for name, value in scope["headers"]}
     for status, origin in () if has_token else ((421, None), (403, headers.get(b"origin"))):
@@ -78,7 +78,7 @@ async def guarded(app: Any, scope: Any, receive: Any, send: Any, *, has_token: b
                 is_coming = event.get("more_body", False)
             else:
                 return await refuse(send, 413, b"Request body too large\n")
-            text, _kept = await detach(body)
+            text, _kept = await detach(body, limit_ms)
         except (LimitError, MemoryError):
             return await refuse(send, 503, f"{no_room()}\n".encode())
         events = [{"type": "http.request", "body": text}]

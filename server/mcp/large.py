@@ -17,6 +17,7 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import DeadlineExceeded
 
 from ..transport.traffic import SMALL_BYTES, Payload
+from .catalogue import TIMEOUT_MS
 
 REQUEST_BYTES_MAX: Final = 4 << 20
 """Maximum bytes of a request over HTTP, and of what the SDK parses."""
@@ -42,13 +43,14 @@ _thread: Final = ThreadPoolExecutor(1, "memoradb-mcp")
 """Not a session's worker: the client is not known before its message is decoded, and no database may be open yet."""
 
 
-async def detach(message: Payload) -> tuple[bytes, Detached | None]:
-    """Return the message for the SDK, and what was taken out of it."""
+async def detach(message: Payload, limit_ms: int | None = None) -> tuple[bytes, Detached | None]:
+    """Return the message for the SDK, and what was taken out of it. ``limit_ms`` is the server's time limit."""
     if message.size <= SMALL_BYTES:
         return message.take(), None
     token, arrived_ns = Cancellation(_clock), _clock.monotonic_ns()
+    loop = asyncio.get_running_loop()
     try:
-        text, kept = await asyncio.get_running_loop().run_in_executor(_thread, _detach, message, token, arrived_ns)
+        text, kept = await loop.run_in_executor(_thread, _detach, message, token, arrived_ns, limit_ms)
     finally:
         token.cancel()  # stops the thread if this task was cancelled
     if kept is not None:
@@ -67,14 +69,16 @@ def _is_quick(text: bytes) -> bool:
     return len(text) <= REQUEST_BYTES_MAX and sum(text.count(mark) for mark in b",[{") <= VALUES_MAX
 
 
-def _decoded(text: bytes, token: Cancellation, arrived_ns: int) -> Any:
+def _decoded(text: bytes, token: Cancellation, arrived_ns: int, limit_ms: int | None) -> Any:
     """Decode a message. A query that runs out of time loses its parameters; its session then refuses it as late."""
     from ..transport.decoding import decode_json
     from ..transport.envelope import without_parameters
 
     match envelope := without_parameters(text):
-        case {"params": {"arguments": {"parameters": {}, "timeout_ms": int(limit_ms)}}}:
-            token.end_by(arrived_ns + limit_ms * 1_000_000)
+        case {"params": {"arguments": {"parameters": {}, **others}}}:
+            for limit in (others.get("timeout_ms", TIMEOUT_MS), limit_ms):
+                if type(limit) is int:
+                    token.end_by(arrived_ns + limit * 1_000_000)
     previous = CURRENT.set(token)
     try:
         return decode_json(text)
@@ -84,14 +88,16 @@ def _decoded(text: bytes, token: Cancellation, arrived_ns: int) -> Any:
         CURRENT.reset(previous)
 
 
-def _detach(source: Payload, token: Cancellation, arrived_ns: int) -> tuple[bytes, Detached | None]:
+def _detach(
+    source: Payload, token: Cancellation, arrived_ns: int, limit_ms: int | None
+) -> tuple[bytes, Detached | None]:
     from ..http.values import json_bytes, json_pieces
     from ..transport.decoding import MALFORMED
 
     if _is_quick(text := source.take()):
         return text, None
     try:
-        message, kept = _decoded(text, token, arrived_ns), None
+        message, kept = _decoded(text, token, arrived_ns, limit_ms), None
         match message:
             case {"method": "tools/call", "params": {"arguments": dict(arguments)}}:
                 ticket = blake2b(text).hexdigest()  # the same when a relay repeats the call

@@ -28,6 +28,8 @@ class Lines:
         self._is_joined = is_joined
         self._loop = asyncio.get_running_loop()
         self._rest = b""
+        self.limit_ms: int | None = None
+        """The server's time limit, once it is known."""
 
     def __enter__(self) -> Lines:
         try:
@@ -55,7 +57,7 @@ class Lines:
                 line.add(piece + end)
                 if end:
                     watchdog.stop()
-                    text, kept = await detach(line)
+                    text, kept = await detach(line, self.limit_ms)
                     if kept is not None:
                         # The SDK calls the tool at once or never, and does not say which.
                         self._loop.call_later(STALL_SECONDS, [kept].clear)

@@ -27,13 +27,20 @@ async def serve(endpoint: Endpoint, connection: socket, address: str = "") -> No
 
     endpoint.expect_takeover()
     with Lines(connection, is_joined=True) as lines:
+        lines.limit_ms = endpoint.config.query_timeout_ms
         await _converse(ready, lines, address)
 
 
 async def converse(endpoint: Callable[[], Awaitable[Endpoint]], connection: socket, address: str = "") -> None:
     """Serve a relay on a non-blocking socket until it disconnects, then cancel its pending requests."""
+
+    async def opened() -> Endpoint:
+        found = await endpoint()
+        lines.limit_ms = found.config.query_timeout_ms
+        return found
+
     with Lines(connection, is_joined=False) as lines:
-        await _converse(endpoint, lines, address)
+        await _converse(opened, lines, address)
 
 
 async def _converse(endpoint: Callable[[], Awaitable[Endpoint]], lines: Lines, address: str) -> None:

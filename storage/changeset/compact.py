@@ -28,6 +28,7 @@ from memoradb.core.columns import (
     with_packed,
 )
 from memoradb.core.errors import ArithmeticOverflow, CorruptionError
+from memoradb.core.huge_text import HUGE, utf8
 from memoradb.core.packed_vectors import pack
 from memoradb.core.serde import decode as decode_value
 from memoradb.core.serde import encode as encode_value
@@ -286,7 +287,10 @@ def _write(properties: Any, fields: list[Any], heap: list[bytes]) -> tuple[tuple
             code = _CODES.get(kinds.pop(), "v") if len(kinds) == 1 else "v"
         if code == "s" or code == "v":
             for value in values:
-                raw = value.encode("utf-8", "surrogatepass") if code == "s" else pack(value) or encode_value(value)
+                if code == "s":
+                    raw = value.encode("utf-8", "surrogatepass") if len(value) < HUGE else utf8(value)
+                else:
+                    raw = pack(value) or encode_value(value)
                 heap.append(raw)
                 fields.append(len(raw))
         elif code == "d":

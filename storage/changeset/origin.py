@@ -35,7 +35,7 @@ def encode_origin(origin: Origin | None) -> bytes:
 
 def join(origin: bytes, changeset: bytes) -> bytes:
     """Combine an encoded origin and changeset into a log payload."""
-    return (MARK | len(origin) << 8).to_bytes(_HEAD, "little") + origin + changeset
+    return b"".join(((MARK | len(origin) << 8).to_bytes(_HEAD, "little"), origin, changeset))
 
 
 def split(payload: bytes) -> tuple[bytes, bytes]:

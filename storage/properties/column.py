@@ -53,7 +53,7 @@ from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn, pack_all, vector_column
 
 from ..disk.section import ReadLater, Section, chunk_slice, chunks_of, place
-from .dictionary import StringDictionary
+from .dictionary import LookedUp, StringDictionary
 from .forms import (
     EMPTY,
     PLAIN_FORMS,
@@ -221,12 +221,13 @@ class PropertyColumn(ReadLater):
 
     def append(self, start: int, values: Column) -> None:
         """Write values to new slots from ``start`` on. No reader sees them yet, so no undo is recorded."""
-        if isinstance(values := packed(values), VectorColumn):
+        is_raw = not isinstance(values, LookedUp)
+        if is_raw and isinstance(values := packed(values), VectorColumn):
             values = self._write_vectors(np.arange(start, start + len(values)), values)
         elif len(values) == 1:
             self.append_one(start, values.item(0))
             return
-        if isinstance(values, ListColumn):
+        if is_raw and isinstance(values, ListColumn):
             values = lift(values.items)
         form = form_of(values)
         if form is Form.EMPTY:

@@ -17,10 +17,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import IntArray, ListColumn
 from memoradb.core.footprint import ENTRY_BYTES
 from memoradb.core.garbage import untracked
-from memoradb.core.pieces import ITEMS, paced_sorted
+from memoradb.core.huge_text import HUGE, utf8
+from memoradb.core.pieces import ITEMS, fair_step, paced_sorted, slices
 
 from ..disk.section import Section
 
@@ -42,7 +43,7 @@ WHOLE_MAX: Final = 1 << 10
 
 def pack(strings: Sequence[str]) -> dict[str, NDArray[Any]]:
     """Encode strings as arrays of offsets, UTF-8 bytes and hashes."""
-    raw = [s.encode("utf-8", "surrogatepass") for s in strings]
+    raw = [s.encode("utf-8", "surrogatepass") if len(s) < HUGE else utf8(s) for s in strings]
     offsets = np.zeros(len(raw) + 1, np.int64)
     np.cumsum(np.fromiter(map(len, raw), np.int64, len(raw)), out=offsets[1:])
     hashes = np.fromiter(map(zlib.crc32, raw), np.uint32, len(raw))
@@ -187,6 +188,17 @@ class _Lookup:
         return {s: code for s in compress(strings, likely.tolist()) if (code := self.find(s)) >= 0}
 
 
+class LookedUp(ListColumn):
+    """Strings and their ``codes`` in a dictionary. ``missing`` has the values whose code is -1, in order."""
+
+    __slots__ = ("codes", "dictionary", "missing", "searched")
+
+    codes: NDArray[np.int32]
+    dictionary: StringDictionary
+    missing: list[str | None]
+    searched: _Lookup
+
+
 class StringDictionary:
     """An append-only string dictionary that implements ``core.columns.Dictionary``."""
 
@@ -266,15 +278,35 @@ class StringDictionary:
             self._ranks = None
         return found
 
-    def intern_all(self, strings: Sequence[str | None]) -> list[int]:
-        """Return the code of each string, assigning new codes as needed. None maps to -1."""
+    def look_up(self, strings: list[Any]) -> LookedUp:
+        """Find the codes of the known strings. This needs no lock, because codes never change."""
+        lookup = self._index()
+        found = LookedUp(strings)
+        found.dictionary, found.searched, found.missing = self, lookup, []
+        parts: list[NDArray[np.int32]] = []
+        for part in slices(strings, fair_step(PART)):
+            codes = np.fromiter(map(lookup.codes.get, part, repeat(-1)), np.int32, len(part))
+            missing = list(compress(part, (codes < 0).tolist()))
+            if packed := lookup.find_packed([string for string in missing if string is not None]):
+                codes[codes < 0] = list(map(packed.get, missing, repeat(-1)))
+                missing = [string for string in missing if string not in packed]
+            found.missing += missing
+            parts.append(codes)
+        found.codes = np.concatenate(parts)
+        return found
+
+    def intern_all(self, strings: Sequence[str | None], searched: _Lookup | None = None) -> list[int]:
+        """Return the code of each string, assigning new codes as needed. None maps to -1.
+
+        The files of ``searched`` are known to hold none of the strings.
+        """
         codes: list[int] = []
         for start in range(0, len(strings), PART):
             check_cancelled()
-            codes += self._intern_part(strings[start : start + PART])
+            codes += self._intern_part(strings[start : start + PART], searched)
         return codes
 
-    def _intern_part(self, strings: Sequence[Any]) -> Sequence[Any]:
+    def _intern_part(self, strings: Sequence[Any], searched: _Lookup | None) -> Sequence[Any]:
         lookup = self._index()
         known = list(map(lookup.codes.get, strings))
         unknown = known.count(None)
@@ -283,7 +315,7 @@ class StringDictionary:
         pairs = zip(strings, known, strict=True)
         missing = dict.fromkeys(strings if unknown == len(strings) else [s for s, code in pairs if code is None])
         missing.pop(None, None)
-        found = lookup.find_packed(list(missing))
+        found = {} if lookup is searched else lookup.find_packed(list(missing))
         new = [string for string in missing if string not in found] if found else list(missing)
         held = self._strings
         codes = range(len(held), len(held) + len(new))

@@ -26,7 +26,7 @@ from memoradb.core.values import Value
 from memoradb.core.zones import ZoneDictionary
 
 from ..disk.section import Section, assembled, chunk_slice, place
-from .dictionary import StringDictionary
+from .dictionary import LookedUp, StringDictionary
 from .pieced import DecodedCache, PiecedList, decoded_cache
 from .pieces import decoded
 
@@ -153,7 +153,7 @@ def form_of(values: Column) -> Form:
     """Choose the form that can store all of ``values``."""
     if isinstance(values, TypedColumn):
         return _FROM_KIND.get(values.kind, Form.LIST)
-    if isinstance(values, StringColumn):
+    if isinstance(values, (StringColumn, LookedUp)):
         return Form.STRING
     if isinstance(values, TemporalColumn):
         return Form[values.kind.name]
@@ -179,6 +179,10 @@ def codes_of(values: Column, dictionary: StringDictionary) -> NDArray[np.int32]:
     """Dictionary-encode a string column, assigning new codes as needed. Null maps to -1."""
     if isinstance(values, ConstantColumn):
         return np.full(values.length, dictionary.intern(values.value), np.int32)
+    if isinstance(values, LookedUp) and values.dictionary is dictionary:
+        codes = values.codes.copy()
+        codes[codes < 0] = dictionary.intern_all(values.missing, values.searched)
+        return codes
     return np.array(dictionary.intern_all(values.values()), np.int32)
 
 

@@ -9,10 +9,10 @@ import pytest
 
 from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import Cancelled, DeadlineExceeded, TypeMismatch
+from memoradb.core.errors import Cancelled, DeadlineExceeded, TypeMismatch, WriteConflict
 from memoradb.core.origin import Origin
 from memoradb.database import Database, open_here
-from memoradb.memql.activity import FAVOURED_EVERY
+from memoradb.memql.activity import FAVOURED_EVERY, RUNS_MAX
 from memoradb.memql.options import Options
 
 INCREMENT = "MATCH (c:Counter) SET c.n = c.n + 1"
@@ -132,6 +132,16 @@ def test_an_overtaken_statement_neither_fails_nor_starves(db: Database, other: s
 
     db.execute(INCREMENT, options=Options(cancellation=Hook(overtake)))
     assert len(overtaken) == attempts < FAVOURED_EVERY and counter(db) == total
+
+
+def test_a_statement_that_is_always_overtaken_gives_up(db: Database) -> None:
+    def overtake() -> None:
+        elsewhere(db.execute, INCREMENT)
+
+    db.register_procedure("t.overtake", [], [], overtake)
+    with pytest.raises(WriteConflict, match="ran 12 times") as caught:
+        db.execute("MATCH (c:Counter) SET c.n = c.n + 100 WITH c CALL t.overtake() RETURN c.n")
+    assert caught.value.retryable and counter(db) == RUNS_MAX and db.storage.writer_lock.present() == 0
 
 
 def test_writers_wait_longer_for_a_favoured_run_but_not_for_ever(db: Database) -> None:

@@ -137,13 +137,15 @@ def test_a_stopped_task_frees_its_values_before_its_error_reaches_the_loop() -> 
     assert held[0]() is None
 
 
-def test_a_contended_import_is_whole_and_its_commit_pauses_but_cannot_be_stopped(tmp_path, monkeypatch) -> None:
+@pytest.mark.parametrize("is_long", [False, True])
+def test_a_contended_commit_is_whole_and_pauses_if_long_but_cannot_be_stopped(tmp_path, monkeypatch, is_long) -> None:
     machine, pauses = Machine(), []
     task, apply = machine.task(), engine.apply
     machine.scheduler.contended_until_ns = 10**18
 
     def disturbed(*arguments) -> None:
         task.cancel()
+        machine.cpu.advance(LONG_NS if is_long else LONG_NS - 1)
         machine.scheduler.note_activity()
         before = machine.clock.monotonic_ns()
         apply(*arguments)
@@ -157,4 +159,4 @@ def test_a_contended_import_is_whole_and_its_commit_pauses_but_cannot_be_stopped
         text = "MATCH (n) RETURN properties(n) ORDER BY n.name + '!'"
         found = database.execute(text, options=Options(cancellation=machine.task())).rows
     assert [row[0] for row in found] == sorted(rows, key=lambda row: row["name"])
-    assert pauses == [LINGER_NS]
+    assert pauses == [LINGER_NS if is_long else 0]

@@ -88,6 +88,18 @@ def test_decoding_a_tool_call_ends_at_its_time_limit(monkeypatch, limit_ms):
     assert spent_ns == 6 * 10**6 if limit_ms == 5 else arguments == sent
 
 
+@pytest.mark.parametrize(
+    ("own", "server_ms", "seconds"), [({}, 2_000, 3), ({"timeout_ms": 9_000}, 2_000, 3), ({}, None, 11)]
+)
+def test_decoding_a_tool_call_ends_at_the_default_limits(monkeypatch, own, server_ms, seconds):
+    clock, check = ManualClock(), decoding.check_cancelled
+    monkeypatch.setattr(large, "_clock", clock)
+    monkeypatch.setattr(decoding, "check_cancelled", lambda: (clock.sleep(10**9), check()))
+    message = {"method": "tools/call", "params": {"arguments": {"parameters": {"rows": [1] * 500_000}, **own}}}
+    _, kept = asyncio.run(large.detach(Payload([json.dumps(message).encode()]), server_ms))
+    assert kept.decoding_ns == seconds * 10**9 and not kept.arguments["parameters"]
+
+
 def test_a_large_frame_keeps_its_types():
     frame = to_frame(Run(1, "q", to_wire({"a": [Date(1), b"x" * 70_000]}), origin=Origin("me", answer=b"a")))
     assert from_large_frame(frame) == from_frame(frame)

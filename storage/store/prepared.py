@@ -1,0 +1,89 @@
+"""The work on new elements that a large commit does before it takes the writer lock. It only reads the store."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, TypeVar
+
+import numpy as np
+from msgspec.structs import replace
+
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import Column, ConstantColumn, ListColumn, RaggedColumn, concat, lift
+from memoradb.core.pieces import checked
+from memoradb.core.vector_columns import VectorColumn
+
+from ..changeset import Changeset, NewNodes, NewRelationships
+from ..properties.column import PropertyColumn
+from ..properties.forms import Form, form_of
+from ..view import Element
+from .graph_store import GraphStore
+
+New = TypeVar("New", NewNodes, NewRelationships)
+
+ROWS_MIN: Final = 32
+"""Minimum rows of a chunk that is worth preparing."""
+
+JOINED_ROWS_MAX: Final = 1 << 14
+"""Maximum rows that are joined into one chunk, which is applied without a pause."""
+
+
+def prepared(store: GraphStore, changeset: Changeset) -> Changeset:
+    """Return an equivalent changeset for ``apply``, with chunks joined, columns typed and strings looked up."""
+    nodes, relationships = store.columns[Element.NODE], store.columns[Element.RELATIONSHIP]
+    return replace(
+        changeset,
+        new_nodes=tuple(_joined(*run, nodes) for run in _runs(changeset.new_nodes)),
+        new_relationships=tuple(_joined(*run, relationships) for run in _runs(changeset.new_relationships)),
+    )
+
+
+def _runs(chunks: Sequence[New]) -> Iterator[tuple[list[New], dict[str, Form]]]:
+    """Type the chunks. Yield runs with consecutive ids, the same labels or type and the same forms, and those forms."""
+    run: list[New] = []
+    shared: dict[str, Form] = {}
+    expected = None
+    for new in checked(chunks):
+        forms: dict[str, Form] = {}
+        if is_large := new.count >= ROWS_MIN:
+            new = replace(new, properties={key: _typed(column) for key, column in new.properties.items()})
+            forms = {key: _form(column) for key, column in new.properties.items()}
+        name, stop = new.labels if isinstance(new, NewNodes) else new.type, new.first_id + new.count
+        follows = is_large and (new.first_id, name) == expected and forms == shared
+        if run and (not follows or stop - run[0].first_id > JOINED_ROWS_MAX):
+            yield run, shared
+            run = []
+        run.append(new)
+        shared, expected = forms, (stop, name) if is_large and Form.LIST not in forms.values() else None
+    if run:
+        yield run, shared
+
+
+def _typed(column: Column) -> Column:
+    check_cancelled()
+    return lift(column.items) if isinstance(column, ListColumn) else column
+
+
+def _form(column: Column) -> Form:
+    return Form.LIST if isinstance(column, (RaggedColumn, VectorColumn)) else form_of(column)  # without unpacking
+
+
+def _joined(run: list[New], forms: Mapping[str, Form], stored: Mapping[str, PropertyColumn]) -> New:
+    first = run[0]
+    if first.count < ROWS_MIN:
+        return first
+    columns = {key: _column([new.properties[key] for new in run], form, stored.get(key)) for key, form in forms.items()}
+    if isinstance(first, NewNodes):
+        return replace(first, count=sum(new.count for new in run), properties=columns)
+    ends = {end: np.concatenate([getattr(new, end) for new in run]) for end in ("sources", "targets")}
+    return replace(first, properties=columns, **ends)
+
+
+def _column(parts: list[Column], form: Form, stored: PropertyColumn | None) -> Column:
+    first = parts[0]
+    if all(isinstance(part, ConstantColumn) and part.value is first.item(0) for part in parts):
+        return ConstantColumn(first.item(0), sum(map(len, parts)))
+    column = concat(parts)
+    if form is Form.STRING and stored is not None and (dictionary := stored.state.dictionary) is not None:
+        return dictionary.look_up(column.values())
+    return column

@@ -1,0 +1,32 @@
+"""Strings that are built and encoded in pieces equal those made in one call."""
+
+from itertools import product
+
+from memoradb.core import allocation, huge_text, serde
+from memoradb.core.columns import ListColumn
+
+
+def test_every_order_of_widths_and_every_estimate(monkeypatch):
+    monkeypatch.setattr(huge_text, "CHARACTERS", 2)
+    for pieces in product(["", "a\0c", "é", "aa€", "\ud83d", "\ude00", "a😀"], repeat=3):
+        whole = "".join(pieces)
+        assert huge_text.utf8(whole) == whole.encode("utf-8", "surrogatepass")
+        for length in (0, 1, len(whole), 50):
+            made = huge_text.assembled(pieces, length)
+            assert made == whole and hash(made) == hash(whole) and made.isascii() == whole.isascii()
+
+
+def test_encoding_in_pieces_gives_the_same_bytes(monkeypatch):
+    def encodings():
+        lists = (["aé€😀" * 3, None, ""], ["abcde", b"1234567", b""])
+        return [(serde.encode(items), serde.encode_column(ListColumn(items))) for items in lists]
+
+    expected = encodings()
+    monkeypatch.setattr(serde, "HUGE", 3)
+    assert encodings() == expected
+
+
+def test_a_huge_list_is_allocated_once():
+    half = [1, 2] * 300_000
+    made = allocation.joined_list([half, half], "Concatenation")
+    assert made == half + half and made.__sizeof__() < 8 * len(made) + 100
