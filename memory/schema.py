@@ -5,14 +5,13 @@ Memories form an ordinary graph that MemQL can query; see ``docs/memory/index.md
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
+
+from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
 from .fields import Choice, Level
 
 if TYPE_CHECKING:
-    from memoradb.storage.view import GraphView, IndexDefinition
-
     from .call import Call
 
 
@@ -117,6 +116,7 @@ TEXT_OPTIONS: Final[dict[str, Any]] = {
 }
 """The options of the full-text index that recall needs, as its statement in ``SCHEMA`` sets them."""
 VECTOR_INDEX: Final = "memory_embedding"
+_VECTOR_PLACE: Final = IndexKind.VECTOR, Element.NODE, ("Memory",), ("embedding",)
 
 SCHEMA: Final = {
     "memory_id": "CREATE CONSTRAINT memory_id IF NOT EXISTS FOR (m:Memory) REQUIRE m.id IS UNIQUE",
@@ -150,18 +150,13 @@ def make_schema(call: Call) -> None:
 
 def vector_index(view: GraphView) -> IndexDefinition | None:
     """Return the vector index on the embeddings of memories, whatever its name."""
-    place = "VECTOR", "NODE", ("Memory",), ("embedding",)
-    return next((i for i in view.indexes() if (i.kind.value, i.element.value, i.labels, i.keys) == place), None)
+    return next((i for i in view.indexes() if (i.kind, i.element, i.labels, i.keys) == _VECTOR_PLACE), None)
 
 
-def vector_schema(view: GraphView, dimensions: int) -> Iterator[str]:
-    """Yield the statements that give embeddings of this length an index. A user's own index is left alone."""
-    index = vector_index(view)
-    if index is not None:
-        if index.name != VECTOR_INDEX or dict(index.options)["dimensions"] == dimensions:
-            return
-        yield f"DROP INDEX {VECTOR_INDEX} IF EXISTS"
-    yield (
-        f"CREATE VECTOR INDEX {VECTOR_INDEX} IF NOT EXISTS FOR (m:Memory) ON (m.embedding) "
-        f"OPTIONS {{indexConfig: {{`vector.dimensions`: {dimensions}}}}}"
-    )
+def missing_vector_index(view: GraphView, dimensions: int) -> IndexDefinition | None:
+    """Return the index to create for embeddings of this length, if any. A user's own index is left alone."""
+    options = ("dimensions", dimensions), ("provisional", True), ("similarity", "cosine")
+    index = vector_index(view) or next((i for i in view.indexes() if i.name == VECTOR_INDEX), None)
+    if index is None or (index.is_provisional and dict(index.options) != dict(options)):
+        return IndexDefinition(VECTOR_INDEX, *_VECTOR_PLACE, options)
+    return None

@@ -124,6 +124,11 @@ class IndexDefinition(Struct, frozen=True):
         return crc32(self.name.encode())  # options may hold lists and maps
 
     @property
+    def is_provisional(self) -> bool:
+        """Whether the database made this index unasked, so that a new one with its name or place replaces it."""
+        return ("provisional", True) in self.options
+
+    @property
     def fields(self) -> tuple[str, ...]:
         """The keys that are searched. In ``keys`` they are followed by the ``grouping_keys``."""
         return self.keys[: len(self.keys) - len(grouping_keys(dict(self.options)))]

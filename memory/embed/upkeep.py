@@ -24,12 +24,13 @@ from memoradb.core.packed_vectors import VECTOR, Layout, Packed
 from memoradb.core.vector_columns import vector_column
 from memoradb.storage.view import Element, GraphView
 
-from ..schema import vector_schema
+from ..schema import missing_vector_index
 from .embedder import Embedder, checked_vectors
 
 if TYPE_CHECKING:
     from memoradb.storage.changeset import Changeset
     from memoradb.storage.engine import Engine
+    from memoradb.storage.transactions.transaction import Transaction
 
 BATCH: Final = 32
 """Texts per call of the embedder."""
@@ -112,13 +113,15 @@ class VectorUpkeep:
         header = Layout(VECTOR, matrix.shape[1]).header
         return {id: Packed(header + row.tobytes()) for id, row in zip(texts, matrix, strict=True)}
 
-    def _write(self, texts: dict[int, str], vectors: dict[int, Packed]) -> None:
-        """Commit the vectors of the memories that still have these texts."""
+    def _begin(self) -> Transaction:
         storage = self._database.storage
         # Wait as maintenance does. An ordinary writer would take the lock from a long statement, which then runs again.
         with storage.writer_lock:
-            transaction = storage.begin(exclusive=True)
-        with transaction:
+            return storage.begin(exclusive=True)
+
+    def _write(self, texts: dict[int, str], vectors: dict[int, Packed]) -> None:
+        """Commit the vectors of the memories that still have these texts."""
+        with self._begin() as transaction:
             view = transaction.view
             if ids := [id for id, text in _texts(view, list(vectors)).items() if text == texts[id]]:
                 slots = view.slots_of_ids(Element.NODE, np.array(ids, np.int64))
@@ -130,8 +133,11 @@ class VectorUpkeep:
         """Create or replace the vector index that recall searches."""
         view = self._database.storage.snapshot()
         dimensions = self._embedder.dimensions if view.nodes_with_label("Memory") else 0
-        for statement in vector_schema(view, dimensions) if dimensions else ():
-            self._database.execute(statement, {})
+        if dimensions and missing_vector_index(view, dimensions):
+            with self._begin() as transaction:
+                if index := missing_vector_index(transaction.view, dimensions):
+                    transaction.view.create_index(index)
+                    transaction.commit()
 
     def _take(self, ids: Iterable[int]) -> None:
         for id in ids:

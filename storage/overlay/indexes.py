@@ -275,11 +275,6 @@ def _merged(known: IntArray, dirty: BitMap, own: IntArray) -> IntArray:
     return np.union1d(known, own) if len(known) and len(own) else known if len(known) else own
 
 
-def _clean(hits: Scored, dirty: BitMap) -> Scored:
-    kept = np.flatnonzero(~contained(hits.slots, dirty))
-    return Scored(hits.slots.take(kept), hits.scores.take(kept))
-
-
 def _best(parts: Sequence[Scored], k: int | None) -> Scored:
     """Merge hit lists into the top ``k``, breaking ties by slot."""
     slots = np.concatenate([part.slots for part in parts])

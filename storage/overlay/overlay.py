@@ -205,9 +205,11 @@ class Overlay(OverlayView):
 
     def create_index(self, definition: IndexDefinition, if_not_exists: bool = False) -> bool:
         definition = replace(definition, name=definition.name or default_index_name(definition))
-        for known in self.indexes():
+        for known in sorted(self.indexes(), key=lambda known: known.is_provisional):  # refuse before dropping
             same = _kind_and_place(known) == _kind_and_place(definition)
-            if known.name == definition.name or same:
+            if (known.name == definition.name or same) and known.is_provisional:
+                self.changes.drop_index(known.name)
+            elif known.name == definition.name or same:
                 is_equivalent = known.name == definition.name or known.kind is definition.kind
                 if if_not_exists and is_equivalent:
                     return False

@@ -156,3 +156,31 @@ def test_a_batch_of_vectors_enters_the_index_together(db: memoradb.Database, mon
     until_idle(upkeep)
     search = "MATCH (m:Memory) SEARCH m IN (VECTOR INDEX memory_embedding FOR [1.0, 0.0] LIMIT 99) RETURN count(*)"
     assert db.execute(search).value() == BATCH + 1
+
+
+@pytest.mark.parametrize("name", ["mine", "memory_embedding"])
+@pytest.mark.parametrize("guard", ["", "IF NOT EXISTS"])
+def test_a_users_index_replaces_the_automatic_one_and_stays(tmp_path: Any, name: str, guard: str):
+    search = f"MATCH (m) SEARCH m IN (VECTOR INDEX {name} FOR [3.0, 0.0] LIMIT 9) SCORE AS s RETURN s"
+    with memoradb.open(tmp_path) as db:
+        db.memory.store("one")
+        until_idle(VectorUpkeep(db, FunctionEmbedder(lengths)))
+    with memoradb.open(tmp_path) as db:
+        settings = "{`vector.dimensions`: 2, `vector.similarity_function`: 'euclidean'}"
+        db.execute(
+            f"CREATE VECTOR INDEX {name} {guard} FOR (m:Memory) ON m.embedding OPTIONS {{indexConfig: {settings}}}"
+        )
+        assert db.execute(search).value() == 0.2
+    with memoradb.open(tmp_path) as db:
+        assert db.execute(search).value() == 0.2
+        until_idle(VectorUpkeep(db, FunctionEmbedder(lambda texts: [[1.0] * 3] * len(texts))))
+        assert db.execute("SHOW VECTOR INDEXES YIELD name").value() == name
+        assert not db.execute(search).rows
+
+
+def test_the_automatic_index_follows_the_length_of_the_vectors(db: memoradb.Database):
+    db.memory.store("one")
+    until_idle(VectorUpkeep(db, FunctionEmbedder(lengths)))
+    until_idle(VectorUpkeep(db, FunctionEmbedder(lambda texts: [[1.0] * 3] * len(texts))))
+    search = "MATCH (m) SEARCH m IN (VECTOR INDEX memory_embedding FOR [1, 1, 1] LIMIT 9) RETURN m.content"
+    assert db.execute(search).value() == "one"

@@ -11,7 +11,6 @@ import pytest
 import memoradb
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.recall.space import Space
-from memoradb.memory.schema import vector_schema
 from memoradb.storage.view import GraphView
 from tests.memory.recall.stores import EVERYTHING, recall, stored
 
@@ -111,7 +110,9 @@ def test_vectors_are_found_once_they_are_there_and_those_of_other_embedders_neve
 
     with memoradb.open(None) as db:
         if is_indexed:
-            db.execute(next(vector_schema(db.snapshot(), 2)))
+            db.execute(
+                "CREATE VECTOR INDEX FOR (m:Memory) ON m.embedding OPTIONS {indexConfig: {`vector.dimensions`: 2}}"
+            )
         db.execute("UNWIND range(1, 9) AS i CREATE (:Memory {id: 'g' + i, content: 'garden ' + i, key: i})")
         mine, others = (MemoryLayer(Toy(name)) for name in ("mine", "other"))
         assert found(mine) == []
