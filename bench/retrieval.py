@@ -115,17 +115,20 @@ def _rates(write: Callable[[Any], object], start: int, finish: Callable[[], obje
 
 def store(stores: Stores, count: int) -> Iterator[Figure]:
     """Measure single and batched writes to a full store."""
-    items = list(memories(QUERIES, count))
-    single, rates = dict[str, float](), dict[str, tuple[float, float]]()
+    items, more = list(memories(QUERIES, count)), list(memories(QUERIES, count + QUERIES))
+    single, single_used, rates = dict[str, float](), dict[str, float](), dict[str, tuple[float, float]]()
     for kind, path in stores.peers(count, Sqlite):
         with copied(path) as copy:
             write = kind(copy).store
             single[kind.NAME] = median_ms(write, ([item] for item in items), time.perf_counter)
+            single_used[kind.NAME] = median_ms(write, ([item] for item in more))
             rates[kind.NAME] = _rates(write, 2 * count)
     with copied(stores.ours(count)) as copy, memoradb.open(copy, embedder=embed) as db:
         floor = _fsync_ms(copy.with_name("floor"), len(json.dumps(items[0])) + 4 * DIMENSIONS)
         took = median_ms(lambda item: db.memory.store(**item), items, time.perf_counter)
         yield Figure("`store`, p50, elapsed", took, "ms", floor + 4, {"write and fsync": floor, **single})
+        used = median_ms(lambda item: db.memory.store(**item), more)
+        yield Figure("`store`, p50", used, "ms", floor + 4, single_used)
         for similar, target in ((True, 1_500), (False, 3_000)):
             await_quiet()
             ours = _rates(
@@ -143,6 +146,7 @@ def filling(stores: Stores, count: int) -> Iterator[Figure]:
     for name, rank, target in (("p50", 50, None), ("p99", 99, None), ("longest", 100, 50)):
         took = 1e3 * float(np.percentile(noted["waits"][1:], rank))
         yield Figure(f"a write while filling, {name}, elapsed", took, "ms", target)
+    yield Figure("a write while filling, longest time not running", 1e3 * max(noted["stalls"][1:]), "ms", 50)
     yield Figure("one memory, resident", noted["resident"] / count, "bytes", 5_000)
     peers = {kind.NAME: size_of(other) / count for kind, other in stores.peers(count, Sqlite)}
     yield Figure("one memory, in the closed directory", size_of(path) / count, "bytes", 5_000, peers)

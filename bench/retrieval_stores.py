@@ -87,19 +87,20 @@ def await_quiet() -> None:
         time.sleep(0.5)
 
 
-def _use(db: Any, count: int, embedded: bool) -> list[float]:
-    """Store memories, then recall some. Return the seconds of each write."""
-    waits = []
+def _use(db: Any, count: int, embedded: bool) -> dict[str, list[float]]:
+    """Store memories, then recall some. Return each write's elapsed seconds, and those in which it did not run."""
+    waits, stalls = [], []
     for batch in batches(count, max(BATCH_MIN, count // WRITES)):
-        started = time.perf_counter()
+        started, used = time.perf_counter(), time.thread_time()
         db.memory.storeAll(batch)
         waits.append(time.perf_counter() - started)
+        stalls.append(waits[-1] - (time.thread_time() - used))
     if embedded:
         await_vectors(db)
     await_quiet()
     for question in questions(100, count):
         db.memory.recall(question)
-    return waits
+    return {"waits": waits, "stalls": stalls}
 
 
 @part
@@ -110,7 +111,7 @@ def fill(path: str, count: int, embedded: bool) -> dict[str, Any]:
         _use(db, SESSION, embedded)
     before = resident_bytes()
     with memoradb.open(path, embedder=embedder) as db:
-        return {"waits": _use(db, count, embedded), "resident": resident_bytes() - before}
+        return {**_use(db, count, embedded), "resident": resident_bytes() - before}
 
 
 @part
