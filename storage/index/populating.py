@@ -86,6 +86,8 @@ class PopulatingIndex:
 
     def __init__(self, target: Index, is_resumed: bool = False) -> None:
         self.is_resumed = is_resumed
+        self.is_awaited = False
+        """Whether a search has asked for the resumed build."""
         self._filled = threading.Event()
         self._applying = threading.Lock()
         self.target = target
@@ -201,6 +203,7 @@ class PopulatingIndex:
 
     def awaited(self, position: int) -> Index:
         """Wait until a resumed build covers ``position``, and return its target. Any thread may call this."""
+        self.is_awaited = True
         while self.is_resumed and (not self._filled.wait(0.002) or self._apply_next(position)):
             check_cancelled()
         if not self.is_resumed:

@@ -43,7 +43,10 @@ EXIT_SECONDS: Final = 2.0
 """Maximum wait for a cancelled build when the program ends without closing the database."""
 
 PATIENCE_SECONDS: Final = 0.005
-"""Delay between attempts to publish a finished index while commits are in flight."""
+"""Interval at which a build checks whether it should resume, or can publish its index between commits."""
+
+RESUME_SECONDS: Final = 0.25
+"""Delay of a resumed build that no search waits for, so that it does not slow opening and the first statements."""
 
 
 class _While(Cancellation):
@@ -193,6 +196,9 @@ class IndexBuilder:
         return done()
 
     def _populate(self, index: PopulatingIndex, snapshot: Snapshot) -> bool:
+        for _ in range(round(RESUME_SECONDS / PATIENCE_SECONDS) if index.is_resumed else 0):
+            if index.is_awaited or self._stopping.wait(PATIENCE_SECONDS):
+                break
         try:
             self._build(index, snapshot)
         except Exception as error:

@@ -282,3 +282,16 @@ def test_a_build_that_ends_with_an_error_says_so(database: memoradb.Database) ->
         database.execute("CALL db.index.fulltext.queryNodes('words', 'x')")
     database.execute("DROP INDEX words")
     database.execute("CALL db.awaitIndexes(20)")
+
+
+def test_a_search_ends_the_delay_of_a_resumed_build(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.storage.store.index_builder.RESUME_SECONDS", 3_600)
+    with memoradb.open(tmp_path / "live") as database:
+        database.execute("UNWIND range(1, 300) AS i CREATE (:P {t: 'word'})")
+        database.execute("CREATE FULLTEXT INDEX words FOR (n:P) ON EACH [n.t]")
+        shutil.copytree(tmp_path / "live", tmp_path / "killed")
+    with memoradb.open(tmp_path / "killed") as database:
+        database.execute("CREATE (:P {t: 'word'})")
+        index = database.storage.store.indexes["words"]
+        assert isinstance(index, PopulatingIndex) and index.total == 0
+        assert len(rows(database, "CALL db.index.fulltext.queryNodes('words', 'word')")) == 301
