@@ -227,6 +227,8 @@ class Operation(Generic[P, R]):
             return self
 
         def method(*args: Any, **kwargs: Any) -> Any:
+            while len(args) < len(self._positional) and self._positional[len(args)] in kwargs:
+                args += (kwargs.pop(self._positional[len(args)]),)
             if len(args) == len(self._positional) and self._options.issuperset(kwargs):  # binding is slow
                 return instance.run(self, dict(zip(self._positional, args, strict=True), **kwargs))
             return instance.run(self, self.signature.bind(*args, **kwargs).arguments)

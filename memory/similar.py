@@ -55,8 +55,8 @@ def similar_to_each(call: Call, asked: Sequence[tuple[str, int]], space: str | N
         texts = [list(dict.fromkeys(within.reader.settings.analyze(text[:_TEXT_MAX]))) for text, _ in checked(some)]
         ranked = alike(within, texts, [4 * limit for _, limit in some])
         for (_, limit), terms, (passages, weights) in zip(some, texts, ranked, strict=True):
-            by_term = dict(zip(terms, weights.tolist(), strict=True))
-            found.append(_shown(call, within, passages, by_term, limit) if passages else [])
+            by_term = zip(terms, weights.tolist(), strict=True)
+            found.append(_shown(call, within, passages, dict(by_term), limit) if passages else [])
     return found
 
 

@@ -35,7 +35,6 @@ UNWIND $keys AS key MATCH (m:Memory {key: key})
 RETURN key, m.space, m.id, m.status, m.content, m.ended_by"""
 _TRUST: Final = "MATCH (m:Memory {id: $id}) RETURN m.trust"
 _TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN m.content, m.source, m.trust"
-_SESSION: Final = "MATCH (s:Session {id: $id}) RETURN s.last"
 _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
 _HOLDS: Final = ("status", "valid_to", "ended_by")
 _HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.valid_to, m.ended_by"
@@ -245,7 +244,7 @@ class _Storing:
             return
         session, last = ("Session", name), self._writes.last
         if session not in last and self._writes.find(session):
-            ((before,),) = self._call.rows(_SESSION, id=name)
+            before = self._writes.details[session]
             if before is not None and self._writes.find(("Memory", before)):  # it may have been deleted
                 last[session] = before
         elif session not in last:

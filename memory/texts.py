@@ -58,6 +58,9 @@ _TOKEN: Final = re.compile(
     r")"
 )
 
+_PLAIN: Final = re.compile(r"[A-Za-z ]*(?:[.,] [A-Za-z ]*)*\.?")
+"""Unaccented words, commas and full stops, which need no tokenizer."""
+
 _FOOT_OR_INCH: Final = re.compile(r"(?<=\d)['\"](?!\w)")
 
 
@@ -67,7 +70,11 @@ def fold(text: str) -> str:
     >>> fold("I’m  in MALMÖ."), fold("Bo owes 5 mW?")
     ("i'm in malmö", 'bo owes 5 mW ?')
     """
-    return text if len(text) > FOLDED_MAX else " ".join(_tokens(text))
+    if len(text) > FOLDED_MAX:
+        return text
+    if _PLAIN.fullmatch(text):
+        return " ".join(text.lower().replace(",", "").replace(".", "").split())
+    return " ".join(_tokens(text))
 
 
 def _tokens(text: str) -> Iterator[str]:

@@ -31,8 +31,11 @@ PROPERTIES: Final = {
 }
 """The properties of new nodes, by label. Labels are created in this order."""
 
-_FIND: Final = {label: f"MATCH (n:{label} {{{keys[0]}: $key}}) RETURN id(n)" for label, keys in PROPERTIES.items()}
-_NAME: Final = "MATCH (e:Entity {key: $key}) RETURN e.name"
+_DETAIL: Final = {"Session": ", n.last", "Entity": ", n.name"}
+_FIND: Final = {
+    label: f"MATCH (n:{label} {{{keys[0]}: $key}}) RETURN id(n){_DETAIL.get(label, '')}"
+    for label, keys in PROPERTIES.items()
+}
 _PLANNED: Final = -1
 
 _Shape: TypeAlias = tuple[tuple[str, bool], ...]
@@ -48,6 +51,8 @@ class Writes:
         """Cached node ids: None if the node does not exist, ``_PLANNED`` if it is buffered."""
         self._nodes: dict[tuple[str, str], dict[Node, dict[str, Value]]] = {(label, ""): {} for label in PROPERTIES}
         self._links: dict[tuple[str, Node, Node], None] = {}
+        self.details: dict[Node, Value] = {}
+        """The stored ``last`` of each session and ``name`` of each entity that was found."""
         self.last: dict[Node, str] = {}
         """Id of each session's last memory once the writes are applied."""
 
@@ -56,6 +61,8 @@ class Writes:
         if node not in self._ids:
             found = self._call.rows(_FIND[node[0]], key=node[1])
             self._ids[node] = found[0][0] if found else None
+            if found and node[0] in _DETAIL:
+                self.details[node] = found[0][1]
         return self._ids[node] is not None
 
     def create(self, label: str, properties: dict[str, Value], type: str = "") -> Node:
@@ -74,7 +81,7 @@ class Writes:
         """Return the canonical spelling of a subject, which is the name of its entity."""
         node = self.named("Entity", subject)
         new = self._nodes["Entity", ""].get(node)
-        return str(new["name"] if new else self._call.rows(_NAME, key=node[1])[0][0])
+        return str(new["name"] if new else self.details[node])
 
     def link(self, type: str, source: Node, target: Node) -> None:
         """Buffer a relationship between existing or buffered nodes."""

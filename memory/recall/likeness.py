@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from itertools import accumulate, pairwise
 from typing import Final
@@ -9,13 +10,15 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.arrays import run_starts
-from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.columns import FloatArray
 from memoradb.core.pieces import checked
 
 from .space import Space
 
 LIKENESS_MIN: Final = 0.2
 """Minimum similarity. It missed 2 of 40 contradicted memories, and finds nothing for half of other texts."""
+_SHARE_MIN: Final = LIKENESS_MIN / (1 + LIKENESS_MIN) - 1e-9
+"""The part of their total weight that two similar texts share at least, less a margin for rounding."""
 POSTINGS_MAX: Final = 2_000
 """Postings of the rarest terms from which candidates are chosen. The rarest term always counts."""
 
@@ -26,37 +29,42 @@ def alike(
     """For the distinct terms of each of a few texts, yield the most similar passages, best first, and term weights."""
     corpus, version = space.corpus, space.version
     terms, edges = [term for own in texts for term in own], list(accumulate(map(len, texts), initial=0))
-    documents, tokens = corpus.documents(terms), corpus.tokens(terms)
-    weights = space.rarity(documents)
-    splits = [_split(documents[start:stop], start) for start, stop in pairwise(edges)]
-    rare = np.concatenate([own for own, _ in splits])
-    numbers, rows = corpus.containing(tokens.take(rare)) if len(rare) else (rare, rare)
+    bounds = corpus.bounds(tokens := corpus.tokens(terms))
+    weights = space.rarity(documents := corpus.documents(terms, bounds))
+    frequencies, weighted = documents.tolist(), list(zip(tokens.tolist(), weights.tolist(), strict=True))
+    splits = [_split(range(start, stop), frequencies) for start, stop in pairwise(edges)]
+    rare = np.array([term for own, _ in splits for term in own], np.int64)
+    numbers, rows = corpus.containing(bounds.take(rare, axis=1))
     ends = numbers.searchsorted(list(accumulate((len(own) for own, _ in splits), initial=0))).tolist()
-    all_pairs, rare_weights = rows.astype(np.int64) << 32 | numbers, weights.take(rare)
+    rare_weights, bits = weights[rare], len(rare).bit_length()
+    width = np.int32 if version.count << bits < 1 << 31 else np.int64  # narrow numbers sort twice as fast
+    all_pairs = rows.astype(width, copy=False) << bits | numbers.astype(width, copy=False)
     for text, (_, common) in enumerate(checked(splits)):
         own, pairs = weights[edges[text] : edges[text + 1]], all_pairs[ends[text] : ends[text + 1]]
         if not len(pairs):
             yield [], own
             continue
         pairs.sort()
-        starts, total = run_starts(rows := pairs >> 32), float(own.sum())
-        rows, shared = rows.take(starts), np.add.reduceat(rare_weights.take(pairs & 0xFFFF_FFFF), starts)
+        starts, total = run_starts(rows := pairs >> bits), float(own.sum())
+        rows, shared = rows[starts], np.add.reduceat(rare_weights.take(pairs & (1 << bits) - 1), starts)
         # Estimate a passage's total weight from its length. The exact weight finds no more contradicted memories.
         both = total + version.lengths[0].take(rows) * (total / len(own))
         best = (-shared / both).argpartition(min(counts[text], len(rows)) - 1)[: counts[text]]
-        rest = dict(zip(tokens.take(common).tolist(), weights.take(common).tolist(), strict=True))
-        found: list[tuple[int, float]] = []
-        for place in checked(best.tolist()):
-            row = rows.item(place)
-            weight = sum(map(rest.__getitem__, rest.keys() & version.tokens(row).tolist()), shared.item(place))
-            if (likeness := min(1.0, weight / (both.item(place) - weight))) >= LIKENESS_MIN:
-                found.append((row, likeness))
+        rest = dict(map(weighted.__getitem__, common))
+        among, most, found = set(rest).intersection, sum(rest.values()), list[tuple[int, float]]()
+        candidates = zip(checked(rows[best].tolist()), shared[best].tolist(), both[best].tolist(), strict=True)
+        for row, of_rare, of_both in candidates:
+            if of_rare + most < _SHARE_MIN * of_both:
+                continue
+            weight = sum(map(rest.__getitem__, among(version.tokens(row).tolist())), of_rare)
+            if (likeness := weight / (of_both - weight)) >= LIKENESS_MIN:
+                found.append((row, min(1.0, likeness)))
         yield sorted(found, key=lambda hit: (-hit[1], hit[0])), own
 
 
-def _split(documents: IntArray, first: int) -> tuple[IntArray, IntArray]:
-    """Return the numbers, counted from ``first``, of the terms that choose candidates and of the other known ones."""
-    order = documents.argsort(kind="stable")[len(documents) - np.count_nonzero(documents) :]
-    split = max(1, documents.take(order).cumsum().searchsorted(POSTINGS_MAX).item())
-    order += first
+def _split(terms: range, documents: list[int]) -> tuple[list[int], list[int]]:
+    """Divide term numbers into those that choose candidates and the other known ones, each rarest first."""
+    frequency = documents.__getitem__
+    order = sorted(filter(frequency, terms), key=frequency)
+    split = max(1, bisect_left(list(accumulate(map(frequency, order))), POSTINGS_MAX))
     return order[:split], order[split:]

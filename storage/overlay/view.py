@@ -412,8 +412,10 @@ class OverlayView(TextSearches):
         if not chunks:
             return self.base.ids(element, slots)
         new = slots >= chunks.base
-        if new.all():
+        if (count := np.count_nonzero(new)) == len(slots):
             return chunks.ids(slots)
+        if not count:
+            return self.base.ids(element, slots)
         ids = np.empty(len(slots), np.int64)
         ids[~new] = self.base.ids(element, slots.compress(~new))
         ids[new] = chunks.ids(slots.compress(new))

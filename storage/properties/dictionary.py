@@ -171,7 +171,7 @@ class _Lookup:
             return found
         if len(self._hashes):
             hashed = np.uint32(zlib.crc32(string.encode("utf-8", "surrogatepass")))
-            place = int(np.searchsorted(self._hashes, hashed))
+            place = int(self._hashes.searchsorted(hashed))
             while place < len(self._hashes) and self._hashes[place] == hashed:
                 code = int(self._order[place])
                 if self._strings[code] == string:

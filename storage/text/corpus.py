@@ -6,6 +6,8 @@ Term frequencies are weighted, normalised by field length and summed over the fi
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
+from functools import cached_property
+from itertools import repeat
 from math import log
 from typing import Any, Final
 
@@ -34,6 +36,7 @@ COMMON: Final = 32
 
 _NO_ROWS: Final = np.zeros(0, np.int32)
 _NO_COUNTS: Final = np.zeros(0, np.uint8)
+_SAME_AND_NEXT: Final = np.arange(2, dtype=np.int32)
 _UNKNOWN: Final = -1
 """The number of a term that no row contains."""
 
@@ -73,7 +76,7 @@ class Corpus:
     def __init__(
         self, version: Version, groups: Sequence[int] | None, weights: Sequence[float], passages: bool
     ) -> None:
-        self.version, self._weights = version, weights
+        self.version, self._weights, self._has_passages = version, weights, passages
         self.visible: BoolArray | None = None
         """A mask of the corpus's rows, followed by False for the row -1. None if it has all rows."""
         self._selected: dict[tuple[str, tuple[int, ...]], IntArray] = {}
@@ -89,16 +92,28 @@ class Corpus:
         is_mixed = groups is None and len(version.groups.partitions) > 1
         self._partitions = version.columns["partition"] if is_mixed else None
         self._sizes: Any = self._total(np.ones(version.count, np.bool_)) if is_mixed else self.size
-        self._slopes: list[Any] = []
-        """For each field, ``B`` divided by its mean length."""
-        for field, lengths in enumerate(version.lengths):
-            rows = self._total(version.columns["field"] == field) if passages and version.fields > 1 else self._sizes
-            self._slopes.append(B * rows / np.maximum(self._total(lengths), 1))
         self._keeps_counts = version.fields == 1 and not is_mixed
         """Whether the values of postings are raw counts, so that rows that a search skips cost no arithmetic."""
-        self.slope = float(self._slopes[0]) if self._keeps_counts and self.size else 1.0
-        self.family: Hashable = round(16 * log(self.slope)) if self._keeps_counts else object()
+
+    @cached_property
+    def _slopes(self) -> list[Any]:
+        """For each field, ``B`` divided by its mean length."""
+        version, slopes = self.version, list[Any]()
+        is_split = self._has_passages and version.fields > 1
+        for field, lengths in enumerate(version.lengths):
+            rows = self._total(version.columns["field"] == field) if is_split else self._sizes
+            slopes.append(B * rows / np.maximum(self._total(lengths), 1))
+        return slopes
+
+    @cached_property
+    def slope(self) -> float:
+        """``B`` divided by the mean length if postings hold raw counts, otherwise 1."""
+        return float(self._slopes[0]) if self._keeps_counts and self.size else 1.0
+
+    @cached_property
+    def family(self) -> Hashable:
         """Among corpora of one family, impacts fall as ``slope`` rises, and at most in proportion."""
+        return round(16 * log(self.slope)) if self._keeps_counts else object()
 
     def _total(self, values: Numbers) -> Any:
         """Sum a column over the corpus, by partition if it has several."""
@@ -134,8 +149,8 @@ class Corpus:
 
     def tokens(self, terms: Sequence[str], field: int = 0) -> Numbers:
         """Return the token of each term in a field; negative for unknown terms."""
-        number, fields = self.version.vocabulary.get, self.version.fields
-        return np.array([number(term, _UNKNOWN) * fields + field for term in terms], np.int32)
+        numbers = np.fromiter(map(self.version.vocabulary.get, terms, repeat(_UNKNOWN)), np.int32, len(terms))
+        return numbers if self.version.fields == 1 else numbers * self.version.fields + field
 
     def postings(self, terms: Sequence[str], fields: Sequence[int] = (0,)) -> list[Postings]:
         """Return the postings of each term in one or more fields. Cached; do not modify them."""
@@ -170,23 +185,24 @@ class Corpus:
             lists.append(np.unique(rows.compress(rows < self.version.count).astype(np.int32), return_counts=True))
         return self._weighed(f'"{" ".join(terms)}"', fields, lists)
 
-    def documents(self, terms: Sequence[str]) -> IntArray:
-        """Count the rows that have each term in the first field, if possible without reading their postings."""
+    def documents(self, terms: Sequence[str], bounds: Numbers | None = None) -> IntArray:
+        """Count the rows that have each term in the first field. Passing the terms' ``bounds`` saves a lookup."""
         if self.visible is None and not self._has_newer_rows:
-            bounds = sum(self._bounds(self.tokens(terms)), np.zeros((2, len(terms)), np.int64))
-            return bounds[1] - bounds[0]
+            sums = (self.bounds(self.tokens(terms)) if bounds is None else bounds).sum(axis=0)
+            return sums[:, 1] - sums[:, 0]
         if len(counted := self._counted) > COUNTED_MAX:
             counted = self._counted = {}
         counted.update({p.name: p.documents for p in self.postings([term for term in terms if term not in counted])})
         return np.array([counted[term] for term in terms], np.int64)
 
-    def containing(self, tokens: Numbers) -> tuple[IntArray, Numbers]:
-        """Return the (position in ``tokens``, row) pairs of their postings in the corpus, ascending."""
-        bounds = np.array(self._bounds(tokens), np.int64).reshape(-1, 2, len(tokens))
-        lists = [segment.inverted().rows for segment in self.version.segments] * len(tokens)
-        begins, ends = bounds.transpose(1, 2, 0).reshape(2, -1).tolist()
-        rows = np.concatenate([_NO_ROWS, *[own[a:b] for own, a, b in zip(lists, begins, ends, strict=True) if a < b]])
-        numbers = np.arange(len(tokens)).repeat((bounds[:, 1] - bounds[:, 0]).sum(axis=0))
+    def containing(self, bounds: Numbers) -> tuple[IntArray, Numbers]:
+        """Given some tokens' ``bounds``, return the (position of the token, row) pairs in the corpus, ascending."""
+        begins, ends = bounds.T
+        sizes, lists = ends - begins, [segment.inverted().rows for segment in self.version.segments]
+        found = sizes.nonzero()
+        pieces = zip(found[1].tolist(), begins[found].tolist(), ends[found].tolist(), strict=True)
+        rows = np.concatenate([_NO_ROWS, *[lists[segment][begin:end] for segment, begin, end in pieces]])
+        numbers = np.arange(len(sizes)).repeat(sizes.sum(axis=1))
         if self.visible is None and not self._has_newer_rows:
             return numbers, rows
         seen = rows < self.size if self.visible is None else self.visible.take(rows, mode="clip")
@@ -196,17 +212,18 @@ class Corpus:
     def _has_newer_rows(self) -> bool:
         return self.version.count > 0 and self.version.segments[-1].stop > self.version.count
 
-    def _bounds(self, tokens: Numbers) -> list[Numbers]:
-        """Return for each segment where the tokens' postings begin and end, in shape (2, tokens)."""
-        edges = np.array((tokens, tokens + 1))
-        return [(lists := s.inverted()).offsets.take(lists.keys.searchsorted(edges)) for s in self.version.segments]
+    def bounds(self, tokens: Numbers) -> Numbers:
+        """Return where the tokens' postings begin and end, in shape (segments, tokens, 2)."""
+        edges = tokens[:, None] + _SAME_AND_NEXT
+        found = [(lists := s.inverted()).offsets[lists.keys.searchsorted(edges)] for s in self.version.segments]
+        return np.array(found, np.int32).reshape(len(found), len(tokens), 2)
 
     def _lists(self, tokens: Numbers) -> list[tuple[Numbers, Numbers]]:
         """Return the rows and counts of each token."""
         pieces: list[tuple[list[Numbers], list[Numbers]]] = [([], []) for _ in range(len(tokens))]
-        for segment, bounds in zip(self.version.segments, self._bounds(tokens), strict=True):
+        for segment, bounds in zip(self.version.segments, self.bounds(tokens).tolist(), strict=True):
             lists, is_newer = segment.inverted(), segment.stop > self.version.count
-            for (rows, counts), begin, end in zip(pieces, *bounds.tolist(), strict=True):
+            for (rows, counts), (begin, end) in zip(pieces, bounds, strict=True):
                 stop = begin + lists.rows[begin:end].searchsorted(self.version.count) if is_newer else end
                 if begin < stop:
                     rows.append(lists.rows[begin:stop])

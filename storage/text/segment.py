@@ -71,15 +71,15 @@ class Segment:
     def inverted(self) -> Inverted:
         """Return the postings, computing them on first use."""
         if self._inverted is None:
-            pairs = np.repeat(np.arange(self.first, self.stop), np.diff(self.starts))
+            pairs = np.arange(self.first, self.stop).repeat(self.starts[1:] - self.starts[:-1])
             pairs |= self.tokens.astype(np.int64) << 32
             pairs.sort()
-            runs = run_starts(pairs)
-            counts, pairs = np.diff(runs, append=len(pairs)), pairs.take(runs)
-            lists = run_starts(pairs >> 32)
+            runs = _run_edges(pairs)
+            counts, pairs = runs[1:] - runs[:-1], pairs[runs[:-1]]
+            lists = _run_edges(keys := (pairs >> 32).astype(np.int32))
             self._inverted = Inverted(
-                (pairs.take(lists) >> 32).astype(np.int32),
-                np.append(lists, len(pairs)).astype(np.int32),
+                keys[lists[:-1]],
+                lists.astype(np.int32),
                 pairs.astype(np.int32),
                 counts.astype(np.min_scalar_type(counts.max(initial=0))),
             )
@@ -133,6 +133,10 @@ def extended(segments: Sequence[Segment], new: Segment) -> tuple[Segment, ...]:
         parts.insert(0, kept.pop())
         size += parts[0].size
     return *kept, (new if len(parts) == 1 else _joined(parts, _merged([part.inverted() for part in parts])))
+
+
+def _run_edges(ordered: Numbers) -> IntArray:
+    return np.concatenate((run_starts(ordered), (len(ordered),)))
 
 
 def _joined(parts: Sequence[Segment], inverted: Inverted | None = None) -> Segment:

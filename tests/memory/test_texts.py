@@ -111,3 +111,8 @@ def test_signs_that_mean_something_count(one: str, other: str):
 def test_a_document_is_the_same_where_it_is_equal():
     text = "All work and no play. " * 1_000
     assert fold(text) == text
+
+
+@given(st.text("aBmW .,", max_size=20))
+def test_plain_words_fold_as_they_do_beside_other_marks(text: str) -> None:
+    assert fold(text) == fold(f"{text} !")
