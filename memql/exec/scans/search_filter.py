@@ -125,7 +125,9 @@ class SearchFilter:
             passed = len(self._passing(np.array([*map(nodes.__getitem__, ranks)], np.int64), None))
         except MemQLError:
             return 1.0
-        return passed / len(_SAMPLE) or max(min(condition.share, 0.5 / len(_SAMPLE)), least)
+        # Too high a guess costs a second search, so go two standard errors lower.
+        low = max(passed - 2 * sqrt(passed * (1 - passed / len(_SAMPLE))), passed / 2)
+        return low / len(_SAMPLE) or max(min(condition.share, 0.5 / len(_SAMPLE)), least)
 
     def _build_bitmap(self) -> None:
         """Run the plan of the candidates, at most once."""
