@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
-
 from .fields import Choice, Level
 
 if TYPE_CHECKING:
@@ -116,7 +114,6 @@ TEXT_OPTIONS: Final[dict[str, Any]] = {
 }
 """The options of the full-text index that recall needs, as its statement in ``SCHEMA`` sets them."""
 VECTOR_INDEX: Final = "memory_embedding"
-_VECTOR_PLACE: Final = IndexKind.VECTOR, Element.NODE, ("Memory",), ("embedding",)
 
 SCHEMA: Final = {
     "memory_id": "CREATE CONSTRAINT memory_id IF NOT EXISTS FOR (m:Memory) REQUIRE m.id IS UNIQUE",
@@ -146,17 +143,3 @@ def make_schema(call: Call) -> None:
         if name not in there:
             call.rows(statement)
     layer.schema_seen = view.schema_version
-
-
-def vector_index(view: GraphView) -> IndexDefinition | None:
-    """Return the vector index on the embeddings of memories, whatever its name."""
-    return next((i for i in view.indexes() if (i.kind, i.element, i.labels, i.keys) == _VECTOR_PLACE), None)
-
-
-def missing_vector_index(view: GraphView, dimensions: int) -> IndexDefinition | None:
-    """Return the index to create for embeddings of this length, if any. A user's own index is left alone."""
-    options = ("dimensions", dimensions), ("provisional", True), ("similarity", "cosine")
-    index = vector_index(view) or next((i for i in view.indexes() if i.name == VECTOR_INDEX), None)
-    if index is None or (index.is_provisional and dict(index.options) != dict(options)):
-        return IndexDefinition(VECTOR_INDEX, *_VECTOR_PLACE, options)
-    return None

@@ -24,8 +24,8 @@ from memoradb.core.packed_vectors import VECTOR, Layout, Packed
 from memoradb.core.vector_columns import vector_column
 from memoradb.storage.view import Element, GraphView
 
-from ..schema import missing_vector_index
 from .embedder import Embedder, checked_vectors
+from .index import missing_vector_index
 
 if TYPE_CHECKING:
     from memoradb.storage.changeset import Changeset

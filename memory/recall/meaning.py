@@ -14,7 +14,7 @@ from memoradb.core.vector_columns import matrix_of
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Element, GraphView, IndexDefinition
 
-from ..schema import vector_index
+from ..embed.index import vector_index
 from .filters import Filter, passing
 from .kept import Kept
 from .space import Space
