@@ -26,7 +26,6 @@ import json
 import os
 import re
 import shlex
-import socket
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -45,6 +44,7 @@ from memoradb.core.rng import SeededRandom
 from memoradb.memql.syntax.script import split_statements
 from tests.docs.doc_blocks import Block, Page, read_page
 from tests.docs.doc_rendering import json_text, result_text
+from tests.ports import free_port
 
 ROOT = Path(__file__).parents[2]
 PEOPLE = ROOT / "docs" / "memql" / "people.md"
@@ -77,13 +77,6 @@ class Outcome:
 def steady_database(path: str | None = None) -> Database:
     """Open a database with a fixed clock and a seeded random source."""
     return memoradb.open(path, clock=ManualClock(NOW_NS), random=SeededRandom(1), durability="relaxed")
-
-
-def free_port() -> int:
-    """Return an unused loopback port."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class PageRun:

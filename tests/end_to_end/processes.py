@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import socket
 import subprocess
 import sys
 import threading
@@ -13,16 +12,10 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import memoradb
+from tests.ports import free_port
 
 SOURCE = Path(memoradb.__file__).parents[1]
 READY = "Ctrl-C stops the server."
-
-
-def free_port() -> int:
-    """Return a currently unused port."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def environment(**more: str) -> dict[str, str]:

@@ -15,16 +15,10 @@ import memoradb
 from memoradb.core.errors import ConfigurationError
 from memoradb.server.app import Server, running
 from memoradb.server.config import ServerConfig
+from tests.ports import free_port
 
 LONG = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN count(*) AS n"
 """A statement that runs for minutes, in many batches."""
-
-
-def free_port() -> int:
-    """Return a port that is currently unused."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def eventually(condition: Callable[[], object], seconds: float = 10.0) -> None:

@@ -11,7 +11,8 @@ import memoradb
 from memoradb.core.errors import ConfigurationError, ProtocolError
 from memoradb.server.app import listening_socket, running
 from memoradb.server.config import ServerConfig
-from tests.server.served import LONG, eventually, free_port, serve
+from tests.ports import free_port
+from tests.server.served import LONG, eventually, serve
 
 
 @pytest.fixture

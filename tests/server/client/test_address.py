@@ -4,7 +4,8 @@ import pytest
 
 import memoradb
 from memoradb.core import errors
-from tests.server.served import Served, free_port, serve
+from tests.ports import free_port
+from tests.server.served import Served, serve
 
 
 @pytest.mark.parametrize("url", ["ftp://127.0.0.1", "127.0.0.1:8080", "", "http://127.0.0.1:notaport"])

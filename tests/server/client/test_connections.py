@@ -11,7 +11,7 @@ from memoradb.core.errors import ProtocolError, TransactionLost
 from memoradb.server.app import running
 from memoradb.server.client import HttpClient, WireClient
 from memoradb.server.config import ServerConfig
-from tests.server.served import free_port
+from tests.ports import free_port
 
 
 @pytest.mark.parametrize("protocol", ["http", "wire"])
