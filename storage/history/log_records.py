@@ -25,7 +25,7 @@ from ..log.segment import decode_header, segment_name, segment_numbers
 from ..store.graph_store import GraphStore
 from .records import Entry, Mark
 
-NEWEST_BYTES_MAX: Final = 4 << 20
+NEWEST_BYTES_MAX: Final = 1 << 20
 """Maximum total payload size of the in-memory cache of recent commits."""
 
 
