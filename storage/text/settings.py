@@ -9,8 +9,6 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.values import Value
 
 from ..view import IndexDefinition
-from .analyzer import analyzer, origin_of_words
-from .passages import passages
 from .table import Row
 
 LAYOUT: Final = 2
@@ -24,9 +22,14 @@ class Settings:
     """The options of one index; see ``docs/memql/full-text.md``."""
 
     def __init__(self, definition: IndexDefinition) -> None:
+        # Imported lazily: compiling their patterns would delay every database without a full-text index by 15 ms.
+        from .analyzer import analyzer
+        from .passages import passages
+
         options, keys = dict(definition.options), definition.keys
         self._analyzer = str(options.get("analyzer", "english")), options.get("stop_words")
         self.analyze = analyzer(*self._analyzer)
+        self._passages = passages
         self.fields = definition.fields
         self.weights = [float(options.get("weights", {}).get(name, 1)) for name in self.fields]
         self.has_passages = bool(options.get("passages"))
@@ -40,12 +43,14 @@ class Settings:
     @property
     def origin(self) -> str:
         """A fingerprint of everything but the definition that determines the stored index."""
+        from .analyzer import origin_of_words
+
         return f"{LAYOUT} {origin_of_words(*self._analyzer)}"
 
     def analysed(self, text: str) -> Analysed:
         """Cut a text into passages, if the index has them, and these into terms."""
         found: Analysed = []
-        for start, stop in passages(text) if self.has_passages else [(0, len(text))]:
+        for start, stop in self._passages(text) if self.has_passages else [(0, len(text))]:
             check_cancelled()
             found.append((start, stop, self.analyze(text[start:stop])))
         return found

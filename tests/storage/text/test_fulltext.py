@@ -14,7 +14,7 @@ from memoradb.core.values import Value
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.opening.check import check
-from memoradb.storage.text.analyzer import origin_of_words
+from memoradb.storage.text.analyzer import analyzer, origin_of_words
 from memoradb.storage.text.corpus import K1, B
 from memoradb.storage.text.fulltext import FulltextIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, TextQuery
@@ -187,13 +187,14 @@ def test_an_index_is_made_again_where_its_words_come_from_another_stemmer(
     """``is_known`` is whether the checkpoint records the analyzer's fingerprint."""
     vfs = MemoryVfs()
     with monkeypatch.context() as patch:
-        patch.setattr("memoradb.storage.text.settings.analyzer", lambda *_: lambda t: [*map(old_stem, t.split())])
+        patch.setattr("memoradb.storage.text.analyzer.analyzer", lambda *_: lambda t: [*map(old_stem, t.split())])
         patch.setattr("memoradb.storage.text.analyzer.snowball_version", lambda: "2")
         engine = open_engine(vfs)
         commit(engine, lambda view: view.create_index(index("words", IndexKind.FULLTEXT, "N", "t", analyzer="english")))
         commit(engine, lambda view: view.create_nodes(2, ["N"], {"t": lift(["a university", "we added"])}))
+        patch.setattr("memoradb.storage.text.analyzer.analyzer", analyzer)  # the index keeps the imitation
         if not is_known:
-            patch.setattr("memoradb.storage.text.settings.origin_of_words", lambda *_: None)
+            patch.setattr("memoradb.storage.text.analyzer.origin_of_words", lambda *_: None)
         engine.close()
     assert check(PATH, vfs).problems == []
     engine = open_engine(vfs)
