@@ -31,8 +31,8 @@ class MemoryLayer:
         """The embedder passed to ``memoradb.open``, if any."""
         self.stand_in: StandIn | None = None
         """The temporary index of the last state that was searched, if that state has no index of its own."""
-        self.kept: dict[object, Kept] = {}
-        """What recall computed from properties, by purpose."""
+        self.kept: dict[str, Kept] = {}
+        """What recall computed from properties, by purpose: a day per passage, and a sample of under 256 vectors."""
         self.ids = Ids()
         self.schema_seen: int | None = None
         """The last ``schema_version`` known to include all of the layer's indexes."""

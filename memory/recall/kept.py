@@ -21,16 +21,21 @@ class Kept(Struct):
     """The properties that the computation reads."""
     _last: tuple[object, IntArray, NDArray[Any]] | None = None
 
-    def get(self, view: GraphView, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]]) -> NDArray[Any]:
-        """Return ``compute(slots)``, not to be modified. If ``slots`` only grew, just the new ones are computed."""
+    def get(
+        self, view: GraphView, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]], *inputs: object
+    ) -> NDArray[Any]:
+        """Return ``compute(slots)``, not to be modified. If ``slots`` only grew, just the new ones are computed.
+
+        ``inputs`` are whatever else the result depends on.
+        """
         stamp, last = view.property_stamp(self.keys) if type(view) is Snapshot else None, self._last
         if stamp is None:
             return compute(slots)
-        if last is None or last[0] != stamp or not np.array_equal(last[1], slots[: len(last[1])]):
+        if last is None or last[0] != (stamp, inputs) or not np.array_equal(last[1], slots[: len(last[1])]):
             values = compute(slots).copy()
         elif len(values := last[2]) < len(slots):
             values = np.concatenate((values, compute(slots[len(values) :])))
         else:
             return values
-        self._last = stamp, slots.copy(), values  # views of stored data would keep its files mapped
+        self._last = (stamp, inputs), slots.copy(), values  # views of stored data would keep its files mapped
         return values

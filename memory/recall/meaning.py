@@ -33,8 +33,8 @@ class Meaning:
         self._space, self._vector, self._embedder = space, vector, embedder
         self._heads = space.corpus.rows_with("part", (0,))
         slots = space.version.slots.take(self._heads[:: max(1, len(self._heads) // SAMPLE)])
-        kept = space.kept.setdefault((embedder, len(vector)), Kept(("embedder", "embedding")))
-        sample = self._cosines(kept.get(space.view, slots, self._vectors))
+        kept = space.kept.setdefault("sample", Kept(("embedder", "embedding")))
+        sample = self._cosines(kept.get(space.view, slots, self._vectors, embedder, len(vector)))
         sample = sample[~np.isnan(sample)]
         self._mean, self._spread = (sample.mean(), sample.std() or 1.0) if len(sample) else (0.0, 1.0)
 

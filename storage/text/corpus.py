@@ -82,7 +82,7 @@ class Corpus:
         self._selected: dict[tuple[str, tuple[int, ...]], IntArray] = {}
         self._counted: dict[str, int] = {}
         self._postings: dict[tuple[str, tuple[int, ...]], Postings] = {}
-        self.cached_bytes = 0
+        self._postings_bytes = self._selected_bytes = 0
         if groups is not None and len(groups) < len(version.groups.values):
             self.visible = np.append(self.group_mask(groups).take(version.columns["group"]), False)
             self.visible[version.dead] = False
@@ -94,6 +94,12 @@ class Corpus:
         self._sizes: Any = self._total(np.ones(version.count, np.bool_)) if is_mixed else self.size
         self._keeps_counts = version.fields == 1 and not is_mixed
         """Whether the values of postings are raw counts, so that rows that a search skips cost no arithmetic."""
+
+    @property
+    def memory_bytes(self) -> int:
+        """The estimated size of the mask and of all that is cached."""
+        mask = 0 if self.visible is None else self.visible.nbytes
+        return mask + self._postings_bytes + self._selected_bytes + ENTRY_BYTES * len(self._counted)
 
     @cached_property
     def _slopes(self) -> list[Any]:
@@ -139,6 +145,7 @@ class Corpus:
         if found is None:
             mask = np.isin(self.version.columns[column], values, kind="sort")
             found = self._selected[column, values] = self.rows(mask)
+            self._selected_bytes += found.nbytes + 4 * ENTRY_BYTES
         return found
 
     def among(self, rows: Numbers) -> Numbers:
@@ -154,8 +161,8 @@ class Corpus:
 
     def postings(self, terms: Sequence[str], fields: Sequence[int] = (0,)) -> list[Postings]:
         """Return the postings of each term in one or more fields. Cached; do not modify them."""
-        if self.cached_bytes > min(CACHED_BYTES_MAX, CACHED_BYTES_A_ROW * self.size):
-            self._postings, self.cached_bytes = {}, 0
+        if self._postings_bytes > min(CACHED_BYTES_MAX, CACHED_BYTES_A_ROW * self.size):
+            self._postings, self._postings_bytes = {}, 0
         cached, fields, count = self._postings, tuple(fields), self.version.count
         found: list[Postings] = []
         for some in slices(terms, TERMS_A_STEP):
@@ -167,12 +174,12 @@ class Corpus:
                     by_row = np.zeros(count + 1, known.values.dtype)
                     by_row.put(known.rows, known.values)
                     known.by_row = by_row
-                    self.cached_bytes += by_row.nbytes
+                    self._postings_bytes += by_row.nbytes
             lists = [self._lists(self.tokens(missing, field)) for field in fields if missing]
             for term, *own in zip(missing, *lists, strict=True):
                 new = cached[term, fields] = self._weighed(term, fields, own)
                 new.fields = fields
-                self.cached_bytes += new.rows.nbytes + new.values.nbytes + 4 * ENTRY_BYTES + len(term)
+                self._postings_bytes += new.rows.nbytes + new.values.nbytes + 4 * ENTRY_BYTES + len(term)
             found += [cached[term, fields] for term in some]
         return found
 

@@ -51,8 +51,8 @@ class Cached(Struct):
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
         links = sum(array_bytes(one.before, one.after, one.last) for one in self.links)
-        postings = sum(corpus.cached_bytes for corpus in list(self.corpora.values()))
-        return self.table.memory_bytes + links + postings + (self.ceilings.memory_bytes if self.ceilings else 0)
+        corpora = sum(corpus.memory_bytes for corpus in list(self.corpora.values()))
+        return self.table.memory_bytes + links + corpora + (self.ceilings.memory_bytes if self.ceilings else 0)
 
     def release(self) -> None:
         """Drop what refers to the table's former segments."""
