@@ -19,7 +19,6 @@ from memoradb.core.cancellation import check_cancelled
 
 from ..cost.cardinality import group_rows, list_rows
 from ..cost.scope import EMPTY, Scope, scope_of
-from ..exec.paths.path_search import PathSearch, suits_bidirectional
 from ..exec.rows import aggregate, distinct, eager, limit, procedure, project, sort, union, unwind
 from ..exec.rows.filter import Filter
 from ..exec.rows.results import ProduceResults
@@ -50,7 +49,6 @@ from .factorising import bound_by_top, factorised
 from .merging import joints, key_writes, merge_conflict, other_matches
 from .outer_join import match_of, outer_join
 from .physical_match import plan_match
-from .physical_search import plan_search, plan_search_among
 from .physical_subquery import once, semijoin
 from .update_bodies import batched_body, keeps_order
 from .value_joins import joined_by_value, stable_matches
@@ -143,6 +141,8 @@ class PhysicalPlanner:
         return id(node.graph) in self._stable
 
     def _path_search(self, node: nodes.PathSearch, required: frozenset[str], context: PlanContext) -> Operator:
+        from ..exec.paths.path_search import PathSearch, suits_bidirectional  # few statements need it
+
         expressions = expressions_of(node)
         below = ((required | _read(expressions)) - node.path.variables).union(node.path.bound)
         source = _unweighted_for(expressions, self.plan(node.input, below, context))
@@ -156,6 +156,8 @@ class PhysicalPlanner:
         return PathSearch(source, path, required, bidirectional, estimate=estimate)
 
     def _search(self, node: nodes.Search, required: frozenset[str], context: PlanContext) -> Operator:
+        from .physical_search import plan_search  # few statements need it
+
         expressions = expressions_of(node)
         below = (required | _read(expressions)) & output_columns(node.input)
         source = _unweighted_for(expressions, self.plan(node.input, below, context))
@@ -170,6 +172,8 @@ class PhysicalPlanner:
         )
 
     def _search_among(self, node: nodes.SearchAmong, required: frozenset[str], context: PlanContext) -> Operator:
+        from .physical_search import plan_search_among  # few statements need it
+
         below = (required | _read(expressions_of(node))) - node.ranking.outputs
         source = self.plan(node.input, below, PlanContext(context.outer))
         return plan_search_among(node.element, self._ranking(node.ranking, required, context), source, self._catalog)
