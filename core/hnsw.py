@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import io
 import os
+import time
+from collections.abc import Sequence
 from importlib import import_module
 from importlib.util import find_spec
 from typing import Any, ClassVar, Final, Protocol
@@ -17,6 +19,7 @@ from msgspec import Struct
 from numpy.typing import NDArray
 
 from .columns import IntArray
+from .regions import allocate
 
 Image = NDArray[np.uint8]
 
@@ -24,10 +27,11 @@ HEADER_BYTES: Final = 8
 """Offset of the codes in an image."""
 
 
-def image_of(codes: NDArray[Any], rest: bytes | memoryview = b"") -> Image:
-    """Return the image that consists of ``codes`` and ``rest``."""
-    raw = codes.view(np.uint8)
-    return np.concatenate([np.array(raw.shape, np.uint32).view(np.uint8), raw.ravel(), np.frombuffer(rest, np.uint8)])
+def image_of(codes: Sequence[NDArray[Any]], rest: bytes | memoryview = b"") -> Image:
+    """Return the image that consists of the rows of some matrices of ``codes``, and ``rest``."""
+    shape = np.array([sum(map(len, codes)), codes[0].shape[1] * codes[0].itemsize], np.uint32)
+    parts = [part.view(np.uint8).ravel() for part in (shape, *codes, np.frombuffer(rest, np.uint8))]
+    return np.concatenate(parts, out=allocate(sum(map(len, parts)), np.uint8))
 
 
 class Settings(Struct, frozen=True):
@@ -107,7 +111,9 @@ class Usearch:
 
 
 def _let_others_run(done: int, total: int) -> bool:
-    """Receive progress. Entering Python code lets the interpreter switch threads."""
+    """Release the interpreter lock now and then. Otherwise a writer would wait 5 ms each time it needs it back."""
+    if done % 2_048 == 1:
+        time.sleep(0.000_1)
     return True
 
 
@@ -138,7 +144,7 @@ class Hnswlib:
 
     def image(self, codes: NDArray[Any]) -> Image:
         np.savez(saved := io.BytesIO(), **self._index.__getstate__()[0])
-        return image_of(codes, saved.getbuffer())
+        return image_of([codes], saved.getbuffer())
 
 
 LIBRARIES: Final[dict[str, type[Graph]]] = {"usearch": Usearch, "hnswlib": Hnswlib}

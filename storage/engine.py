@@ -51,7 +51,6 @@ from .store.index_builder import IndexBuilder
 from .store.prepared import ROWS_MIN, prepared
 from .store.replay import Replay
 from .store.snapshot import Snapshot
-from .text.fulltext import FulltextIndex
 from .transactions.disk_space import DiskSpace
 from .transactions.gil_handoff import GilHandoff
 from .transactions.new_indexes import NewIndexes
@@ -427,7 +426,7 @@ class Engine:
         that position is committed; see ``publish``.
         """
         overlay = transaction.overlay
-        number, analysing = None, ()
+        number, preparing = None, ()
         try:
             changeset = overlay.changeset()
             # Even without changes, the result depends on the state that was read, so wait for that to commit.
@@ -445,8 +444,8 @@ class Engine:
                     created = changeset.new_relationships or changeset.new_nodes
                     if payload or (created and created[0].count >= ROWS_MIN):
                         ready = prepared(self.store, changeset)
-                    analysing = [index for index in self.store.indexes.values() if type(index) is FulltextIndex]
-                    for index in analysing:
+                    preparing = self.store.indexes.values()
+                    for index in preparing:
                         index.prepare(ready)
                 prepared_ns = self._clock.monotonic_ns() - began
                 token = CURRENT.get() if len(payload) >= PACED_BYTES_MIN else None
@@ -463,7 +462,7 @@ class Engine:
                     if must_lock:
                         self.writer_lock.release()
         finally:
-            for index in analysing:
+            for index in preparing:
                 index.prepare(None)
             transaction.end()
         return Committed(position, number, overlay.counters)

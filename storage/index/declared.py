@@ -9,6 +9,7 @@ from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.values import Value
 
+from ..changeset import Changeset
 from ..disk.section import Section
 from ..view import ONLINE, IndexDefinition, IndexState
 
@@ -55,6 +56,9 @@ class Declared:
         from ..store.constraints import violations
 
         return violations(store, self.definition)
+
+    def prepare(self, changeset: Changeset | None) -> None:
+        """Do nothing."""
 
     def prune(self, oldest: int | None) -> None: ...
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.values import Value
 
+from ..changeset import Changeset
 from ..disk.section import Section
 from ..view import IndexDefinition, IndexState
 
@@ -42,6 +43,10 @@ class Index(Protocol):
 
     def settle(self) -> None:
         """Finish any deferred loading or building. Must be called before the indexed data changes."""
+        ...
+
+    def prepare(self, changeset: Changeset | None) -> None:
+        """Work ahead on what this thread will commit, before it takes the writer lock. None discards that work."""
         ...
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:

@@ -25,6 +25,7 @@ from memoradb.core.errors import SnapshotTooOld
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
 
+from ..changeset import Changeset
 from ..disk.section import Section
 from ..view import ONLINE, Element, IndexDefinition, IndexState
 from .index import Index
@@ -143,6 +144,9 @@ class PopulatingIndex:
         if not self.failure:
             self._waiting.append(_Replaced(slot, old, new, position))
             self.backlog += 1
+
+    def prepare(self, changeset: Changeset | None) -> None:
+        """Do nothing: no work can be done ahead of a commit."""
 
     def prune(self, oldest: int | None) -> None:
         """Do nothing: the target is pruned only after it goes online."""

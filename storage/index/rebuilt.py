@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.columns import Column, IntArray
 
+from ..changeset import Changeset
 from ..disk.section import Section
 from ..view import ONLINE, IndexDefinition, IndexState
 from .condition import Condition
@@ -110,6 +111,9 @@ class RebuiltIndex:
     def contents(self) -> dict[Any, Any]:
         """Return the entries in a canonical form that is independent of update history."""
         raise NotImplementedError
+
+    def prepare(self, changeset: Changeset | None) -> None:
+        """Do nothing: no work can be done ahead of a commit."""
 
     def prune(self, oldest: int | None) -> None:
         """Drop the removed entries that only snapshots before ``oldest`` need."""

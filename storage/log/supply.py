@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
+from typing import Final
 
 from msgspec import Struct
 
@@ -15,6 +16,9 @@ from memoradb.core.errors import StorageError
 
 from ..disk.vfs import File, Vfs
 from .segment import segment_name
+
+STEP_BYTES: Final = 2 << 20
+"""Zeros per sync of a segment that is made ahead of time. A commit's sync may have to wait for that many."""
 
 
 class Blank(Struct, frozen=True):
@@ -51,7 +55,7 @@ class SegmentSupply:
         """
         with self._lock:
             if self._blank is None and number > self._taken:  # the log may have started it in the meantime
-                self._blank = self._make(number, size)
+                self._blank = self._make(number, size, STEP_BYTES)
 
     def take(self, number: int, size: int) -> Blank:
         """Return blank segment ``number`` with at least ``size`` bytes, creating it if none is ready."""
@@ -62,15 +66,16 @@ class SegmentSupply:
                 return blank
             if blank is not None:
                 self._discard(blank.path, blank.file)
-            return self._make(number, size)
+            return self._make(number, size, size)
 
-    def _make(self, number: int, size: int) -> Blank:
+    def _make(self, number: int, size: int, step: int) -> Blank:
         path = f"{self._directory}/{segment_name(number)}"
         self._vfs.remove(path)  # left over from an earlier failure, if it exists
         file = self._vfs.open(path, create=True)
         try:
-            file.preallocate(size)
-            self._sync(file)
+            for start in range(0, size, step):
+                file.preallocate(min(start + step, size))
+                self._sync(file)
             self._vfs.sync_directory(self._directory)
         except StorageError:
             self._discard(path, file)

@@ -15,12 +15,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
 from memoradb.core.clock import SystemClock
-from memoradb.core.errors import Cancelled, SnapshotTooOld, StorageError
+from memoradb.core.errors import Cancelled, SnapshotTooOld
+from memoradb.core.heap import give_back_freed_memory
 
 from ..index.declared import POSTPONED
 from ..index.index import Index
 from ..index.populating import ONLINE_ROWS_MIN, PopulatingIndex
 from ..index.rebuilt import RebuiltIndex
+from ..vector.segment import warn_of_scans
 from ..vector.vector_index import Source, VectorIndex
 
 if TYPE_CHECKING:
@@ -73,6 +75,8 @@ class IndexBuilder:
         self._rows_min = rows_min
         self._threads: dict[Index, threading.Thread] = {}
         """The running builds. Guarded by ``_completed``."""
+        self._failing: set[str] = set()
+        """The vector indexes whose last attempt at a graph failed. Only the first failure in a row is logged."""
         self._stopping = threading.Event()
         self._completed = threading.Condition()
         self.pace: Callable[[int], None] = lambda _: None
@@ -141,12 +145,21 @@ class IndexBuilder:
 
     def _link(self, index: VectorIndex) -> bool:
         """Run one step of a graph's build. After a failure, searches scan and later writes cause a retry."""
-        head = self._store.head()
+        head, name, has_linked = self._store.head(), index.definition.name, False
         try:
             with suppress(SnapshotTooOld):
-                index.build_step(Source(head.property, head.position))
-        except (Cancelled, MemoryError, StorageError):
+                has_linked = index.build_step(Source(head.property, head.position))
+        except Cancelled:
             return False
+        except Exception as error:  # the library may raise anything
+            if name not in self._failing:
+                self._failing.add(name)
+                warn_of_scans(f"Building the graph of index `{name}` failed", error)
+            return False
+        if has_linked:
+            self._failing.discard(name)
+            if not index.is_due(head.position):
+                give_back_freed_memory()  # the previous image and the library's working copy
         if index.unsaved_rows >= UNSAVED_ROWS_MAX:
             self.on_built()
         return True

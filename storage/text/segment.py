@@ -95,7 +95,7 @@ class Segment:
         if stop >= self.stop:
             return self
         starts = self.starts[: stop - self.first + 1]
-        return Segment(self.first, starts, self.tokens[: starts[-1]])
+        return Segment(self.first, starts, self.tokens[: starts[-1]], self._inverted and _below(self._inverted, stop))
 
     def shifted(self, rows: int) -> Segment:
         """Return the segment with row numbers that are higher by ``rows``."""
@@ -133,6 +133,14 @@ def extended(segments: Sequence[Segment], new: Segment) -> tuple[Segment, ...]:
         parts.insert(0, kept.pop())
         size += parts[0].size
     return *kept, (new if len(parts) == 1 else _joined(parts, _merged([part.inverted() for part in parts])))
+
+
+def _below(inverted: Inverted, stop: int) -> Inverted:
+    """Return the postings of the rows before ``stop``, which is much faster than inverting them again."""
+    kept = inverted.rows < stop
+    offsets = inverted.offsets - np.flatnonzero(~kept).searchsorted(inverted.offsets).astype(np.int32)
+    used = offsets[1:] > offsets[:-1]
+    return Inverted(inverted.keys[used], offsets[np.append(used, True)], inverted.rows[kept], inverted.counts[kept])
 
 
 def _run_edges(ordered: Numbers) -> IntArray:

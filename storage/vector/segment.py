@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
@@ -83,14 +82,14 @@ class Segment:
         if not parts:
             return None
         rows, codes, errors, squared = map(np.concatenate, zip(*parts, strict=True))
-        return Segment(rows, quantiser, image_of(codes), errors, squared, signs(codes))
+        return Segment(rows, quantiser, image_of([codes]), errors, squared, signs(codes))
 
     def joined(self, later: Segment) -> Segment:
         """Return a segment without a graph that has the members of both. They must share their quantiser."""
         return Segment(
             np.concatenate([self.rows, later.rows]),
             self.quantiser,
-            image_of(np.concatenate([self.codes, later.codes])),
+            image_of([self.codes, later.codes]),
             np.concatenate([self.errors, later.errors]),
             np.concatenate([self.squares, later.squares]),
             np.concatenate([self.signs, later.signs], axis=1),
@@ -192,8 +191,12 @@ class Segment:
         quantiser = Quantiser(arrays["centre"], about["step"], settings.dtype)
         segment = Segment(rows, quantiser, image, arrays["errors"], arrays["squares"], arrays["signs"])
         segment.saved = saved
-        with suppress(LookupError, ImportError, RuntimeError, ValueError):
+        if not about["library"]:
+            return segment
+        try:
             segment.graph, segment.ef = LIBRARIES[about["library"]](settings, image), about["ef"]
+        except (LookupError, ImportError, RuntimeError, ValueError) as error:
+            warn_of_scans(f"The vector graph {name} cannot be read", error)
         return segment
 
 
@@ -245,6 +248,13 @@ class _Probe:
             slack = share * (2 * (longest * float(lost.dot(lost))) ** 0.5 + 1e-5 * (longest + self._square))
             least, most = np.sqrt(np.maximum(squared - slack, 0)), np.sqrt(squared + slack)
         return (least - errors) * step, (most + errors) * step
+
+
+def warn_of_scans(problem: str, error: Exception) -> None:
+    """Log why some vectors have no graph."""
+    import logging  # imported lazily: it is slow to load
+
+    logging.getLogger(__name__).warning("%s, so searches scan until it is built again: %r", problem, error)
 
 
 def kth(numbers: FloatArray, k: int) -> float:

@@ -28,6 +28,7 @@ from memoradb.core.limits import HNSW_ROWS_MIN
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import vector_column
 
+from ..changeset import Changeset
 from ..disk.section import Section
 from ..graph.bitmaps import contained
 from ..index.rebuilt import PROBLEMS_MAX, differences
@@ -139,6 +140,9 @@ class VectorIndex:
         if new is not None:
             self.add(np.array([slot]), [vector_column(new)], position)
 
+    def prepare(self, changeset: Changeset | None) -> None:
+        """Do nothing: no work can be done ahead of a commit."""
+
     def prune(self, oldest: int | None) -> None:
         """Do nothing: ``build_step`` drops the codes of dead rows."""
 
@@ -226,16 +230,19 @@ class VectorIndex:
         fresh = self._top(position) - self._encoded.top
         return fresh > FRESH_ROWS_MAX or self._next_to_link(position) is not None
 
-    def build_step(self, source: Source) -> None:
-        """Encode or link some rows. Cancellable; may run beside searches and the writer, but in one thread only."""
+    def build_step(self, source: Source) -> bool:
+        """Encode or link some rows, and return whether that made a graph.
+
+        Cancellable; may run beside searches and the writer, but in one thread only.
+        """
         self.settle()
         if self._encode(source):
-            return
+            return False
         with self._lock:
             segments = self._encoded.segments
             old = self._linking = self._next_to_link(source.position)
         if old is None:
-            return
+            return False
         library, rows = chosen(), self._surviving(old.rows, source.position)
         base = segments[at - 1] if (at := segments.index(old)) else None
         if base and (type(base.graph) is not library or len(base.rows) + len(rows) > self._capacity()):
@@ -247,6 +254,7 @@ class VectorIndex:
         with self._lock:
             self._swap((base, old), new, 0, source.position)
             self._linking = None
+        return bool(new and new.graph)
 
     def _capacity(self) -> int:
         """Return the maximum number of members of a graph."""

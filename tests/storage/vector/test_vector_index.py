@@ -275,7 +275,7 @@ def test_a_graph_whose_rows_are_mostly_dead_is_built_again_and_older_snapshots_m
 
 
 @with_each_library
-def test_a_graph_that_an_absent_library_wrote_is_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_graph_that_an_absent_library_wrote_is_left_out(monkeypatch: pytest.MonkeyPatch, caplog) -> None:
     small_graphs(monkeypatch)
     rows = random_rows(600, 8, 11)
     index = an_index(rows.tolist(), "cosine")
@@ -284,6 +284,7 @@ def test_a_graph_that_an_absent_library_wrote_is_left_out(monkeypatch: pytest.Mo
     sections[1].metadata["library"] = "absent"
     loaded = index.reloaded(sections)
     assert loaded.search(rows[7].tolist(), 1, 1).slots.tolist() == [7] and search_mode(loaded) == "exact"
+    assert "cannot be read, so searches scan" in caplog.text
     loaded.replace(3, [rows[3].tolist()], [rows[4].tolist()], 2)
     loaded.seal()
     assert search_mode(loaded) == "hnsw"

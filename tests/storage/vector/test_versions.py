@@ -53,6 +53,19 @@ def test_as_of_finds_replaced_and_deleted_vectors(db: memoradb.Database, tmp_pat
         assert (nearest(reopened, then), nearest(reopened)) == (BEFORE, AFTER)
 
 
+@pytest.mark.parametrize("error", [MemoryError, RuntimeError])
+def test_a_failing_graph_is_logged_once(db: memoradb.Database, monkeypatch, caplog, error: type[Exception]) -> None:
+    def fail(*_: object) -> None:
+        raise error
+
+    monkeypatch.setattr("memoradb.storage.vector.segment.Segment.linked", fail)
+    for change in (*CHANGES, CHANGES[1]):
+        db.execute(change, {"rows": ROWS})
+        finish_builds(db)
+    assert nearest(db) == AFTER
+    assert caplog.text.count("Building the graph of index `v` failed") == 1
+
+
 def test_a_rollback_leaves_no_trace(db: memoradb.Database) -> None:
     transaction = db.transaction()
     for change in CHANGES:
