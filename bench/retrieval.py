@@ -14,7 +14,8 @@ import os
 import re
 import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import ExitStack
 from dataclasses import asdict, dataclass, field
 from functools import partial
 from importlib import import_module
@@ -24,7 +25,7 @@ from typing import Any, Final
 import numpy as np
 from parts import CACHE, ROOT, alone
 from report import RESULTS, Row, machine
-from retrieval_data import BUCKETS, DIMENSIONS, K, batches, bucket, embed, memories, questions, vectors
+from retrieval_data import BUCKETS, DIMENSIONS, K, batches, bucket, embed, questions, vectors
 from retrieval_peers import Hnswlib, Sqlite, Tantivy
 from retrieval_stores import FILE, Stores, await_quiet, await_vectors, copied, size_of
 
@@ -35,8 +36,11 @@ MEMORIES: Final = 100_000
 QUERIES: Final = 300
 WARM_UP: Final = 5
 SECONDS: Final = 1.5
-"""Time after which a measurement stops early, once it has ``SAMPLES_MIN`` samples."""
-SAMPLES_MIN: Final = 20
+"""Time after which a system gets no further round."""
+ROUND: Final = 25
+"""Calls of one system before the next has its turn."""
+OURS: Final = "MemoraDB"
+FLOOR: Final = "write and fsync"
 BATCH: Final = 500
 RECALL_MS: Final = {10_000: (1.5, 3), 100_000: (3, 6), 1_000_000: (15, 30)}
 """The targets for the median and the 95th percentile, by number of memories."""
@@ -53,21 +57,31 @@ class Figure:
     peers: dict[str, float] = field(default_factory=dict)
 
 
-def times_ms(work: Callable[[Any], object], inputs: Iterable[Any], clock: Any = time.thread_time) -> list[float]:
-    """Call ``work`` on each input, and return the times after the warm-up."""
-    found: list[float] = []
-    for one in inputs:
-        started = clock()
-        work(one)
-        found.append(1e3 * (clock() - started))
-        if len(found) >= WARM_UP + SAMPLES_MIN and sum(found[WARM_UP:]) > 1e3 * SECONDS:
-            break
-    return found[WARM_UP:]
+Works = dict[str, Callable[[Any], object]]
+"""The same work for MemoraDB, under ``OURS``, and for each peer."""
 
 
-def median_ms(work: Callable[[Any], object], inputs: Iterable[Any], clock: Any = time.thread_time) -> float:
-    """Return the median of ``times_ms``."""
-    return float(np.median(times_ms(work, inputs, clock)))
+def times_ms(works: Works, inputs: Sequence[Any], clock: Any = time.thread_time) -> dict[str, list[float]]:
+    """Call each work on the inputs, in alternating rounds. Return the times after the warm-up."""
+    found: dict[str, list[float]] = {name: [] for name in works}
+    for start in range(0, len(inputs), ROUND):
+        for name, times in found.items():
+            if sum(times[WARM_UP:]) > 1e3 * SECONDS:
+                continue
+            for one in inputs[start : start + ROUND]:
+                started = clock()
+                works[name](one)
+                times.append(1e3 * (clock() - started))
+    return {name: times[WARM_UP:] for name, times in found.items()}
+
+
+def medians_ms(works: Works, inputs: Sequence[Any], clock: Any = time.thread_time) -> dict[str, float]:
+    """Return the medians of ``times_ms``."""
+    return {name: float(np.median(times)) for name, times in times_ms(works, inputs, clock).items()}
+
+
+def _compared(name: str, values: dict[str, float], unit: str, target: float | None) -> Figure:
+    return Figure(name, values[OURS], unit, target, {peer: value for peer, value in values.items() if peer != OURS})
 
 
 def _rows(db: Any, statement: str, q: Any, **more: Any) -> list[Any]:
@@ -79,27 +93,21 @@ def _rows(db: Any, statement: str, q: Any, **more: Any) -> list[Any]:
 def recall_at(stores: Stores, count: int, embedded: bool = True) -> Iterator[Figure]:
     """Measure ``recall`` by words alone and, if the store is ``embedded``, with vectors too."""
     asked, kinds = questions(QUERIES, count), (Sqlite, Tantivy) if count <= MEMORIES else (Tantivy,)
-    peers = {kind.NAME: times_ms(kind(path).search, asked) for kind, path in stores.peers(count, *kinds)}
+    peers = {kind.NAME: kind(path).search for kind, path in stores.peers(count, *kinds)}
     for embedder in (None, embed) if embedded else (None,):
         with memoradb.open(stores.ours(count, embedded), embedder=embedder) as db:
             assert db.memory.recall(asked[0])
             await_quiet()
-            ours = times_ms(db.memory.recall, asked)
+            times = times_ms({OURS: db.memory.recall, **peers}, asked)
         for rank, target in zip((50, 95), RECALL_MS.get(count, (None, None)), strict=True):
             name = f"`recall` of {count:,}, {'with' if embedder else 'no'} embedder, p{rank}"
-            beside = {peer: float(np.percentile(found, rank)) for peer, found in peers.items()}
-            yield Figure(name, float(np.percentile(ours, rank)), "ms", target, beside)
+            yield _compared(name, {who: float(np.percentile(some, rank)) for who, some in times.items()}, "ms", target)
 
 
 def recall(stores: Stores, count: int) -> Iterator[Figure]:
     """Measure ``recall`` at a tenth of the size and at full size."""
     yield from recall_at(stores, count // 10)
     yield from recall_at(stores, count)
-
-
-def _fsync_ms(path: Path, size: int) -> float:
-    with path.open("wb", buffering=0) as file:
-        return median_ms(lambda data: (file.write(data), os.fsync(file)), [bytes(size)] * QUERIES, time.perf_counter)
 
 
 def _rates(write: Callable[[Any], object], start: int, finish: Callable[[], object] = tuple) -> tuple[float, float]:
@@ -115,28 +123,25 @@ def _rates(write: Callable[[Any], object], start: int, finish: Callable[[], obje
 
 def store(stores: Stores, count: int) -> Iterator[Figure]:
     """Measure single and batched writes to a full store."""
-    items, more = list(memories(QUERIES, count)), list(memories(QUERIES, count + QUERIES))
-    single, single_used, rates = dict[str, float](), dict[str, float](), dict[str, tuple[float, float]]()
-    for kind, path in stores.peers(count, Sqlite):
-        with copied(path) as copy:
-            write = kind(copy).store
-            single[kind.NAME] = median_ms(write, ([item] for item in items), time.perf_counter)
-            single_used[kind.NAME] = median_ms(write, ([item] for item in more))
-            rates[kind.NAME] = _rates(write, 2 * count)
-    with copied(stores.ours(count)) as copy, memoradb.open(copy, embedder=embed) as db:
-        floor = _fsync_ms(copy.with_name("floor"), len(json.dumps(items[0])) + 4 * DIMENSIONS)
-        took = median_ms(lambda item: db.memory.store(**item), items, time.perf_counter)
-        yield Figure("`store`, p50, elapsed", took, "ms", floor + 4, {"write and fsync": floor, **single})
-        used = median_ms(lambda item: db.memory.store(**item), more)
-        yield Figure("`store`, p50", used, "ms", floor + 4, single_used)
+    items, more = list(batches(QUERIES, 1, count)), list(batches(QUERIES, 1, count + QUERIES))
+    with ExitStack() as stack:
+        enter = stack.enter_context
+        peers = {kind.NAME: kind(enter(copied(path))).store for kind, path in stores.peers(count, Sqlite)}
+        copy = enter(copied(stores.ours(count)))
+        db, file = enter(memoradb.open(copy, embedder=embed)), enter(copy.with_name("floor").open("wb", buffering=0))
+        data = bytes(len(json.dumps(items[0][0])) + 4 * DIMENSIONS)
+        works: Works = {OURS: lambda batch: db.memory.store(**batch[0]), **peers}
+        took = medians_ms({FLOOR: lambda _: (file.write(data), os.fsync(file)), **works}, items, time.perf_counter)
+        yield _compared("`store`, p50, elapsed", took, "ms", took[FLOOR] + 4)
+        yield _compared("`store`, p50", medians_ms(works, more), "ms", took[FLOOR] + 4)
         for similar, target in ((True, 1_500), (False, 3_000)):
             await_quiet()
-            ours = _rates(
-                partial(db.memory.storeAll, similar=similar), (2 + similar) * count, lambda: await_vectors(db)
-            )
+            start = (2 + similar) * count
+            rates = {peer: _rates(write, start) for peer, write in peers.items()}
+            rates[OURS] = _rates(partial(db.memory.storeAll, similar=similar), start, lambda: await_vectors(db))
             name = f"`storeAll` {'with' if similar else 'without'} `similar`"
             for i, how in enumerate(("", ", elapsed until embedded")):
-                yield Figure(name + how, ours[i], "per s", target, {peer: rate[i] for peer, rate in rates.items()})
+                yield _compared(name + how, {who: rate[i] for who, rate in rates.items()}, "per s", target)
 
 
 def filling(stores: Stores, count: int) -> Iterator[Figure]:
@@ -154,11 +159,17 @@ def filling(stores: Stores, count: int) -> Iterator[Figure]:
         yield Figure(f"of these in `{folder}/`", size_of(path / folder) / count, "bytes")
 
 
-def _nearest(search: Any, asked: Any, truth: Any, buckets: int) -> tuple[float, float]:
-    """Return the median time of a search, and the percentage of the true neighbours that it finds."""
-    found: list[list[int]] = []
-    took = median_ms(lambda vector: found.append(search(vector, buckets)), asked)
-    return took, 100 * float(np.mean([np.isin(true, some) for true, some in zip(truth, found, strict=False)]))
+def _nearest(searches: dict[str, Any], asked: Any, truth: Any, buckets: int) -> Iterator[Figure]:
+    """Measure the time of each search, and the percentage of the true neighbours that it finds."""
+    found: dict[str, list[list[int]]] = {who: [] for who in searches}
+
+    def search(who: str, vector: Any) -> None:
+        found[who].append(searches[who](vector, buckets))
+
+    name = f"{K} nearest among {100 * buckets / BUCKETS:g} %"
+    yield _compared(name, medians_ms({who: partial(search, who) for who in searches}, asked), "ms", 3)
+    shares = {who: 100 * float(np.mean([*map(np.isin, truth, some)])) for who, some in found.items()}
+    yield _compared(f"{name}, true ones found", shares, "%", 95)
 
 
 def nearest(stores: Stores, count: int) -> Iterator[Figure]:
@@ -181,11 +192,7 @@ def nearest(stores: Stores, count: int) -> Iterator[Figure]:
         for buckets in (BUCKETS, 500, 100, 10, 1):
             admitted = np.flatnonzero(bucket(np.arange(count)) < buckets)
             truth = admitted[np.argpartition(-similarities[:, admitted], K - 1)[:, :K]]
-            ours = _nearest(search, asked, truth, buckets)
-            theirs = {peer: _nearest(other, asked, truth, buckets) for peer, other in peers.items()}
-            name = f"{K} nearest among {100 * buckets / BUCKETS:g} %"
-            for i, (what, unit, target) in enumerate((("", "ms", 3), (", true ones found", "%", 95))):
-                yield Figure(name + what, ours[i], unit, target, {peer: found[i] for peer, found in theirs.items()})
+            yield from _nearest({OURS: search, **peers}, asked, truth, buckets)
 
 
 def text(stores: Stores, count: int) -> Iterator[Figure]:
@@ -194,10 +201,8 @@ def text(stores: Stores, count: int) -> Iterator[Figure]:
     statement = f"MATCH (m:Memory) SEARCH m IN (FULLTEXT INDEX {TEXT_INDEX} FOR $q LIMIT {K}) RETURN m.id"
     with memoradb.open(stores.ours(count)) as db:
         for words, target in ((3, 0.5), (15, 1.5)):
-            asked = questions(QUERIES, count, words)
-            beside = {peer: median_ms(search, asked) for peer, search in peers.items()}
-            took = median_ms(partial(_rows, db, statement), asked)
-            yield Figure(f"full text with neighbours, {words} words", took, "ms", target, beside)
+            took = medians_ms({OURS: partial(_rows, db, statement), **peers}, questions(QUERIES, count, words))
+            yield _compared(f"full text with neighbours, {words} words", took, "ms", target)
 
 
 def hybrid(stores: Stores, count: int) -> Iterator[Figure]:
@@ -214,7 +219,7 @@ def hybrid(stores: Stores, count: int) -> Iterator[Figure]:
             ("traversal: two hops from a memory", related, 1),
             ("hybrid query: both", f"{similar} UNION {related}", 2),
         ):
-            yield Figure(name, median_ms(partial(_rows, db, statement), ids), "ms", target)
+            yield _compared(name, medians_ms({OURS: partial(_rows, db, statement)}, ids), "ms", target)
 
 
 def kill(stores: Stores, count: int) -> Iterator[Figure]:
@@ -223,7 +228,7 @@ def kill(stores: Stores, count: int) -> Iterator[Figure]:
     def opening_ms(statement: str) -> float:
         with copied(stores.ours(count)) as copy:
             if not alone(FILE, "die_after", str(copy), statement) and "INDEX" in statement:
-                print(f"The index was online before the kill: {statement}")
+                print(f"INVALID: the build had ended before the kill: {statement}")
             return alone(FILE, "reopen", str(copy))
 
     without = {"without the index": opening_ms("CREATE (:Note)")}

@@ -116,11 +116,17 @@ def fill(path: str, count: int, embedded: bool) -> dict[str, Any]:
 
 @part
 def die_after(path: str, statement: str) -> None:
-    """Run a statement, and shortly afterwards end without closing. Report whether an index was being built."""
+    """Run a statement, and end without closing. Report whether an index or its graph was being built.
+
+    A vector index is online long before it has its graph, so the end comes once a part of that graph exists.
+    """
     db = memoradb.open(path)
     db.execute(statement)
     time.sleep(0.2)
-    finish(("POPULATING",) in db.execute("SHOW INDEXES YIELD state").rows)
+    store: Any = db.storage.store
+    if "vector" in statement:
+        store.builder.wait(lambda: getattr(store.indexes["another"], "unsaved_rows", 0) > 0, 60)
+    finish(store.builder.is_building("another"))
     os._exit(0)
 
 
