@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, get_args, get_origin
+from importlib import import_module
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 import click
 import msgspec
@@ -12,6 +13,9 @@ from .options import format_option, target_options
 if TYPE_CHECKING:
     from memoradb.memory.operation import Operation, Parameter
 
+WRITTEN: Final[dict[str, str]] = {}
+"""The module of each subcommand that is not an operation. It defines ``command``."""
+
 
 class _Operations(click.Group):
     """A command group that imports the operations on first use."""
@@ -19,9 +23,11 @@ class _Operations(click.Group):
     def list_commands(self, ctx: click.Context) -> list[str]:
         from memoradb.memory.memory import OPERATIONS
 
-        return list(OPERATIONS)
+        return list({**OPERATIONS, **WRITTEN})
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        if cmd_name in WRITTEN:
+            return import_module(WRITTEN[cmd_name], __package__).command
         from memoradb.memory.memory import OPERATIONS
 
         operation = OPERATIONS.get(cmd_name)

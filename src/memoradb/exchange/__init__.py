@@ -1,0 +1,1 @@
+"""Move memories in and out: imports from other tools, exports, and editing as Markdown."""

@@ -1,0 +1,1 @@
+"""Stores for agent frameworks. Each needs the extra of the same name."""
