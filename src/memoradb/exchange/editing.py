@@ -1,0 +1,194 @@
+"""Compare edited Markdown with the store, and apply the differences in one transaction.
+
+The comparison is three-way: a marker's digest shows whether the file, the store or both changed a memory. If both did,
+the stored memory is left alone and the edited one is added beside it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, Final
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from memoradb.core.errors import ArgumentError, MemQLError
+from memoradb.memory.attribute import HasMemory
+from memoradb.memory.operations.change import Changes, update
+from memoradb.memory.operations.store import store
+from memoradb.memory.schema import CURRENT, MemoryType
+
+from .markdown import DEFAULTS, Document, Entry, without_defaults
+
+PAGE_MEMORIES: Final = 1_000
+"""Number of memories that one statement reads."""
+REASON: Final = "Edited as Markdown"
+
+_ALL: Final = """\
+MATCH (m:Memory) WHERE coalesce(m.status, 'active') IN $statuses RETURN m.id ORDER BY m.space, m.at, m.id"""
+_READ: Final = """\
+UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.id IS :: STRING AND m.content IS :: STRING NOT NULL
+RETURN id, m.content, coalesce(m.status, 'active'), coalesce(m.version, 1), m {
+  .speaker, .role, .space, .source, .importance, .confidence, .trust, .pinned, .locked, .subject, .predicate, .object,
+  at: toString(m.at), valid_from: toString(m.valid_from), valid_to: toString(m.valid_to),
+  type: [label IN labels(m) WHERE toLower(label) IN $types | toLower(label)][0],
+  session: [(m)-[:IN_SESSION]->(s) | s.id][0],
+  about: [(m)-[:ABOUT]->(e:Entity) | e.name], concepts: [(m)-[:ABOUT]->(c:Concept) | c.name]}"""
+_APPLY: Final = """\
+UNWIND $seen AS seen MATCH (m:Memory {id: seen.id})
+WHERE coalesce(m.version, 1) = seen.version AND m.content = seen.content
+WITH count(m) AS unchanged WHERE unchanged = size($seen)
+CALL () { UNWIND $updates AS u CALL memory.update(u.id, u.content, u.options) YIELD id RETURN count(id) AS updated }
+CALL () { UNWIND $retracted AS r CALL memory.forget(r, 'retract', $reason) YIELD id RETURN count(id) AS retracted }
+CALL () { UNWIND $batches AS items CALL memory.storeAll(items) YIELD id RETURN collect(id) AS added }
+CALL (added) {
+  UNWIND $settings AS s CALL memory.update(added[s.index], null, s.options) YIELD id RETURN count(id) AS adjusted
+}
+RETURN added"""
+_SETTINGS: Final = ("pinned", "locked")
+"""Fields that ``update`` takes and ``store`` does not."""
+
+
+class Held(Struct, frozen=True):
+    """A memory as the store has it."""
+
+    entry: Entry
+    status: str
+    version: int
+
+
+class Plan(Struct, frozen=True):
+    """The differences between edited documents and the store."""
+
+    corrected: list[tuple[Held, Entry]] = []
+    added: list[Entry] = []
+    conflicts: list[tuple[Held, Entry]] = []
+    """Edits of memories that have also changed in the store."""
+    missing: list[Held] = []
+    kept: list[Held] = []
+    """Missing memories that are not offered for retraction, because they are locked or have changed."""
+    equal: dict[str, Entry] = {}
+    """The stored memory for each edited entry that already equals it, by the entry's place."""
+
+
+class Applied(Struct, frozen=True):
+    """The result of ``apply``."""
+
+    transaction: int
+    stored: dict[str, Entry]
+    """The memory that each edited entry has become, by the entry's place."""
+
+
+def entries(db: HasMemory, ids: Sequence[str] | None = None) -> Iterator[Entry]:
+    """Yield the given memories, or else the current memories of all spaces, oldest first."""
+    if ids is None:
+        ids = [id for (id,) in db.execute(_ALL, {"statuses": list(CURRENT)}).rows]
+    return (held.entry for held in _read(db, ids))
+
+
+def _read(db: HasMemory, ids: Sequence[str]) -> Iterator[Held]:
+    for start in range(0, len(ids), PAGE_MEMORIES):
+        page, found = list(ids[start : start + PAGE_MEMORIES]), dict[str, Held]()
+        for id, content, status, version, fields in db.execute(_READ, {"ids": page, "types": [*MemoryType.NAMES]}).rows:
+            names = {name: sorted(filter(None, fields[name])) for name in ("about", "concepts")}
+            found[id] = Held(Entry(content, without_defaults(fields | names), id), status, version)
+        yield from (found[id] for id in page if id in found)
+
+
+def compare(db: HasMemory, documents: Iterable[Document], space: str | None = None) -> Plan:
+    """Find what was edited. New paragraphs go into ``space``, or else into that of the memory above them.
+
+    Raises:
+        MemQLError: an edit is invalid; the message names its line.
+    """
+    listed: dict[str, str] = {}
+    written: list[Entry] = []
+    for document in documents:
+        listed |= document.listed
+        written += _with_spaces(document.entries, space)
+    unclaimed = {held.entry.id: held for held in _read(db, list(listed))}
+    marked = {entry.id for entry in written}
+    unmarked = {held.entry.content: id for id, held in unclaimed.items() if id not in marked and held.status in CURRENT}
+    plan, untouched = Plan(), set[str | None]()
+    # If a marker was copied, the unedited entry is the original and the others are new.
+    for entry in sorted(written, key=lambda entry: entry.digest != entry.base):
+        held = unclaimed.pop(unmarked.get(entry.content) if entry.id is None else entry.id, None)
+        try:
+            if entry.digest == entry.base and (held is not None or entry.id in untouched):
+                untouched.add(entry.id)
+            elif held is None:
+                store.checked(_item(entry))
+                plan.added.append(entry)
+            elif held.status in CURRENT and (entry.id is None or entry.digest == held.entry.digest):
+                plan.equal[entry.place] = held.entry
+            elif held.status in CURRENT and held.entry.digest == entry.base:
+                update.checked({"id": entry.id, **_changes(held.entry, entry)})
+                plan.corrected.append((held, entry))
+            else:
+                store.checked(_item(entry))
+                plan.conflicts.append((held, entry))
+        except MemQLError as error:
+            error.message = f"{entry.place}: {error.message}"
+            raise
+    for id, base in listed.items():
+        if (held := unclaimed.get(id)) and held.status in CURRENT:
+            is_free = held.entry.digest == base and "locked" not in held.entry.fields
+            (plan.missing if is_free else plan.kept).append(held)
+    return plan
+
+
+def _with_spaces(written: list[Entry], space: str | None) -> Iterator[Entry]:
+    above = next((entry.fields for entry in written if entry.id is not None), {})
+    for entry in written:
+        if entry.id is None:
+            yield replace(entry, fields=without_defaults({"space": space or above.get("space")}))
+        else:
+            above = entry.fields
+            yield entry
+
+
+def _changes(old: Entry, new: Entry) -> dict[str, Any]:
+    """Return the options of ``update`` that turn the old fields into the new ones."""
+    if old.fields.get("locked") and new.fields.get("locked"):
+        raise ArgumentError("this memory is locked.", hint='To change it, set "locked" to false.')
+    before, after = DEFAULTS | old.fields, DEFAULTS | new.fields
+    changes = {name: value for name, value in after.items() if value != before[name]}
+    for name, value in changes.items():
+        if value is None or name not in Changes.__annotations__:
+            verb = "removed" if value is None else "changed"
+            raise ArgumentError(f"`{name}` cannot be {verb}; it was {before[name]!r}.")
+    return changes | {"reason": REASON}
+
+
+def _item(entry: Entry) -> dict[str, Any]:
+    """Return the inputs of ``store`` for an entry."""
+    origin = {"source": "human_curation"} if entry.id is None else {name: DEFAULTS[name] for name in ("type", "trust")}
+    fields = {name: value for name, value in entry.fields.items() if name not in _SETTINGS}
+    return {"content": entry.content, "reason": REASON, **origin, **fields}
+
+
+def apply(db: HasMemory, plan: Plan, *, retract: bool) -> Applied | None:
+    """Apply a plan atomically, and retract its missing memories only if asked to.
+
+    Returns:
+        None, with nothing written, if an affected memory has changed since ``compare``.
+    """
+    retracted = plan.missing if retract else []
+    new = [*plan.added, *(entry for _, entry in plan.conflicts)]
+    seen = [*retracted, *(held for held, _ in plan.corrected)]
+    settings = ({name: entry.fields[name] for name in _SETTINGS if name in entry.fields} for entry in new)
+    parameters = {
+        "seen": [{"id": held.entry.id, "version": held.version, "content": held.entry.content} for held in seen],
+        "updates": [{"id": e.id, "content": e.content, "options": _changes(h.entry, e)} for h, e in plan.corrected],
+        "retracted": [held.entry.id for held in retracted],
+        "batches": [[_item(entry) for entry in new]] if new else [],
+        "settings": [{"index": index, "options": options} for index, options in enumerate(settings) if options],
+        "reason": REASON,
+    }
+    result = db.execute(_APPLY, parameters)
+    if not result.rows:
+        return None
+    ids = {entry.place: id for entry, id in zip(new, result.value(), strict=True)}
+    ids |= {entry.place: entry.id for _, entry in plan.corrected if entry.id is not None}
+    stored = {entry.id: entry for entry in entries(db, list(ids.values()))}
+    return Applied(result.summary.transaction, plan.equal | {place: stored[id] for place, id in ids.items()})
