@@ -12,7 +12,7 @@ from memoradb.core.values import Value
 from .call import Call
 from .facts import Topic, settle_again
 from .fields import to_value
-from .schema import MemoryType
+from .schema import STALE_VECTORS, MemoryType
 from .storing import Stored, check, key_of, store_items
 from .telling import Item
 from .texts import fold
@@ -92,7 +92,7 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
         said = {"speaker", "space", *times, *(name for name in _TIMES if name in given)}
         values["key"] = key_of(cast("Item", {name: values.get(name) for name in said}), fold(values["content"]))
     if values["content"] != known.values["content"]:
-        values["embedder"] = None  # marks the vector as stale, also for an embedder that starts later
+        values |= STALE_VECTORS
     if "valid_to" in given:
         values["ended_by"] = None
     values |= {"version": known.version + 1, "checked_at": call.now}

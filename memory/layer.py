@@ -12,6 +12,7 @@ from memoradb.core.values import Value
 from memoradb.memql.procedures.registry import Procedure, make_procedure
 
 from .call import Call, Ids
+from .embed.choice import ACTIVE, Chosen
 from .fields import memql_type, to_map
 from .operation import OPTIONS, Operation, Parameter
 
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
 
     from .embed.embedder import Embedder
+    from .embed.questions import Questions
     from .recall.kept import Kept
     from .recall.stand_in import StandIn
 
@@ -26,9 +28,14 @@ if TYPE_CHECKING:
 class MemoryLayer:
     """State that is shared between statements but never persisted."""
 
-    def __init__(self, embedder: Embedder | None = None) -> None:
-        self.embedder = embedder
-        """The embedder passed to ``memoradb.open``, if any."""
+    def __init__(self, embedder: Embedder | Chosen | None = None) -> None:
+        self.chosen = embedder if isinstance(embedder, Chosen) else None
+        """The models that the store has chosen, unless an embedder was passed to ``memoradb.open``."""
+        self._questions = None
+        if embedder is not None and not isinstance(embedder, Chosen):
+            from .embed.questions import Questions
+
+            self._questions = Questions(embedder)
         self.stand_in: StandIn | None = None
         """The temporary index of the last state that was searched, if that state has no index of its own."""
         self.kept: dict[str, Kept] = {}
@@ -37,11 +44,17 @@ class MemoryLayer:
         self.schema_seen: int | None = None
         """The last ``schema_version`` known to include all of the layer's indexes."""
 
+    def questions(self) -> Questions | None:
+        """Return what embeds questions, if there is an embedder."""
+        active = self.chosen and self.chosen.upkeep(ACTIVE)
+        return active.questions if active else self._questions
+
     def procedures(self) -> Iterator[Procedure]:
         """Return a procedure for every operation."""
         from .memory import OPERATIONS
+        from .operations.embedding import embedder, reembed
 
-        return map(self.procedure, OPERATIONS.values())
+        return map(self.procedure, (*OPERATIONS.values(), embedder, reembed))
 
     def procedure(self, operation: Operation[Any, Any]) -> Procedure:
         """Wrap an operation as the procedure ``memory.NAME``."""

@@ -114,6 +114,8 @@ TEXT_OPTIONS: Final[dict[str, Any]] = {
 }
 """The options of the full-text index that recall needs, as its statement in ``SCHEMA`` sets them."""
 VECTOR_INDEX: Final = "memory_embedding"
+STALE_VECTORS: Final = {"embedder": None, "next_embedder": None}
+"""Set along with a new text, so that an embedder that starts later knows to embed it."""
 
 SCHEMA: Final = {
     "memory_id": "CREATE CONSTRAINT memory_id IF NOT EXISTS FOR (m:Memory) REQUIRE m.id IS UNIQUE",

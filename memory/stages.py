@@ -20,8 +20,8 @@ def recall_stages(layer: MemoryLayer, view: GraphView) -> Iterator[tuple[str, st
 
     yield "AnalyseQuestion", "terms, speaker, dates"
     yield "SearchPassages", f"FULLTEXT INDEX {TEXT_INDEX}" if has_text_index(view) else "a temporary full-text index"
-    if layer.embedder is not None:
-        yield "EmbedQuestion", layer.embedder.name
+    if questions := layer.questions():
+        yield "EmbedQuestion", questions.name
         if index := online_index(view):
             dimensions = dict(index.options)["dimensions"]
             yield "SearchVectors", f"VECTOR INDEX {index.name} (for {dimensions} dimensions)"

@@ -27,7 +27,7 @@ NOTE: Final = "memory.undoes"
 TYPE: Final = "type"
 """Pseudo-property that represents a memory's type label."""
 
-_KEPT: Final = frozenset(("embedding", "embedder", "version", "checked_at"))
+_KEPT: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder", "version", "checked_at"))
 """Bookkeeping properties, which undo neither compares nor restores."""
 _DERIVED: Final = frozenset(("valid_to", "ended_by"))
 """Properties that ``facts.settle`` derives for functional predicates, as it does most statuses."""

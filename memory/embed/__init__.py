@@ -1,5 +1,8 @@
 """Text embeddings.
 
-``embedder`` defines the protocol and adapts a user's function to it. ``hashed`` is the built-in lexical embedder behind
-``ai.embed``. ``upkeep`` embeds stored memories in the background, and ``index`` defines their vector index.
+- Embedders: ``embedder`` defines the protocol and adapts a user's function to it. ``hashed`` is the lexical one behind
+  ``ai.embed``. ``models`` loads a chosen model, which ``bert`` runs or ``endpoint`` asks for over HTTP.
+- Memories: ``upkeep`` embeds them in the background, and ``index`` defines their vector index.
+- Questions: ``questions`` embeds them within a time limit, and ``scale`` makes the cosines of all models comparable.
+- A store's own model: ``choice`` records it, and ``switching`` replaces one with another.
 """

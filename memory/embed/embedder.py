@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Any, Protocol, TypeAlias, runtime_checkable
+from typing import Any, Final, Protocol, TypeAlias, runtime_checkable
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,13 +12,16 @@ from numpy.typing import NDArray
 from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
 
+TEXT_MAX: Final = 4_000
+"""Characters of each text passed to the embedder. Models only read the first few hundred words."""
+
 
 @runtime_checkable
 class Embedder(Protocol):
-    """Turns texts into vectors. Equal texts must give equal vectors on every machine."""
+    """Turns texts into vectors. Several threads may call it at once."""
 
     name: str
-    """Stored with each vector. Vectors stored under another name are recomputed."""
+    """Stored with each vector. Vectors stored under another name, or of another length, are recomputed."""
 
     @property
     def dimensions(self) -> int: ...

@@ -1,14 +1,25 @@
-"""The vector index on the embeddings of memories."""
+"""Where the embeddings of memories are stored, and their vector index."""
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
 from ..schema import VECTOR_INDEX
 
-_VECTOR_PLACE: Final = IndexKind.VECTOR, Element.NODE, ("Memory",), ("embedding",)
+
+class Place(NamedTuple):
+    """The properties that hold a memory's vector and the name of its embedder."""
+
+    vector: str
+    name: str
+
+
+CURRENT: Final = Place("embedding", "embedder")
+NEXT: Final = Place("next_embedding", "next_embedder")
+"""Used only during a switch to another model."""
+_VECTOR_PLACE: Final = IndexKind.VECTOR, Element.NODE, ("Memory",), (CURRENT.vector,)
 
 
 def vector_index(view: GraphView) -> IndexDefinition | None:

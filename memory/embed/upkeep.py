@@ -10,22 +10,22 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import TYPE_CHECKING, Final, Protocol
 
 import numpy as np
 from pyroaring import BitMap64
 
-from memoradb.core.columns import ConstantColumn
+from memoradb.core.columns import BoolArray, ConstantColumn, IntArray
 from memoradb.core.errors import DatabaseClosed, HistoryUnavailable, MemoraDBError
 from memoradb.core.packed_vectors import VECTOR, Layout, Packed
-from memoradb.core.vector_columns import vector_column
+from memoradb.core.vector_columns import VectorColumn, matrix_of, vector_column
 from memoradb.storage.view import Element, GraphView
 
-from .embedder import Embedder, checked_vectors
-from .index import missing_vector_index
+from .embedder import TEXT_MAX, Embedder, checked_vectors
+from .index import CURRENT, missing_vector_index
 
 if TYPE_CHECKING:
     from memoradb.storage.changeset import Changeset
@@ -36,15 +36,12 @@ BATCH: Final = 32
 """Texts per call of the embedder."""
 COMMITTED_MAX: Final = 8 * BATCH
 """Vectors per commit, if the embedder makes that many within ``GATHER_SECONDS``."""
-TEXT_MAX: Final = 4_000
-"""Characters of each text passed to the embedder. Models only read the first few hundred words."""
 PAUSE_SECONDS_MAX: Final = 60.0
 GATHER_SECONDS: Final = 0.05
 """Pause after catching up, so that memories stored one by one share a commit of vectors."""
-
-_MISSING: Final = """\
-MATCH (m:Memory) WHERE m.embedder IS NULL OR m.embedder <> $embedder
-RETURN id(m)"""
+IDLE_SECONDS: Final = 5.0
+"""Interval at which an idle upkeep checks whether a question has revealed a new vector length."""
+_SCANNED: Final = 1_024
 
 
 class Database(Protocol):
@@ -52,7 +49,6 @@ class Database(Protocol):
 
     @property
     def storage(self) -> Engine: ...
-    def execute(self, query: str, parameters: Mapping[str, Any]) -> Any: ...
 
 
 class VectorUpkeep:
@@ -61,6 +57,9 @@ class VectorUpkeep:
     def __init__(self, database: Database, embedder: Embedder) -> None:
         self._database = database
         self._embedder = embedder
+        self._place = CURRENT
+        self._lengths: set[int] = set()
+        """Vector lengths seen. Each causes one scan, so an embedder that keeps changing cannot cause endless work."""
         self._position: int | None = None
         """Log position up to which changes have been read; None before the initial scan."""
         self._new = BitMap64()
@@ -70,7 +69,12 @@ class VectorUpkeep:
         self._failures = 0
         """Failures since the last success."""
         self.error: Exception | None = None
-        """The last failure."""
+        """The last failure, until the embedder works again."""
+
+    @property
+    def waiting(self) -> int:
+        """The number of queued memories."""
+        return len(self._new) + len(self._failed)
 
     def step(self) -> float | None:
         """Embed and commit some texts. Return the seconds to wait at most afterwards, or None to wait for a commit."""
@@ -89,7 +93,7 @@ class VectorUpkeep:
             except Exception as error:  # third-party code may raise anything
                 pause = self._fail(batch, error)
                 break
-            done, self._failures = done + BATCH, 0
+            done, self._failures, self.error = done + BATCH, 0, None
             if time.monotonic() > deadline:
                 break
         if vectors:
@@ -119,23 +123,28 @@ class VectorUpkeep:
         with storage.writer_lock:
             return storage.begin(exclusive=True)
 
+    def _may_write(self) -> bool:
+        """Return whether the place still belongs to this embedder. Called with the writer lock held."""
+        return True
+
     def _write(self, texts: dict[int, str], vectors: dict[int, Packed]) -> None:
         """Commit the vectors of the memories that still have these texts."""
         with self._begin() as transaction:
             view = transaction.view
-            if ids := [id for id, text in _texts(view, list(vectors)).items() if text == texts[id]]:
+            ids = [id for id, text in _texts(view, list(vectors)).items() if text == texts[id]]
+            if ids and self._may_write():
                 slots = view.slots_of_ids(Element.NODE, np.array(ids, np.int64))
-                view.set_property(Element.NODE, slots, "embedding", vector_column([vectors[id] for id in ids]))
-                view.set_property(Element.NODE, slots, "embedder", ConstantColumn(self._embedder.name, len(ids)))
+                view.set_property(Element.NODE, slots, self._place.vector, vector_column([vectors[id] for id in ids]))
+                view.set_property(Element.NODE, slots, self._place.name, ConstantColumn(self._embedder.name, len(ids)))
                 transaction.commit()
 
     def _index(self) -> None:
         """Create or replace the vector index that recall searches."""
         view = self._database.storage.snapshot()
-        dimensions = self._embedder.dimensions if view.nodes_with_label("Memory") else 0
+        dimensions = self._embedder.dimensions if self._place is CURRENT and view.nodes_with_label("Memory") else 0
         if dimensions and missing_vector_index(view, dimensions):
             with self._begin() as transaction:
-                if index := missing_vector_index(transaction.view, dimensions):
+                if self._may_write() and (index := missing_vector_index(transaction.view, dimensions)):
                     transaction.view.create_index(index)
                     transaction.commit()
 
@@ -154,12 +163,25 @@ class VectorUpkeep:
                     self._queue(commit.changeset)
             except HistoryUnavailable:
                 self._position = None
-        if self._position is None:
-            if "embedding" in past.snapshot().property_keys():
+        has_vectors = self._lengths or CURRENT.vector in past.snapshot().property_keys()
+        dimensions = self._embedder.dimensions if has_vectors else 0
+        if self._position is None or (dimensions and dimensions not in self._lengths):
+            if dimensions:
                 self._index()
-            missing = self._database.execute(_MISSING, {"embedder": self._embedder.name}).rows
-            self._new.update([id for (id,) in missing])
+                self._lengths.add(dimensions)
+            self._scan(past.snapshot(), dimensions)
         self._position = newest
+
+    def _scan(self, view: GraphView, dimensions: int) -> None:
+        """Queue the memories that lack a vector of this embedder's name and, unless it is 0, this length."""
+        for slots in memories(view):
+            for place in {CURRENT, self._place}:
+                names = view.property(Element.NODE, slots, place.name).values()
+                is_done = np.array([name == self._embedder.name for name in names], np.bool_)
+                if dimensions and is_done.any():
+                    is_done &= _have_length(view, slots, place.vector, dimensions)
+                slots = slots[~is_done]
+            self._new.update([id for id in view.ids(Element.NODE, slots).tolist() if id not in self._failed])
 
     def _queue(self, changeset: Changeset) -> None:
         for new in changeset.new_nodes:
@@ -169,10 +191,15 @@ class VectorUpkeep:
             if put.key == "content" and put.element is Element.NODE:
                 self._new.update(put.ids.tolist())
 
+    def start(self) -> None:
+        """Start the embedding thread. It is a daemon, so a hanging model cannot keep the process alive."""
+        threading.Thread(target=self.run, name="memoradb-vectors", daemon=True).start()
+
     def run(self) -> None:
         """Run steps until the database is closed."""
         with suppress(DatabaseClosed):
             while True:
+                position = self._database.storage.position
                 try:
                     pause = self.step()
                 except DatabaseClosed:
@@ -180,22 +207,38 @@ class VectorUpkeep:
                 except MemoraDBError as error:  # for example a full disk; the work stays queued
                     self.error, pause = error, PAUSE_SECONDS_MAX
                 if pause != 0.0:
-                    self._database.storage.history.wait_beyond(self._position or 0, pause)
-                elif not self._new:
+                    self._database.storage.history.wait_beyond(position, pause or IDLE_SECONDS)
+                if pause or (pause == 0.0 and not self._new) or self._position is None:
                     time.sleep(GATHER_SECONDS)
+
+
+def memories(view: GraphView) -> Iterator[IntArray]:
+    """Yield the slots of all memories, in batches."""
+    slots = np.array(view.nodes_with_label("Memory").to_array(), np.int64)
+    return (slots[start : start + _SCANNED] for start in range(0, len(slots), _SCANNED))
+
+
+def live_slots(view: GraphView, ids: list[int]) -> IntArray:
+    """Return the slots of those nodes that exist and are memories."""
+    slots = view.slots_of_ids(Element.NODE, np.array(ids, np.int64))
+    slots = slots[slots >= 0]
+    return slots[view.has_label(slots, "Memory")]
+
+
+def _have_length(view: GraphView, slots: IntArray, key: str, dimensions: int) -> BoolArray:
+    column, found = view.property(Element.NODE, slots, key), np.zeros(len(slots), np.bool_)
+    if isinstance(column, VectorColumn) and column.others is None:  # no need to read the numbers
+        for block, positions, _ in column.by_block():
+            found[positions] = block.layout.dimensions == dimensions
+    else:
+        found[matrix_of(column, dimensions)[0]] = True
+    return found
 
 
 def _texts(view: GraphView, ids: list[int]) -> dict[int, str]:
     """Return the text to embed for each of the nodes that is a memory and has one."""
-    slots = view.slots_of_ids(Element.NODE, np.array(ids, np.int64))
-    slots = slots[slots >= 0]
-    slots = slots[view.has_label(slots, "Memory")]
+    slots = live_slots(view, ids)
     found = zip(
         view.ids(Element.NODE, slots).tolist(), view.property(Element.NODE, slots, "content").values(), strict=True
     )
     return {id: text[:TEXT_MAX] for id, text in found if text and isinstance(text, str)}
-
-
-def start(database: Database, embedder: Embedder) -> None:
-    """Start the embedding thread. It is a daemon, so a hanging model cannot keep the process alive."""
-    threading.Thread(target=VectorUpkeep(database, embedder).run, name="memoradb-vectors", daemon=True).start()

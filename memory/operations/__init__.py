@@ -1,4 +1,4 @@
-"""Declarations of the public operations, grouped into ``store``, ``recall``, ``change`` and ``browse``.
+"""Declarations of the public operations, grouped into ``store``, ``recall``, ``change``, ``browse`` and ``embedding``.
 
 Their docstrings and parameter descriptions are shown to users and models. To add an operation, decorate a function with
 ``@operation``, list it in ``memory.Memory``, and name its tool in ``server.mcp.catalogue``.

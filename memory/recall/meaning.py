@@ -14,7 +14,8 @@ from memoradb.core.vector_columns import matrix_of
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Element, GraphView, IndexDefinition
 
-from ..embed.index import vector_index
+from ..embed.index import CURRENT, NEXT, vector_index
+from ..embed.scale import Scale
 from .filters import Filter, passing
 from .kept import Kept
 from .space import Space
@@ -29,11 +30,11 @@ _STEP_ROWS: Final = 2_048
 class Meaning:
     """Compares a question's vector with the stored vectors of the same embedder."""
 
-    def __init__(self, space: Space, vector: NDArray[np.float32], embedder: str) -> None:
-        self._space, self._vector, self._embedder = space, vector, embedder
+    def __init__(self, space: Space, vector: NDArray[np.float32], embedder: str, scale: Scale | None) -> None:
+        self._space, self._vector, self._embedder, self._scale = space, vector, embedder, scale
         self._heads = space.corpus.rows_with("part", (0,))
         slots = space.version.slots.take(self._heads[:: max(1, len(self._heads) // SAMPLE)])
-        kept = space.kept.setdefault("sample", Kept(("embedder", "embedding")))
+        kept = space.kept.setdefault("sample", Kept((*CURRENT, *NEXT)))
         sample = self._cosines(kept.get(space.view, slots, self._vectors, embedder, len(vector)))
         sample = sample[~np.isnan(sample)]
         self._mean, self._spread = (sample.mean(), sample.std() or 1.0) if len(sample) else (0.0, 1.0)
@@ -73,14 +74,18 @@ class Meaning:
     def _vectors(self, slots: IntArray) -> NDArray[np.float32]:
         """Return each memory's vector from this embedder, or a row of NaN."""
         view, dimensions = self._space.view, len(self._vector)
-        names, own = view.property(Element.NODE, slots, "embedder").values(), np.arange(len(slots))
-        if names.count(self._embedder) < len(slots):
-            own = own.compress([name == self._embedder for name in names])
-        valid, matrix = matrix_of(view.property(Element.NODE, slots.take(own), "embedding"), dimensions, np.float32)
-        if len(valid) == len(slots):
-            return matrix
-        found = np.full((len(slots), dimensions), np.nan, np.float32)
-        found[own.take(valid)] = matrix
+        found = None
+        for place in (CURRENT, NEXT):
+            names, own = view.property(Element.NODE, slots, place.name).values(), np.arange(len(slots))
+            if names.count(self._embedder) < len(slots):
+                own = own.compress([name == self._embedder for name in names])
+            column = view.property(Element.NODE, slots.take(own), place.vector)
+            valid, matrix = matrix_of(column, dimensions, np.float32)
+            if len(valid) == len(slots):
+                return matrix
+            found = np.full((len(slots), dimensions), np.nan, np.float32) if found is None else found
+            found[own.take(valid)] = matrix
+        assert found is not None
         return found
 
 

@@ -50,7 +50,7 @@ from .why import why
 
 if TYPE_CHECKING:
     from ..call import Call
-    from ..embed.embedder import Embedder
+    from ..embed.questions import Questions
 
 Lap: TypeAlias = Callable[[str, int], None]
 """Under PROFILE, adds rows and the time since its last call to one of the ``stages``."""
@@ -124,9 +124,8 @@ class _Ranking:
             self._of_groups["speaker"] = space.said_by(asked.speaker)
         if lap:
             lap("AnalyseQuestion", len(asked.words))
-        self._meaning = (
-            None if (embedder := call.layer.embedder) is None else _meaning(embedder, space, asked.nameless(), lap)
-        )
+        questions = call.layer.questions()
+        self._meaning = _meaning(questions, space, asked.nameless(), lap) if questions else None
         signs = [term for term in STANDING_TERMS if term in space.version.vocabulary]
         postings = space.corpus.postings([*asked.words, *signs])
         self._terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
@@ -256,13 +255,10 @@ def _measured(filters: list[Filter], search: str, lap: Lap | None) -> list[Filte
     return [partial(run, test) for test in filters]
 
 
-def _meaning(embedder: Embedder, space: Space, question: str, lap: Lap | None) -> Meaning | None:
+def _meaning(questions: Questions, space: Space, question: str, lap: Lap | None) -> Meaning | None:
     """Embed a question. Return None if the embedder gives no usable vector."""
-    try:
-        vector = np.asarray(embedder.embed_many([question])[0], np.float32)
-    except Exception:  # third-party code may raise anything; recall then ranks by words alone
-        vector = np.zeros(0, np.float32)
-    meaning = Meaning(space, vector, embedder.name) if vector.any() and np.isfinite(vector).all() else None
+    vector = questions.vector(question)
+    meaning = None if vector is None else Meaning(space, vector, questions.name, questions.scale)
     if lap:
         lap("EmbedQuestion", int(meaning is not None))
     return meaning

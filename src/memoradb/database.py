@@ -35,6 +35,7 @@ from .bulk.imports import Imports
 from .result import Result
 
 if TYPE_CHECKING:
+    from memoradb.memory.embed.choice import Chosen
     from memoradb.memory.embed.embedder import Embedder, EmbeddingFunction
     from memoradb.memql.changes import CommittedChanges
     from memoradb.memql.nested import NestedTransaction
@@ -133,6 +134,8 @@ class Database(Imports, Exports, HasMemory):
     >>> db.close()
     """
 
+    chosen_models: Chosen | None = None
+
     def __init__(
         self,
         engine: Engine,
@@ -152,7 +155,12 @@ class Database(Imports, Exports, HasMemory):
         self._closed = False
         self._close_lock = threading.Lock()
         register_functions(self.query_engine.functions)
-        self.query_engine.procedures.further["memory"] = partial(_memory_procedures, embedder)
+        if embedder is None and engine.store.notes:  # they may name a model, whose work starts now
+            from memoradb.memory.embed.choice import Chosen
+
+            self.chosen_models = Chosen(engine)
+        embedding = self.chosen_models or embedder
+        self.query_engine.procedures.further["memory"] = partial(_memory_procedures, engine, embedding)
 
     # --- statements
 
@@ -377,11 +385,12 @@ class Database(Imports, Exports, HasMemory):
         return f"<Database {self.path or 'in memory'}>"
 
 
-def _memory_procedures(embedder: Embedder | None) -> Iterable[Procedure]:
+def _memory_procedures(engine: Engine, embedder: Embedder | Chosen | None) -> Iterable[Procedure]:
     # Imported lazily, so that opening a database does not load the memory layer.
+    from memoradb.memory.embed.choice import Chosen
     from memoradb.memory.layer import MemoryLayer
 
-    return MemoryLayer(embedder).procedures()
+    return MemoryLayer(Chosen(engine) if embedder is None else embedder).procedures()
 
 
 def options_of(
@@ -479,7 +488,7 @@ def open_here(
     database._path = path
     database.query_engine.import_directory = imports
     if given is not None:
-        from memoradb.memory.embed import upkeep
+        from memoradb.memory.embed.upkeep import VectorUpkeep
 
-        upkeep.start(database, given)
+        VectorUpkeep(database, given).start()
     return database

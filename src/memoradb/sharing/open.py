@@ -56,7 +56,7 @@ def open(
         clock: the source of time.
         random: the source of randomness.
         embedder: a function that returns a vector for each text in a list. Memories are embedded in the background, in
-            the process that has the database open. Without an embedder they are found by their words alone.
+            the process that has the database open. It overrides a model chosen with ``memoradb memory reembed``.
         import_directory: the only directory that ``LOAD CSV`` may read, or None to turn it off.
 
     Raises:

@@ -1,0 +1,68 @@
+"""The embedding model that a store has chosen, which every process that holds the store uses."""
+
+from __future__ import annotations
+
+import threading
+import time
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+if TYPE_CHECKING:
+    from memoradb.storage.engine import Engine
+
+    from .switching import ChosenUpkeep
+
+DEFAULT_MODEL: Final = "sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2"
+WANTED: Final = "memory.embedder"
+"""Name of the graph note with the user's latest ``Choice``, as JSON."""
+ACTIVE: Final = "memory.embedder.active"
+"""Name of the graph note with the ``Choice`` that recall uses. It follows ``WANTED`` once the vectors are ready."""
+
+
+class Choice(msgspec.Struct, frozen=True):
+    """Identifies a model; see the operation ``reembed``. It never holds a key."""
+
+    model: str
+    revision: str = ""
+    endpoint: str = ""
+    question_prefix: str = ""
+    memory_prefix: str = ""
+
+    @property
+    def name(self) -> str:
+        """What is stored with each vector. Vectors of the same name and length are comparable."""
+        revision = self.revision if self.endpoint else self.revision[:12]
+        return self.model + (revision and f"@{revision}") + (self.memory_prefix and f" {self.memory_prefix!r}")
+
+
+class Chosen:
+    """Runs an upkeep thread for each model chosen in an open database."""
+
+    def __init__(self, storage: Engine) -> None:
+        self.storage = storage
+        self._upkeeps: dict[str, ChosenUpkeep] = {}
+        self._lock = threading.Lock()
+        for note in (ACTIVE, WANTED):
+            self.upkeep(note)
+
+    def upkeep(self, note: str) -> ChosenUpkeep | None:
+        """Return the upkeep of the ``ACTIVE`` or the ``WANTED`` model, if there is one."""
+        record = self.storage.store.notes.get(note)
+        return self.start(record) if isinstance(record, str) else None
+
+    def start(self, record: str) -> ChosenUpkeep:
+        """Return the running upkeep of a ``Choice`` in JSON. It is idle while no committed note names it."""
+        from .switching import ChosenUpkeep
+
+        with self._lock:
+            if record not in self._upkeeps:
+                self._upkeeps[record] = ChosenUpkeep(self, record)
+                self._upkeeps[record].start()
+            return self._upkeeps[record]
+
+    def catch_up(self, seconds: float) -> None:
+        """Wait until the active model is loaded and has embedded all memories, or fails, or the time is up."""
+        deadline = time.monotonic() + seconds
+        while (it := self.upkeep(ACTIVE)) and not (it.is_ready or it.error) and time.monotonic() < deadline:
+            time.sleep(0.01)

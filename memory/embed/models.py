@@ -1,0 +1,117 @@
+"""Find and load a chosen model: in a folder, on the Hugging Face hub, or behind an endpoint."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import threading
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+from msgspec.structs import replace
+from numpy.typing import NDArray
+
+from memoradb.core.errors import ConfigurationError
+
+from .choice import Choice
+from .embedder import EmbeddingFunction, FunctionEmbedder, checked_vectors
+
+CACHED_TEXTS: Final = 512
+"""Number of recent texts whose vectors are kept."""
+
+
+class Model(FunctionEmbedder):
+    """The embedder of a ``Choice``. It loads the model on first use."""
+
+    def __init__(self, choice: Choice) -> None:
+        super().__init__(self._cached)
+        self.name, self._choice = choice.name, choice
+        self._loaded: EmbeddingFunction | None = None
+        self._recent: dict[str, Any] = {}
+        self._loading = threading.Lock()
+
+    def embed_many(self, texts: Sequence[str]) -> NDArray[np.float32]:
+        return super().embed_many([self._choice.memory_prefix + text for text in texts])
+
+    def embed_questions(self, texts: Sequence[str]) -> NDArray[np.float32]:
+        """Return unit vectors for questions, which some models treat differently."""
+        return super().embed_many([self._choice.question_prefix + text for text in texts])
+
+    def unload(self) -> None:
+        """Free the model's memory until its next use."""
+        self._loaded, self._recent = None, {}
+
+    def _cached(self, texts: list[str]) -> list[Any]:
+        with self._loading:
+            model = self._loaded = self._loaded or _load(self._choice)
+        known = self._recent
+        if new := [text for text in dict.fromkeys(texts) if text not in known]:
+            without_surrogates = [text.encode(errors="replace").decode() for text in new]
+            vectors = checked_vectors(model(without_surrogates), len(new), self.name)
+            fresh = dict(zip(new, vectors, strict=True))
+            if known and len(next(iter(known.values()))) != vectors.shape[1]:  # another model has taken the name
+                self._recent = fresh
+                return model(texts) if fresh.keys() != set(texts) else [fresh[text] for text in texts]
+            known = known | fresh
+            self._recent = dict(list(known.items())[-CACHED_TEXTS:])
+        return [known[text] for text in texts]
+
+
+def pinned(choice: Choice) -> Choice:
+    """Add the exact revision to the choice of a folder or a hub model, downloading the latter if necessary."""
+    if choice.endpoint:
+        return choice
+    if (folder := Path(os.path.expanduser(choice.model))).is_dir():
+        choice = replace(choice, model=str(folder.resolve()))
+    with _explained(choice):
+        return replace(choice, revision=_files(choice)[1])
+
+
+def _load(choice: Choice) -> EmbeddingFunction:
+    if choice.endpoint:
+        from .endpoint import Endpoint
+
+        return Endpoint(choice.endpoint, choice.model)
+    with _explained(choice):
+        from .bert import Bert
+
+        folder, revision = _files(choice)
+        if revision != choice.revision:
+            raise ValueError("its files have changed; choose it again with `memoradb memory reembed`")
+        return Bert(folder)
+
+
+def _files(choice: Choice) -> tuple[Path, str]:
+    """Return a model's folder and revision. The network is used only for files that are not in the hub's cache."""
+    from .bert import FILES
+
+    if (folder := Path(choice.model)).is_absolute() or choice.model.startswith("."):
+        digest = hashlib.sha256()
+        for name in FILES:
+            with (folder / name).open("rb") as file:
+                digest.update(hashlib.file_digest(file, "sha256").digest())
+        return folder, digest.hexdigest()
+    from huggingface_hub import hf_hub_download, try_to_load_from_cache
+
+    revision = choice.revision or "main"
+    for name in FILES:
+        path = try_to_load_from_cache(choice.model, name, revision=revision)
+        path = path if isinstance(path, str) else hf_hub_download(choice.model, name, revision=revision)
+        folder = Path(path).parents[name.count("/")]
+        revision = folder.name
+    return folder, revision
+
+
+@contextmanager
+def _explained(choice: Choice) -> Generator[None]:
+    try:
+        yield
+    except ImportError as error:
+        message = f"Running a model needs the extra `embed`, as in `pip install '.[embed]'`: {error}"
+        raise ConfigurationError(message) from error
+    except Exception as error:  # the hub's client and the tokenizer have no common base class for errors
+        reason = f"{error} is missing" if isinstance(error, KeyError) else error
+        raise ConfigurationError(f"Cannot load the model `{choice.model}`: {reason}") from error

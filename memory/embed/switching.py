@@ -1,0 +1,100 @@
+"""Replace a store's model without interrupting recall.
+
+The wanted model's vectors are stored in the ``NEXT`` properties while the active model keeps answering. When every
+memory has one, a single commit makes the model active. The vectors then move to the ``CURRENT`` properties in small
+commits, during which recall reads both. All progress is in the store, so another process can resume at any point.
+"""
+
+from __future__ import annotations
+
+import msgspec
+import numpy as np
+
+from memoradb.core.columns import ConstantColumn
+from memoradb.storage.view import Element
+
+from .choice import ACTIVE, WANTED, Choice
+from .index import CURRENT, NEXT, vector_index
+from .models import Model
+from .questions import Questions
+from .upkeep import Database, VectorUpkeep, live_slots, memories
+
+
+class ChosenUpkeep(VectorUpkeep):
+    """The upkeep of one chosen model, which is wanted, active, both or neither."""
+
+    def __init__(self, database: Database, record: str) -> None:
+        choice = msgspec.json.decode(record, type=Choice)
+        self._record, self._model = record, Model(choice)
+        super().__init__(database, self._model)
+        self.questions = Questions(self._model, self._model.embed_questions)
+        self._tidied: object = None
+        """The notes at the last ``_tidy``."""
+        self._caught_up: object = None
+        """The notes when the model, being active, last had nothing to do."""
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether the model is active and has caught up since the last choice."""
+        return self._caught_up == self._notes()
+
+    def step(self) -> float | None:
+        notes = active, _ = self._notes()
+        if self._record not in notes:
+            self._position = self._tidied = self._caught_up = self.error = None
+            self._model.unload()
+            return None
+        self._place = CURRENT if active == self._record else NEXT
+        if self._place is CURRENT and self._tidied != notes:
+            self._tidy()
+        if self._position is None:
+            try:
+                self.questions.calibrate()
+            except Exception as error:  # third-party code may raise anything
+                return self._fail([], error)
+            self.error = None
+        pause = super().step() if active else None
+        if self._place is NEXT and (pause is None or not self.waiting):
+            self._activate()
+            return 0.0
+        if not self.waiting:
+            self._caught_up = notes
+        return pause
+
+    def _notes(self) -> tuple[object, object]:
+        notes = self._database.storage.store.notes
+        return notes.get(ACTIVE), notes.get(WANTED)
+
+    def _may_write(self) -> bool:
+        return self._notes()[self._place is NEXT] == self._record
+
+    def _activate(self) -> None:
+        with self._begin() as transaction:
+            if self._may_write():
+                transaction.view.put_note(ACTIVE, self._record)
+                if (index := vector_index(transaction.view)) and index.is_provisional:
+                    transaction.view.drop_index(index.name)
+                transaction.commit()
+
+    def _tidy(self) -> None:
+        """Move this model's ``NEXT`` vectors into place, and remove those of an abandoned switch."""
+        node, snapshot, notes = Element.NODE, self._database.storage.snapshot(), self._notes()
+        for some in memories(snapshot) if NEXT.vector in snapshot.property_keys() else ():
+            if (absent := snapshot.property(node, some, NEXT.vector).nulls()) is not None and absent.all():
+                continue
+            with self._begin() as transaction:
+                if not self._may_write():
+                    return
+                view = transaction.view
+                slots = live_slots(view, snapshot.ids(node, some).tolist())
+                names = view.property(node, slots, NEXT.name).values()
+                own = slots[np.array([name == self._model.name for name in names], np.bool_)]
+                done = slots if self._notes()[1] == self._record else own
+                for source, target in zip(NEXT, CURRENT, strict=True):
+                    if len(own):
+                        view.set_property(node, own, target, view.property(node, own, source))
+                    if len(done):
+                        view.set_property(node, done, source, ConstantColumn(None, len(done)))
+                transaction.commit()
+        self._index()
+        self._tidied = notes

@@ -1,0 +1,70 @@
+"""``reembed`` and ``embedder``: choose a store's embedding model, and report on it.
+
+They are procedures but not tools, because an assistant must not decide where memories are sent.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import msgspec
+
+from memoradb.core.errors import ConfigurationError
+
+from ..call import Call
+from ..embed.choice import ACTIVE, WANTED, Choice
+from ..operation import operation
+
+
+class Wanted(msgspec.Struct):
+    """The result of ``reembed``."""
+
+    wanted: Annotated[str | None, "The name and revision of the model chosen last."]
+
+
+class Progress(Wanted):
+    """The result of ``embedder``."""
+
+    active: Annotated[str | None, "The model that recall uses."]
+    ready: Annotated[bool, "Whether the wanted model is active and has caught up."] = True
+    waiting: Annotated[int, "Memories that the wanted model has yet to embed."] = 0
+    error: Annotated[str | None, "Why the wanted model fails."] = None
+
+
+@operation(writes=True)
+def reembed(
+    call: Call,
+    model: Annotated[str | None, "A name on the hub or at the endpoint, or a folder. Null turns embedding off."],
+    *,
+    revision: Annotated[str, "The hub's commit, the folder's digest, or any label for an endpoint's model."] = "",
+    endpoint: Annotated[str, "An OpenAI-compatible address."] = "",
+    question_prefix: Annotated[str, "Put before each question."] = "",
+    memory_prefix: Annotated[str, "Put before each memory."] = "",
+) -> Wanted:
+    """Choose the embedding model. Recall switches to it once it has embedded all memories in the background."""
+    from ..embed.endpoint import checked_url
+
+    if call.layer.chosen is None:
+        raise ConfigurationError("The program that holds this store has its own embedder.", hint="Close it first.")
+    if model is None:
+        for note in (WANTED, ACTIVE):
+            call.context.writer.put_note(note, None)
+        return Wanted(None)
+    if not (endpoint or revision):
+        raise ConfigurationError("A model needs an endpoint or a revision.", hint="Use `memoradb memory reembed`.")
+    choice = Choice(model, revision, endpoint and checked_url(endpoint), question_prefix, memory_prefix)
+    record = msgspec.json.encode(choice).decode()
+    call.context.writer.put_note(WANTED, record)
+    call.layer.chosen.start(record).error = None
+    return Wanted(choice.name)
+
+
+@operation()
+def embedder(call: Call) -> Progress:
+    """Report which embedding model is in use, and the progress of a switch."""
+    questions, wanted = call.layer.questions(), call.layer.chosen and call.layer.chosen.upkeep(WANTED)
+    active = questions.name if questions else None
+    if wanted is None:
+        return Progress(None, active)
+    error = str(failure) if (failure := wanted.error) else None
+    return Progress(wanted.questions.name, active, wanted.is_ready, wanted.waiting, error)
