@@ -25,7 +25,7 @@ export MEMORADB_CAMPAIGN_SECONDS ?= 60
 
 PIP := $(BIN)/python -m pip install -q --disable-pip-version-check
 
-.PHONY: run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-public bench-retrieval bench-served bench-simulator sweep-storage sweep-sharing clean
+.PHONY: test-embed run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-public bench-retrieval bench-served bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
@@ -54,6 +54,10 @@ unit: $(VENV)/.test
 # KIT is where github.com/neo4j-labs/agent-memory-tck is checked out.
 test-memory-kit: $(VENV)/.test
 	AGENT_MEMORY_KIT='$(KIT)' $(BIN)/python -m pytest -q -n 0 tests/memory/kit
+
+# Downloads two sentence models, 570 MB.
+test-embed: $(VENV)/.test
+	MEMORADB_TEST_MODELS=1 $(BIN)/python -m pytest tests/memory/embed
 
 # Benchmarks do not gate CI, because timings on a shared machine are too noisy.
 bench-social: $(VENV)/.test
@@ -127,7 +131,7 @@ $(VENV)/.run: $(VENV)/.made pyproject.toml
 
 $(VENV)/.test: $(VENV)/.made pyproject.toml
 	@echo "Installing MemoraDB and its test tools into $(VENV) (a minute the first time)"
-	@$(PIP) -e '.[fuzz,arrow,test]' --group lint
+	@$(PIP) -e '.[fuzz,arrow,embed,test]' --group lint
 	@$(PIP) hnswlib || echo "hnswlib needs a C++ compiler; its tests will be skipped."
 	@touch $@ $(VENV)/.run
 

@@ -27,6 +27,7 @@ from pathlib import Path
 
 from memory_clients import start_costs, takeovers
 from memory_data import Conversation, Message, beam, locomo
+from memory_vectors import CachedModel, await_vectors
 from report import Row, calibration, publish
 
 import memoradb
@@ -39,10 +40,12 @@ FOUND = 50
 class Store:
     """A conversation in a database of its own."""
 
-    def __init__(self, messages: Sequence[Message]) -> None:
-        self._database = memoradb.open(None)
+    def __init__(self, messages: Sequence[Message], embedder: CachedModel | None = None) -> None:
+        self._database = memoradb.open(None, embedder=embedder)
         items = [{"content": m.text, "speaker": m.speaker, "session": m.session, "at": m.at} for m in messages]
         stored = self._database.memory.storeAll(items)
+        if embedder:
+            await_vectors(self._database)
         self._messages = {one.id: message.id for one, message in zip(stored, messages, strict=True)}
 
     def find(self, question: str) -> list[tuple[str, int]]:

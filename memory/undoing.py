@@ -20,7 +20,7 @@ from memoradb.storage.view import Element
 
 from .call import Call
 from .facts import Topic, is_functional, settle_again
-from .schema import MemoryType
+from .schema import STALE_VECTORS, MemoryType
 
 NOTE: Final = "memory.undoes"
 """Name of the graph note in which an undo records the number of the transaction it reverts."""
@@ -179,6 +179,8 @@ class _Undoing:
         values: dict[str, Value] = {"status": "retracted"}
         if mine.before:  # derived properties are restored too, and recomputed afterwards
             values = {name: mine.before.get(name) for name in _different(mine.before, mine.after)}
+        if "content" in values:
+            values |= STALE_VECTORS
         if TYPE in values:
             parts = [f"REMOVE m:{mine.after[TYPE]}"] if mine.after[TYPE] else []
             parts += [f"SET m:{values[TYPE]}"] if values[TYPE] else []

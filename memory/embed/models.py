@@ -51,11 +51,10 @@ class Model(FunctionEmbedder):
         if new := [text for text in dict.fromkeys(texts) if text not in known]:
             without_surrogates = [text.encode(errors="replace").decode() for text in new]
             vectors = checked_vectors(model(without_surrogates), len(new), self.name)
-            fresh = dict(zip(new, vectors, strict=True))
             if known and len(next(iter(known.values()))) != vectors.shape[1]:  # another model has taken the name
-                self._recent = fresh
-                return model(texts) if fresh.keys() != set(texts) else [fresh[text] for text in texts]
-            known = known | fresh
+                self._recent = {}
+                return self._cached(texts)
+            known = known | dict(zip(new, vectors, strict=True))
             self._recent = dict(list(known.items())[-CACHED_TEXTS:])
         return [known[text] for text in texts]
 

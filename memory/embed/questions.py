@@ -17,7 +17,8 @@ from .embedder import TEXT_MAX, Embedder, EmbeddingFunction, checked_vectors
 from .scale import Scale, scale_of
 
 WAIT_SECONDS: Final = 1.0
-"""Longest wait for a question's vector. After a miss, recall does not wait until the embedder is this fast again."""
+"""Longest wait for a question's vector. After a miss, it is ``GLANCE_SECONDS`` until the embedder is in time again."""
+GLANCE_SECONDS: Final = 0.03
 RUNNING_MAX: Final = 32
 """Questions being embedded at once. Further ones get no vector."""
 
@@ -44,7 +45,7 @@ class Questions:
         if not question.strip() or not self._running.acquire(blocking=False):
             return None
         answer: SimpleQueue[NDArray[np.float32] | None] = SimpleQueue()
-        deadline = time.monotonic() + (0.05 if self._is_slow else WAIT_SECONDS)
+        deadline = time.monotonic() + (GLANCE_SECONDS if self._is_slow else WAIT_SECONDS)
         threading.Thread(target=self._answer, args=(question, answer), name="memoradb-question", daemon=True).start()
         while time.monotonic() < deadline:
             with suppress(Empty):

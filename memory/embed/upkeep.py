@@ -208,7 +208,7 @@ class VectorUpkeep:
                     self.error, pause = error, PAUSE_SECONDS_MAX
                 if pause != 0.0:
                     self._database.storage.history.wait_beyond(position, pause or IDLE_SECONDS)
-                if pause or (pause == 0.0 and not self._new) or self._position is None:
+                elif not self._new:
                     time.sleep(GATHER_SECONDS)
 
 

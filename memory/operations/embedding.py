@@ -34,7 +34,7 @@ class Progress(Wanted):
 @operation(writes=True)
 def reembed(
     call: Call,
-    model: Annotated[str | None, "A name on the hub or at the endpoint, or a folder. Null turns embedding off."],
+    model: Annotated[str, "A name on the hub or at the endpoint, or a folder. `none` turns embedding off."],
     *,
     revision: Annotated[str, "The hub's commit, the folder's digest, or any label for an endpoint's model."] = "",
     endpoint: Annotated[str, "An OpenAI-compatible address."] = "",
@@ -46,7 +46,7 @@ def reembed(
 
     if call.layer.chosen is None:
         raise ConfigurationError("The program that holds this store has its own embedder.", hint="Close it first.")
-    if model is None:
+    if model == "none":
         for note in (WANTED, ACTIVE):
             call.context.writer.put_note(note, None)
         return Wanted(None)

@@ -1,4 +1,8 @@
-"""The ``meaning`` component: the z-score of the cosine between a question and the start of a memory."""
+"""The ``meaning`` component: the z-score of the cosine between a question and the start of a memory.
+
+If the embedder has a ``Scale``, meaning also counts towards ``fit``. A z-score cannot do that, since some memory is
+always the nearest. *Closeness* can: the cosine on a scale from 0 for unrelated texts to 1 for a typical answer.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +28,12 @@ SAMPLE: Final = 128
 """Minimum number of evenly spaced memories from which the mean and spread of the cosines are estimated."""
 ALONE: Final = 2.0
 """The z-score above which a memory is recalled even without a matching word."""
+CLOSE: Final = 0.3
+"""The closeness that does the same. Small stores have no high z-scores."""
+CHANCE: Final = {1: 0.55, 40: 0.78, 300: 1.22, 100_000: 1.55}
+"""By number of memories, the closeness that at most one in ten unanswerable questions reaches; the last is a guess."""
+FIT_AT_CHANCE: Final = 0.55
+"""The ``fit`` that such questions reach as seldom by their words."""
 _STEP_ROWS: Final = 2_048
 
 
@@ -31,13 +41,16 @@ class Meaning:
     """Compares a question's vector with the stored vectors of the same embedder."""
 
     def __init__(self, space: Space, vector: NDArray[np.float32], embedder: str, scale: Scale | None) -> None:
-        self._space, self._vector, self._embedder, self._scale = space, vector, embedder, scale
+        self._space, self._vector, self._embedder, self.scale = space, vector, embedder, scale
         self._heads = space.corpus.rows_with("part", (0,))
         slots = space.version.slots.take(self._heads[:: max(1, len(self._heads) // SAMPLE)])
         kept = space.kept.setdefault("sample", Kept((*CURRENT, *NEXT)))
         sample = self._cosines(kept.get(space.view, slots, self._vectors, embedder, len(vector)))
         sample = sample[~np.isnan(sample)]
         self._mean, self._spread = (sample.mean(), sample.std() or 1.0) if len(sample) else (0.0, 1.0)
+        self._spread = max(self._spread, 1e-4)  # equal texts differ by rounding
+        if not len(sample):
+            self.scale = None
 
     def nearest(self, k: int, filters: list[Filter]) -> IntArray:
         """Return the first passages of the ``k`` nearest memories."""
@@ -51,22 +64,34 @@ class Meaning:
         return rows.take(np.argsort(-self._scores(rows), kind="stable")[:k])
 
     def joined(self, chosen: IntArray, nearest: IntArray) -> tuple[IntArray, FloatArray]:
-        """Return in ascending order the ``chosen`` passages and the ``nearest`` above ``ALONE``, and their z-scores."""
+        """Return in ascending order the ``chosen`` passages and the ``nearest`` that stand out, and their z-scores."""
         rows = distinct(np.concatenate((chosen, nearest)))
         scores = self._scores(rows)
-        counts = scores > ALONE
+        counts = (scores > ALONE) | (self._closeness(scores) > CLOSE) if self.scale else scores > ALONE
         counts[rows.searchsorted(chosen)] = True
         return rows.compress(counts), scores.compress(counts)
 
+    def fit(self, by_words: float, scores: FloatArray) -> float:
+        """Raise a question's ``fit`` if a memory is closer than by chance, and lower it a little if none is."""
+        if np.isnan(scores).all():
+            return by_words
+        chance = np.interp(np.log(len(self._heads)), np.log(list(CHANCE)), list(CHANCE.values()))
+        by_meaning = float(np.clip(FIT_AT_CHANCE + 1.3 * (np.nanmax(self._closeness(scores)) - chance), 0, 1))
+        return max(by_meaning, 0.8 * by_words + 0.2 * by_meaning)
+
+    def _closeness(self, scores: FloatArray) -> FloatArray:
+        assert self.scale is not None
+        unrelated, related = self.scale
+        return (scores * self._spread + self._mean - unrelated) / (related - unrelated)
+
     def _scores(self, rows: IntArray) -> FloatArray:
-        """Return the z-score of each passage; 0 unless it is the first of a memory that has a vector."""
+        """Return the z-score of each passage's memory; NaN if it has no vector."""
         version, cosines = self._space.version, np.empty(len(rows))
         for start in range(0, len(rows), _STEP_ROWS):
             check_cancelled()
             some = slice(start, start + _STEP_ROWS)
             cosines[some] = self._cosines(self._vectors(version.slots.take(rows[some])))
-        scores = (cosines - self._mean) / self._spread
-        return np.where(np.isnan(scores) | (version.columns["part"].take(rows) > 0), 0.0, scores)
+        return (cosines - self._mean) / self._spread
 
     def _cosines(self, vectors: NDArray[np.float32]) -> FloatArray:
         return np.einsum("ij,j->i", vectors, self._vector).astype(np.float64)  # BLAS would start threads

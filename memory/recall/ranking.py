@@ -17,6 +17,9 @@ assistant  The assistant said it and the question is not about its replies. Most
 meaning    With an embedder only: z-score of the cosine similarity, with weight 0.1.
 =========  =========================================================================================================
 
+If the embedder recognises answers in other words, ``meaning`` weighs twice as much, and ``text`` and ``session`` weigh
+less when no passage covers most of the question: the best of several poor matches is still poor.
+
 Components are computed only for the passages that ``candidates`` chooses, and texts are read only for those that can
 still be among the best.
 """
@@ -70,6 +73,8 @@ WEIGHTS: Final = {
     "meaning": 0.1,
 }
 """Weights of the score components, tuned on conversations between people and with assistants."""
+COVERED: Final = 0.7
+"""The share of a question's terms from which matching words keep their full weight beside meaning."""
 
 
 class Hit(Struct, frozen=True):
@@ -89,7 +94,8 @@ class Recalled(Struct, frozen=True):
     """The result of a search."""
 
     fit: float
-    """The IDF-weighted fraction of the question's terms in or next to the passage that covers most, 0 to 1."""
+    """The IDF-weighted fraction of the question's terms in or next to the passage that covers most, 0 to 1.
+    ``Meaning.fit`` adjusts it."""
     hits: list[Hit]
 
 
@@ -174,8 +180,16 @@ class _Ranking:
         sessions = sessions_of(space, rows)
         session = about_sessions(scorer, rows, sessions, text, leads)
         parts |= {"text": text[places], "session": session[places], **self._other_parts(allowed)}
-        hits = self._hits(k, allowed, sessions[places], {name: parts[name] for name in WEIGHTS if name in parts}, said)
-        fit = min(1.0, float(covered[places].max() / (rarities.sum() or 1.0)))
+        fit, weights = min(1.0, float(covered[places].max() / (rarities.sum() or 1.0))), WEIGHTS
+        if self._meaning is not None:
+            if self._meaning.scale:
+                trust = min(1.0, fit / COVERED) ** 2
+                factors = {"text": trust, "session": trust, "meaning": 2.0}
+                weights = {name: weight * factors.get(name, 1.0) for name, weight in WEIGHTS.items()}
+                fit = self._meaning.fit(fit, parts["meaning"])
+            parts["meaning"][np.isnan(parts["meaning"])] = 0.0
+        parts = {name: parts[name] for name in WEIGHTS if name in parts}
+        hits = self._hits(k, allowed, sessions[places], parts, weights, said)
         return None if hits is None else Recalled(fit, hits)
 
     def _bonus(self, rows: IntArray) -> FloatArray:
@@ -200,12 +214,18 @@ class _Ranking:
         return parts
 
     def _hits(
-        self, k: int, rows: IntArray, sessions: IntArray, parts: dict[str, Any], said: dict[str, BoolArray]
+        self,
+        k: int,
+        rows: IntArray,
+        sessions: IntArray,
+        parts: dict[str, Any],
+        weights: dict[str, float],
+        said: dict[str, BoolArray],
     ) -> list[Hit] | None:
         """Read the passages in the order of their highest possible score, until the top ``k`` memories are certain."""
         space, slots = self._space, self._space.version.slots.take(rows)
         table = np.array(list(parts.values()))
-        bounds = (table * np.array([[WEIGHTS[name]] for name in parts])).sum(axis=0)
+        bounds = (table * np.array([[weights[name]] for name in parts])).sum(axis=0)
         best: dict[int, tuple[float, int, int, dict[str, float], Passage]] = {}
         unsure = [name for name in _FROM_TEXT if name in parts]
         least: list[tuple[float, int]] = []  # a heap with a score of each of k memories
@@ -221,7 +241,7 @@ class _Ranking:
             for name in unsure:
                 if name in shares and not _FROM_TEXT[name](passage.text):
                     del shares[name]
-                    score = sum(WEIGHTS[name] * share for name, share in shares.items())
+                    score = sum(weights[name] * share for name, share in shares.items())
             if slot not in best:
                 (heappush if len(least) < k else heappushpop)(least, (score, slot))
             if slot not in best or score > best[slot][0]:
@@ -231,7 +251,7 @@ class _Ranking:
         for score, slot, place, shares, passage in checked(sorted(best.values(), reverse=True)[:k]):
             words = list({word: None for word, holds in spelled if holds[place]})
             reason = why(words, self._asked.speaker if "speaker" in shares else None, shares)
-            adds = {name: WEIGHTS[name] * share for name, share in shares.items()}
+            adds = {name: weights[name] * share for name, share in shares.items()}
             hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason))
         return hits
 

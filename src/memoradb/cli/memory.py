@@ -13,7 +13,9 @@ from .options import format_option, target_options
 if TYPE_CHECKING:
     from memoradb.memory.operation import Operation, Parameter
 
-WRITTEN: Final[dict[str, str]] = {}
+WRITTEN: Final[dict[str, str]] = {
+    "reembed": ".reembed",
+}
 """The module of each subcommand that is not an operation. It defines ``command``."""
 
 
@@ -54,6 +56,8 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
 
         inputs = {name: value for name, value in given.items() if value not in (None, ())}
         with opened(data, url, token) as database:
+            if operation.stages and (chosen := getattr(database, "chosen_models", None)):
+                chosen.catch_up(seconds=10)  # this process has only just opened the store, and searches once
             result = database.execute(operation.statement, operation.statement_parameters(inputs))
             show(result, form, hide_empty=True)
             if operation.writes and form == "table" and result.summary.transaction:

@@ -37,7 +37,7 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
         raise click.UsageError("Name the MODEL.")
     with opened(data, url, token) as database:
         if model == "none":
-            database.memory.run(reembed, {"model": None})
+            database.memory.run(reembed, {"model": model})
         elif model:
             choice = pinned(Choice(DEFAULT_MODEL if model == "default" else model, **settings))
             if url is None:  # a server may reach endpoints that this process cannot

@@ -1,0 +1,184 @@
+"""A store's own model: behind an endpoint on the loopback interface, or downloaded."""
+
+import json
+import os
+import re
+import shlex
+import threading
+import time
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+from click.testing import CliRunner
+
+import memoradb
+from memoradb.cli.memory import memory
+from memoradb.core.errors import ConfigurationError
+from memoradb.memory.embed import endpoint, hashed, questions, scale, switching
+from memoradb.memory.embed.choice import Choice
+from memoradb.memory.embed.models import Model, pinned
+
+downloads = pytest.mark.skipif(not os.environ.get("MEMORADB_TEST_MODELS"), reason="`make test-embed` downloads models")
+SAME = scale._ANSWERS | {"Hund?": "a dog barks"}
+
+
+@pytest.fixture
+def served(monkeypatch):
+    """An endpoint whose unrelated texts have a cosine of 0.8. ``refuse`` may return a status."""
+    state = SimpleNamespace(requests=[], pauses=[], padding=1, refuse=lambda model, input: None)
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self):
+            asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            state.requests.append(asked["input"])
+            status = state.refuse(**asked)
+            vectors = hashed.embed_many([SAME.get(text, text) for text in asked["input"]])
+            vectors = np.roll(vectors, len(asked["model"]), axis=1).tolist()
+            data = [{"index": i, "embedding": v + [2] * state.padding} for i, v in enumerate(vectors)]
+            self.send_response(status or 200)
+            self.send_header("Retry-After", "7")
+            self.send_header("Location", "/elsewhere")
+            self.end_headers()
+            self.wfile.write(json.dumps([self.headers["Authorization"]] if status else {"data": data[::-1]}).encode())
+
+        def log_message(self, *_):
+            pass
+
+    monkeypatch.setattr(endpoint, "sleep", state.pauses.append)
+    monkeypatch.setattr(questions, "WAIT_SECONDS", 60)
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        state.url = f"http://127.0.0.1:{server.server_port}/v1"
+        yield state
+        server.shutdown()
+
+
+def run(folder, *words):
+    return CliRunner().invoke(memory, [*words, "--data", str(folder)], catch_exceptions=False).output
+
+
+def run_page(folder, name, url=""):
+    page = (Path(__file__).parents[3] / f"docs/memory/{name}.md").read_text("utf-8")
+    lines = re.sub(r"http\S+", url, page.split("```bash\n")[1].split("```")[0]).replace("\\\n", "").splitlines()
+    return [run(folder, *shlex.split(line)[2:]) for line in lines][-1]
+
+
+def until(db, statement):
+    deadline = time.monotonic() + 30
+    while not db.execute(statement).value():
+        assert time.monotonic() < deadline
+        db.storage.history.wait_beyond(db.storage.position, 0.01)
+
+
+def known(db, question="Hund?"):
+    return [found.content for found in db.memory.recall(question, limit=1, min_fit=0.55)]
+
+
+@pytest.mark.parametrize("page", ["openai", "ollama"])
+def test_the_commands_of_the_pages(tmp_path, served, page):
+    assert "Recall uses" in (output := run_page(tmp_path, page, served.url)) and "embed" in output
+
+
+def test_later_holders_recall_by_meaning_and_stay_silent_otherwise(tmp_path, served):
+    assert "a@2" in run(tmp_path, "reembed", "a", "--endpoint", served.url, "--revision", "2")
+    run(tmp_path, "store", "a dog barks")
+    assert "barks" in run(tmp_path, "recall", "Hund?", "--format", "json")
+    with memoradb.open(tmp_path) as db:
+        assert (known(db), known(db, "Steuern?")) == (["a dog barks"], [])
+        assert "words alone" in run(tmp_path, "reembed", "none")
+        assert not known(db)
+
+
+@pytest.mark.parametrize("ending", ["resumed", "cancelled", "unmoved"])
+def test_recall_works_throughout_an_interrupted_switch(tmp_path, served, ending, monkeypatch):
+    with memoradb.open(tmp_path) as db:
+        first, *_ = db.memory.storeAll([{"content": f"text {number}"} for number in range(33)])
+        run(tmp_path, "reembed", "a", "--endpoint", served.url)
+        served.refuse = lambda model, input: model == "bb" and "text 32" in input and 503
+        assert "503" in run(tmp_path, "reembed", "bb", "--endpoint", served.url)
+        until(db, "MATCH (m:Memory) RETURN count(m.next_embedding) = 32")
+        db.memory.update(first.id, "a dog barks")
+        until(db, "MATCH (m:Memory) RETURN count(m.embedder) = 33")
+        assert known(db) == ["a dog barks"]
+    served.refuse, served.requests = served.refuse if ending == "cancelled" else lambda **_: None, []
+    if ending == "unmoved":
+        with monkeypatch.context() as patch:
+            patch.setattr(switching.ChosenUpkeep, "_tidy", lambda self: None)
+            with memoradb.open(tmp_path) as db:
+                until(db, "CALL memory.embedder() YIELD active RETURN active = 'bb'")
+                assert known(db) == ["a dog barks"]
+    model = "a" if ending == "cancelled" else "bb"
+    assert f"uses {model}." in run(tmp_path, "reembed", model, "--endpoint", served.url)
+    assert not any("text 5" in texts for texts in served.requests)
+    with memoradb.open(tmp_path) as db:
+        assert db.execute("MATCH (m:Memory) RETURN DISTINCT [m.embedder, m.next_embedding]").value() == [model, None]
+        assert db.execute("SHOW VECTOR INDEXES YIELD name").value() == "memory_embedding"
+        assert known(db) == ["a dog barks"]
+
+
+def test_another_length_under_the_same_name_is_noticed(tmp_path, served):
+    run(tmp_path, "store", "a dog barks")
+    run(tmp_path, "reembed", "a", "--endpoint", served.url)
+    served.padding = 2
+    with memoradb.open(tmp_path) as db:
+        until(db, "MATCH (m:Memory) RETURN size(m.embedding) = 258")
+        served.padding = 3
+        db.memory.store("tea")
+        until(db, "MATCH (m:Memory) RETURN min(size(m.embedding)) = 259")
+        assert known(db) == ["a dog barks"]
+
+
+def test_a_hanging_embedder_does_not_stall_recall(monkeypatch):
+    monkeypatch.setattr(questions, "WAIT_SECONDS", 0.01)
+    end = threading.Event()
+    with memoradb.open(None, embedder=lambda texts: end.wait()) as db:
+        db.memory.store("tea")
+        assert known(db, "tea") == ["tea"]
+        monkeypatch.setattr(questions, "WAIT_SECONDS", 1e6)
+        assert known(db, "tea") == ["tea"]
+    end.set()
+
+
+def test_requests_are_retried_halved_and_cached(served):
+    busy = [429, 500]
+    served.refuse = lambda model, input: busy.pop() if busy else len("".join(input)) > 300 and 413
+    model, texts = Model(Choice("a", endpoint=served.url)), ["\ud800", "x" * 600]
+    assert (model.embed_many(texts) == model.embed_many(texts)).all()
+    assert (served.pauses, served.requests[3:]) == ([7, 7], [["?"], ["x" * 600], ["x" * 300]])
+
+
+def test_a_request_has_a_time_limit(served, monkeypatch):
+    monkeypatch.setattr(endpoint, "monotonic", iter(range(0, 10_000, 100)).__next__)
+    with pytest.raises(ConfigurationError, match="does not end"):
+        endpoint.Endpoint(served.url, "a")(["tea"])
+
+
+@pytest.mark.parametrize("status", [302, 401])
+def test_a_key_goes_to_its_own_address_only_and_is_never_shown(served, monkeypatch, status):
+    served.refuse = lambda **_: status
+    monkeypatch.setenv("OPENAI_API_KEY", "one")
+    monkeypatch.setenv("MEMORADB_EMBEDDER_KEY", "two")
+    for url, shown in ((served.url + "0", "null"), (served.url, r"Bearer \*")):
+        monkeypatch.setenv("MEMORADB_EMBEDDER_URL", url)
+        with pytest.raises(ConfigurationError, match=f"answered {status}.*{shown}"):
+            endpoint.Endpoint(served.url, "a")(["tea"])
+
+
+@downloads
+def test_the_forward_pass_agrees_with_onnxruntime():
+    """The expected numbers are from Xenova/all-MiniLM-L6-v2."""
+    model = Model(pinned(Choice("sentence-transformers/all-MiniLM-L6-v2")))
+    expected = [[427, -629, -47, 398], [641, 636, 421, -247], [-68, -119, 259, 27]]
+    found = model.embed_many(["Ada moved to Lisbon.", "Größe 北京 🙂", "a long story " * 200])
+    assert np.allclose(found[:, :4] * 10_000, expected, atol=4)
+
+
+@downloads
+def test_the_pages_with_real_models(tmp_path):
+    run_page(tmp_path, "embedders")
+    assert "peanuts" in run(tmp_path, "context", "Welche Nüsse vertrage ich nicht?", "--format", "json")
+    assert "peanuts" not in run(tmp_path, "context", "Wann fährt der Zug?", "--format", "json")
+    assert "all-MiniLM-L6-v2@" in run_page(tmp_path, "sentence-transformers")
