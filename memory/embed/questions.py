@@ -26,13 +26,13 @@ RUNNING_MAX: Final = 32
 class Questions:
     """Embeds the questions for one embedder; with ``embed`` if it treats them unlike memories."""
 
-    def __init__(self, embedder: Embedder, embed: EmbeddingFunction | None = None) -> None:
+    def __init__(self, embedder: Embedder, embed: EmbeddingFunction | None = None, *, is_slow: bool = False) -> None:
         self.name = embedder.name
         self.scale: Scale | None = None
         self._embedder, self._embed = embedder, embed or embedder.embed_many
         self._dimensions = 0
         """The length of the last vector; 0 if the scale has to be measured."""
-        self._is_slow = False
+        self._is_slow = is_slow
         self._running = threading.Semaphore(RUNNING_MAX)
 
     def calibrate(self) -> None:

@@ -27,7 +27,9 @@ class ChosenUpkeep(VectorUpkeep):
         choice = msgspec.json.decode(record, type=Choice)
         self._record, self._model = record, Model(choice)
         super().__init__(database, self._model)
-        self.questions = Questions(self._model, self._model.embed_questions)
+        self.questions = Questions(
+            self._model, self._model.embed_questions, is_slow=not choice.endpoint
+        )  # until loaded
         self._tidied: object = None
         """The notes at the last ``_tidy``."""
         self._caught_up: object = None

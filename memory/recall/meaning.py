@@ -31,7 +31,7 @@ ALONE: Final = 2.0
 CLOSE: Final = 0.3
 """The closeness that does the same. Small stores have no high z-scores."""
 CHANCE: Final = {1: 0.55, 40: 0.78, 300: 1.22, 100_000: 1.55}
-"""By number of memories, the closeness that at most one in ten unanswerable questions reaches; the last is a guess."""
+"""By number of memories, the closeness that about one in ten unanswerable questions reaches; the last is a guess."""
 FIT_AT_CHANCE: Final = 0.55
 """The ``fit`` that such questions reach as seldom by their words."""
 _STEP_ROWS: Final = 2_048

@@ -49,7 +49,7 @@ from .sessions import about_sessions, sessions_of
 from .space import Passage, Space
 from .speakers import role_of
 from .times import Calendar
-from .why import why
+from .why import NEAR_IN_MEANING, why
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -251,6 +251,7 @@ class _Ranking:
         for score, slot, place, shares, passage in checked(sorted(best.values(), reverse=True)[:k]):
             words = list({word: None for word, holds in spelled if holds[place]})
             reason = why(words, self._asked.speaker if "speaker" in shares else None, shares)
+            reason = reason or (NEAR_IN_MEANING if self._meaning else "")
             adds = {name: weights[name] * share for name, share in shares.items()}
             hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason))
         return hits

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+NEAR_IN_MEANING = "near in meaning"
 _REASONS = {
     "session": "its session is about this",
     "date": "from about the time asked for",
     "time": "names a time",
     "standing": "holds beyond its day",
     "assistant": "said by an assistant, so it counts less",
-    "meaning": "near in meaning",
+    "meaning": NEAR_IN_MEANING,
 }
 _LEAST = {"session": 0.75, "date": 0.5, "meaning": 2.0}
 """Thresholds above which a score component is mentioned."""
