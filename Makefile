@@ -51,6 +51,18 @@ types: $(VENV)/.test
 unit: $(VENV)/.test
 	OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --durations=25
 
+# CLONE is where github.com/langchain-ai/langgraph is checked out. LangGraph gets an environment of its own.
+.PHONY: test-langgraph
+test-langgraph: RUN := $(VENV)/langgraph/bin/python
+test-langgraph: $(VENV)/.made
+	@test -d '$(CLONE)/libs/checkpoint' || { echo "Set CLONE to a clone of github.com/langchain-ai/langgraph."; exit 1; }
+	$(PYTHON) -m venv $(VENV)/langgraph
+	$(RUN) -m pip install -q -e '.[langgraph,test]' langgraph langgraph-checkpoint-sqlite pytest-asyncio pytest-mock
+	$(RUN) -m pytest -q -p no:asyncio tests/integrations/test_langgraph.py
+	$(RUN) tests/integrations/langgraph_kit/adapter.py '$(CLONE)/libs/checkpoint/tests/test_store.py'
+	$(RUN) tests/integrations/langgraph_kit/adapter.py \
+		$(foreach name,store async_store ttl,'$(CLONE)/libs/checkpoint-sqlite/tests/test_$(name).py')
+
 # KIT is where github.com/neo4j-labs/agent-memory-tck is checked out.
 test-memory-kit: $(VENV)/.test
 	AGENT_MEMORY_KIT='$(KIT)' $(BIN)/python -m pytest -q -n 0 tests/memory/kit

@@ -24,10 +24,10 @@ RETURN m {.*}, labels(m), [(m)-[:ABOUT]->(e:Entity) | e.name], [(m)-[:ABOUT]->(c
 _SET: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
 _UNLINK: Final = "MATCH (:Memory {{id: $id}})-[r:ABOUT]->(n:{}) WHERE NOT n.key IN $keys DELETE r"
 _HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.locked, m.subject, m.predicate, m.space"
-_FORGET: Final = "MATCH (m:Memory {id: $id}) SET m.status = $status"
+_FORGET: Final = "MATCH (m:Memory {id: $id}) SET m.status = $status, m.version = coalesce(m.version, 1) + 1"
 _RESTORE: Final = """\
 MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'ended'})
-SET old.status = 'active', old.ended_by = null,
+SET old.status = 'active', old.ended_by = null, old.version = coalesce(old.version, 1) + 1,
   old.valid_to = CASE old.valid_to WHEN coalesce(m.valid_from, m.at) THEN null ELSE old.valid_to END
 RETURN old.id, old.subject, old.predicate, old.space"""
 _TIMES: Final = ("at", "valid_from", "valid_to")

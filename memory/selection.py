@@ -66,11 +66,12 @@ class Remembered(msgspec.Struct):
     object: Annotated[str | None, "The value of a fact."] = None
     valid_from: Annotated[DateTime | None, "When it became true."] = None
     valid_to: Annotated[DateTime | None, "When it stopped being true."] = None
+    version: Annotated[int, "The value for `expected` of `update`."] = 1
 
 
 _OWN: Final = (
     *("id", "content", "at", "speaker", "role", "space", "status", "importance", "confidence", "source", "trust"),
-    *("subject", "predicate", "object", "valid_from", "valid_to"),
+    *("subject", "predicate", "object", "valid_from", "valid_to", "version"),
 )
 SHOWN: Final = f"""\
 RETURN {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},

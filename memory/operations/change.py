@@ -67,7 +67,8 @@ def update(
     known.check(expected, unlocks=given.get("locked") is False)
     if mode == "correct":
         correct(call, known, given)
-        return Updated(id, "corrected", known.version + 1)
+        # Settling a fact can raise its version again.
+        return Updated(id, "corrected", known.version + 1 if known.topic is None else Known(call, id).version)
     stored = replace(call, known, given)
     return Updated(stored.id, stored.status, 1, stored.ended)
 

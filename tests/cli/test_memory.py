@@ -3,6 +3,10 @@
 import json
 from pathlib import Path
 
+import click
+from rich.cells import cell_len
+
+from memoradb.cli.memory_output import say_memory
 from tests.cli.command import memoradb
 
 
@@ -39,3 +43,18 @@ def test_a_locked_memory_can_be_unlocked(tmp_path: Path) -> None:
     assert "is locked" in str(memoradb(*update, "Bo sails").exception)
     assert memoradb(*update, "--no-locked").exit_code == 0
     assert memoradb(*update, "Bo sails").exit_code == 0
+
+
+def test_text_comes_from_standard_input_and_is_printed_harmlessly(tmp_path: Path) -> None:
+    memoradb("memory", "store", "--data", tmp_path, "--speaker", "A\nB", stdin="\ufefftea \x1b[2J\nmilk\r\n")
+    for arguments in (["recent"], ["recall", "-"]):
+        shown = memoradb("memory", *arguments, "--data", tmp_path, stdin="tea").stdout
+        assert shown.endswith("A\\u000aB\n  tea \\u001b[2J\n  milk\n")
+
+
+def test_memories_fit_a_terminal(capsys, monkeypatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    say_memory(["id"], "茶" * 100 + "\tword" * 200)
+    shown = click.unstyle(capsys.readouterr().out)
+    assert max(map(cell_len, shown.splitlines())) == 80 and "(500" in shown

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
@@ -15,8 +16,11 @@ if TYPE_CHECKING:
 
 WRITTEN: Final[dict[str, str]] = {
     "reembed": ".reembed",
+    "edit": ".memory_edit",
 }
 """The module of each subcommand that is not an operation. It defines ``command``."""
+PIPED: Final = {"store": "content", "recall": "question"}
+"""The argument that an operation reads from standard input if it is omitted or ``-``."""
 
 
 class _Operations(click.Group):
@@ -51,6 +55,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
     """Build the subcommand for an operation."""
 
     def run(data: str | None, url: str | None, token: str | None, form: str, **given: Any) -> None:
+        from .memory_output import VIEWS, say_undo
         from .output import show
         from .target import opened
 
@@ -59,13 +64,31 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
             if operation.stages and (chosen := getattr(database, "chosen_models", None)):
                 chosen.catch_up(seconds=10)  # this process has only just opened the store, and searches once
             result = database.execute(operation.statement, operation.statement_parameters(inputs))
-            show(result, form, hide_empty=True)
+            if form == "table" and operation.name in VIEWS:
+                VIEWS[operation.name](operation.answer(result.to_dicts()))
+            else:
+                show(result, form, hide_empty=True)
             if operation.writes and form == "table" and result.summary.transaction:
-                click.echo(f"`memoradb memory undo {result.summary.transaction}` takes it back.")
+                say_undo(result.summary.transaction)
 
     options = [_parameter(parameter) for parameter in operation.parameters]
-    made = click.Command(operation.name, callback=run, help=operation.description, params=options)
+    help = operation.description
+    if piped := PIPED.get(operation.name):
+        options[0] = click.Argument([piped], required=False, callback=_text_or_input)
+        help += f"\n\nIf {piped.upper()} is omitted or -, it is read from standard input."
+    made = click.Command(operation.name, callback=run, help=help, params=options)
     return target_options(format_option(made))
+
+
+def _text_or_input(ctx: click.Context, param: click.Parameter, text: str | None) -> str | None:
+    if ctx.resilient_parsing or text not in (None, "-"):
+        return text
+    if text is None and sys.stdin.isatty():
+        raise click.MissingParameter(ctx=ctx, param=param)
+    try:
+        return sys.stdin.buffer.read().decode("utf-8-sig").rstrip("\r\n")
+    except UnicodeDecodeError as error:
+        raise click.UsageError(f"Standard input is not UTF-8: {error}.") from None
 
 
 def _parameter(parameter: Parameter) -> click.Parameter:

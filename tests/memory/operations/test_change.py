@@ -131,3 +131,12 @@ def test_a_corrected_text_needs_a_new_vector(db):
     db.execute("MATCH (m:Memory) SET m.embedder = 'a model'")
     db.memory.update(id, "Ada likes rum")
     assert db.execute("MATCH (m:Memory {id: $id}) RETURN m.embedder", {"id": id}).value() is None
+
+
+def test_ending_restoring_and_forgetting_raise_the_version(db: memoradb.Database):
+    id = db.memory.store("one").id
+    db.memory.forget(db.memory.store("two", supersedes=id).id)
+    assert [memory.version for memory in db.memory.recent()] == [3]
+    db.memory.forget(id)
+    with pytest.raises(ArgumentError, match="no longer at version 3"):
+        db.memory.update(id, "three", expected=3)

@@ -1,0 +1,91 @@
+"""Print memories and their differences as paragraphs that fit the terminal."""
+
+from __future__ import annotations
+
+import shutil
+import sys
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+import click
+from rich.console import Console
+from rich.text import Text
+
+from memoradb.core.printable import printable
+
+if TYPE_CHECKING:
+    from memoradb.memory.finding import Found
+    from memoradb.memory.selection import Remembered
+    from memoradb.memory.storing import Stored
+
+SHOWN_CHARACTERS_MAX: Final = 600
+"""Length at which a listed text is shortened on a terminal."""
+WEAK_FIT: Final = 0.3
+"""The ``fit`` below which the store probably knows nothing about a question."""
+
+
+def say(text: str, prefix: str = "", **style: Any) -> None:
+    """Print text with control characters escaped and a prefix on each line. Lines are wrapped only on a terminal."""
+    text = printable(text.replace("\r\n", "\n"))
+    encoding = sys.stdout.encoding or "utf-8"
+    text = text.encode(encoding, "backslashreplace").decode(encoding)
+    lines = text.split("\n")
+    if sys.stdout.isatty():
+        width = max(shutil.get_terminal_size().columns - len(prefix), 10)
+        lines = [line.plain for line in Text(text).wrap(Console(), width)]
+    for line in lines:
+        click.secho((prefix + line).rstrip(), **style)
+
+
+def say_memory(heading: Sequence[object], content: str) -> None:
+    """Print a heading, and a text that is indented so that it cannot pass for another heading."""
+    say(printable("  ".join(str(part) for part in heading if part), keep=""), dim=True)
+    more = len(content) - SHOWN_CHARACTERS_MAX
+    if more > 0 and sys.stdout.isatty():
+        content = f"{content[:SHOWN_CHARACTERS_MAX]}... ({more:,} more characters)"
+    say(content, "  ")
+
+
+def say_undo(transaction: int) -> None:
+    """Print the command that reverts a transaction."""
+    say(f"`memoradb memory undo {transaction}` takes it back.")
+
+
+def _show_list(memories: Sequence[Found | Remembered]) -> None:
+    if not memories:
+        say("No memories found.")
+    for number, memory in enumerate(memories):
+        if number:
+            say("")
+        day = memory.at and str(memory.at).partition("T")[0]
+        status = memory.status != "active" and memory.status
+        source = memory.source and f"from {memory.source}"
+        session = memory.session and f"in {memory.session}"
+        say_memory((memory.id, day, memory.type, status, memory.speaker, session, source), memory.content)
+
+
+def _show_recalled(memories: Sequence[Found]) -> None:
+    if memories and memories[0].fit < WEAK_FIT:
+        say("Probably nothing is known about this. The closest memories are:\n")
+    _show_list(memories)
+
+
+def _show_stored(stored: Stored) -> None:
+    note = {"reinforced": ": it was already known", "conflict": ": it contradicts another fact"}
+    say(f"{stored.id}  {stored.status}{note.get(stored.status, '')}")
+    if stored.ended:
+        say(f"It replaces {', '.join(stored.ended)}.")
+    if stored.similar:
+        say("\nIf one of these is now outdated, store again with --supersedes ID:")
+        for similar in stored.similar:
+            say_memory((similar.id, similar.why), similar.content)
+        say("")
+
+
+VIEWS: Final[dict[str, Callable[[Any], None]]] = {
+    "store": _show_stored,
+    "recall": _show_recalled,
+    "recent": _show_list,
+    "concepts": _show_list,
+}
+"""The function that prints the result of an operation, for those that are not shown as a table."""

@@ -1,0 +1,82 @@
+"""What LangGraph's own tests leave out. ``make test-langgraph`` runs both."""
+
+import asyncio
+import subprocess
+import sys
+from contextlib import ExitStack
+
+import pytest
+
+from memoradb.core.clock import ManualClock
+from tests.docs.doc_blocks import read_page
+from tests.docs.doc_runner import ROOT, PageRun
+
+base = pytest.importorskip("langgraph.store.base", reason="needs LangGraph: run `make test-langgraph CLONE=...`")
+
+from memoradb.integrations.langgraph import MemoraDBStore  # noqa: E402
+
+WORKER = """
+import sys
+from memoradb.integrations.langgraph import MemoraDBStore
+path, name = sys.argv[1:]
+with MemoraDBStore(path, index={"dims": 2, "embed": lambda texts: [[1, len(t)] for t in texts]}) as store:
+    print(flush=True)
+    sys.stdin.read()
+    for n in range(10):
+        store.put(("own", name), str(n), {"n": n})
+        store.put(("shared",), str(n), {"by": name}, ttl=60)
+        assert store.get(("shared",), str(n))
+        assert len(store.search(("own", name), query="n")) == n + 1
+"""
+
+
+def test_four_processes_share_a_store(tmp_path):
+    with ExitStack() as stack:
+        commands = ([sys.executable, "-c", WORKER, tmp_path, name] for name in "abcd")
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+        workers = [stack.enter_context(subprocess.Popen(command, **pipes)) for command in commands]
+        for worker in workers:
+            worker.stdout.readline()
+        for worker in workers:
+            worker.stdin.close()
+    assert [worker.returncode for worker in workers] == [0] * 4
+    with MemoraDBStore(tmp_path) as store:
+        assert [len(store.search((name,), limit=99)) for name in ("own", "shared")] == [40, 10]
+        assert store.db.execute("MATCH (v:LangGraphVector) RETURN count(v)").value() == 50
+
+
+def test_a_filter_finds_rare_items_and_skips_other_types():
+    with MemoraDBStore() as store:
+        store.batch([base.PutOp(("a",), f"{n:03}", {"it's": n if n % 2 else "x"}) for n in range(300)])
+        assert [i.key for i in store.search((), filter={"it's": {"$gt": 295}}, offset=1, limit=1)] == ["299"]
+        with pytest.raises(ValueError, match="Unsupported operator"):
+            store.search((), filter={"it's": {"$near": 1}})
+
+
+def test_expired_items_are_hidden_and_a_later_write_deletes_them_with_their_vectors():
+    async def embed(texts):
+        return [[1, 0] for _ in texts]
+
+    clock = ManualClock()
+    with MemoraDBStore(index={"dims": 2, "embed": embed}, clock=clock) as store:
+        asyncio.run(store.aput(("a",), "k", {"n": 1}, ttl=1))
+        clock.advance(60 * 10**9)
+        assert (store.get(("a",), "k"), store.search(()), store.list_namespaces()) == (None, [], [])
+        store.put(("b",), "k", {}, index=False)
+        assert store.db.execute("MATCH (n) RETURN count(n)").value() == 1
+
+
+def test_vectors_of_the_wrong_length_store_nothing():
+    with MemoraDBStore(index={"dims": 2, "embed": lambda texts: [[1.0]]}) as store:
+        with pytest.raises(ValueError, match="2 numbers"):
+            store.put(("a",), "k", {"n": 1})
+        assert store.search(()) == []
+
+
+def test_the_documented_graph_runs(tmp_path, monkeypatch):
+    pytest.importorskip("langgraph.graph")
+    monkeypatch.chdir(tmp_path)
+    page = read_page(ROOT / "docs/integrations/langgraph.md")
+    (example,) = page.examples
+    with PageRun(page, tmp_path) as run:
+        assert run.run(example).text.strip() == example.result.text.strip()
