@@ -3,6 +3,7 @@
 The tests' sleeps advance a manual clock, so that expiry does not depend on the machine's speed.
 """
 
+import asyncio
 import sys
 import tempfile
 from contextlib import asynccontextmanager, contextmanager
@@ -37,6 +38,7 @@ class Store(MemoraDBStore):
     @contextmanager
     def from_conn_string(cls, name, index=None, ttl=None):
         index = index and {"fields": index.get("text_fields"), **index}
+        ttl = ttl and {"refresh_on_read": False, **ttl}  # the SQLite store's default; BaseStore documents True
         with (
             tempfile.TemporaryDirectory() as folder,
             cls(None if name == ":memory:" else folder, index=index, ttl=ttl, clock=CLOCK) as store,
@@ -80,9 +82,9 @@ def pytest_collection_modifyitems(config, items):
     config.hook.pytest_deselected(items=left_out)
     items[:] = [item for item in items if item not in left_out]
     for item in items:
-        if item.path.stem == "test_ttl":
+        if item.path.parts[-3] == "checkpoint-sqlite":
             item.module.time = SimpleNamespace(sleep=sleep)
-            item.module.asyncio = SimpleNamespace(sleep=awaitable(sleep))
+            item.module.asyncio = SimpleNamespace(**vars(asyncio) | {"sleep": awaitable(sleep)})
 
 
 if __name__ == "__main__":
@@ -90,4 +92,5 @@ if __name__ == "__main__":
     sqlite.SqliteStore = Store
     sqlite.AsyncSqliteStore = sqlite.aio.AsyncSqliteStore = AsyncStore
     options = ["-q", "-o", "addopts=", "-o", "markers=flaky", "--asyncio-mode=auto", "-p", "no:cacheprovider"]
+    options += ["-o", "asyncio_default_fixture_loop_scope=function"]
     sys.exit(pytest.main([*options, *sys.argv[1:]], plugins=[sys.modules[__name__]]))
