@@ -83,6 +83,11 @@ def test_changes_made_during_the_edit_are_not_lost(db, edit):
     assert texts(db) == ["Ada lives in Paris now", "Ada lives in Rome", "Bo rows now", "Cy sings"]
 
 
+def test_a_conflicting_edit_of_case_alone_is_not_merged_away(db, edit):
+    edit({"Paris": "PARIS"}, "y", meanwhile=lambda: db.memory.update(next(entries(db)).id, importance=5))
+    assert texts(db) == ["Ada lives in PARIS", *TEXTS]
+
+
 @pytest.mark.parametrize("mode", ["correct", "changed"])
 def test_a_change_made_during_the_question_is_shown_and_asked_again(db, edit, monkeypatch, mode):
     waiting = [next(entries(db)).id]

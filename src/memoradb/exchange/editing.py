@@ -18,7 +18,7 @@ from memoradb.memory.operations.change import Changes, update
 from memoradb.memory.operations.store import store
 from memoradb.memory.schema import CURRENT, MemoryType
 
-from .markdown import DEFAULTS, Document, Entry, without_defaults
+from .markdown import DEFAULTS, Document, Entry, reference, without_defaults
 
 PAGE_MEMORIES: Final = 1_000
 """Number of memories that one statement reads."""
@@ -27,7 +27,7 @@ REASON: Final = "Edited as Markdown"
 _ALL: Final = """\
 MATCH (m:Memory) WHERE coalesce(m.status, 'active') IN $statuses RETURN m.id ORDER BY m.space, m.at, m.id"""
 _READ: Final = """\
-UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.id IS :: STRING AND m.content IS :: STRING NOT NULL
+UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE toStringOrNull(id) = id AND toStringOrNull(m.content) = m.content
 RETURN id, m.content, coalesce(m.status, 'active'), coalesce(m.version, 1), m {
   .speaker, .role, .space, .source, .importance, .confidence, .trust, .pinned, .locked, .subject, .predicate, .object,
   at: toString(m.at), valid_from: toString(m.valid_from), valid_to: toString(m.valid_to),
@@ -175,13 +175,15 @@ def apply(db: HasMemory, plan: Plan, *, retract: bool) -> Applied | None:
     """
     retracted = plan.missing if retract else []
     new = [*plan.added, *(entry for _, entry in plan.conflicts)]
+    # A conflicting edit gets its own key, or it could be merged into the stored memory as a repetition.
+    items = [*map(_item, plan.added), *(_item(entry) | {"key": reference(entry)} for _, entry in plan.conflicts)]
     seen = [*retracted, *(held for held, _ in plan.corrected)]
     settings = ({name: entry.fields[name] for name in _SETTINGS if name in entry.fields} for entry in new)
     parameters = {
         "seen": [{"id": held.entry.id, "version": held.version, "content": held.entry.content} for held in seen],
         "updates": [{"id": e.id, "content": e.content, "options": _changes(h.entry, e)} for h, e in plan.corrected],
         "retracted": [held.entry.id for held in retracted],
-        "batches": [[_item(entry) for entry in new]] if new else [],
+        "batches": [items] if items else [],
         "settings": [{"index": index, "options": options} for index, options in enumerate(settings) if options],
         "reason": REASON,
     }

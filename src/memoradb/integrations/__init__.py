@@ -1,1 +1,4 @@
-"""Stores for agent frameworks. Each needs the extra of the same name."""
+"""Stores for agent frameworks. Each needs the extra of the same name.
+
+- ``langgraph``: LangGraph's ``BaseStore``.
+"""
