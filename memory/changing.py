@@ -24,10 +24,10 @@ RETURN m {.*}, labels(m), [(m)-[:ABOUT]->(e:Entity) | e.name], [(m)-[:ABOUT]->(c
 _SET: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
 _UNLINK: Final = "MATCH (:Memory {{id: $id}})-[r:ABOUT]->(n:{}) WHERE NOT n.key IN $keys DELETE r"
 _HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.locked, m.subject, m.predicate, m.space"
-_FORGET: Final = "MATCH (m:Memory {id: $id}) SET m.status = $status, m.version = coalesce(m.version, 1) + 1"
+_FORGET: Final = "MATCH (m:Memory {id: $id}) SET m.status = $status"
 _RESTORE: Final = """\
 MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'ended'})
-SET old.status = 'active', old.ended_by = null, old.version = coalesce(old.version, 1) + 1,
+SET old.status = 'active', old.ended_by = null,
   old.valid_to = CASE old.valid_to WHEN coalesce(m.valid_from, m.at) THEN null ELSE old.valid_to END
 RETURN old.id, old.subject, old.predicate, old.space"""
 _TIMES: Final = ("at", "valid_from", "valid_to")
@@ -58,12 +58,14 @@ class Known:
         return None if subject is None or predicate is None else (subject, predicate, space)
 
     def check(self, expected: int | None, unlocks: bool) -> None:
-        """Raise ``ArgumentError`` if the version differs from ``expected`` or the memory stays locked."""
+        """Raise ``ArgumentError`` if the memory is not current at the ``expected`` version, or stays locked."""
         if expected is not None and expected != self.version:
             raise ArgumentError(
                 f"Memory `{self.id}` is no longer at version {expected} but at {self.version}.",
                 hint=f"It says now: {self.values['content'][:200]}",
             )
+        if expected is not None and (status := self.values.get("status", "active")) not in CURRENT:
+            raise ArgumentError(f"Memory `{self.id}` is now {status}.", hint="Omit `expected` to change it anyway.")
         _check_lock(self.id, self.values.get("locked") and not unlocks)
 
     def named_times(self) -> tuple[str, ...] | None:

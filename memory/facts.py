@@ -28,8 +28,7 @@ ORDER BY m.id"""
 _HOLD: Final = """\
 UNWIND $rows AS row
 MATCH (m:Memory {id: row.id})
-SET m.status = row.status, m.valid_to = row.valid_to, m.ended_by = row.ended_by,
-  m.version = coalesce(m.version, 1) + 1"""
+SET m.status = row.status, m.valid_to = row.valid_to, m.ended_by = row.ended_by"""
 _DECLARED: Final = "MATCH (p:Predicate {name: $name}) RETURN p.functional"
 _DECLARE: Final = "MERGE (p:Predicate {name: $name}) SET p.functional = $functional"
 

@@ -52,7 +52,7 @@ def update(
     content: Annotated[str | None, "The new text."] = None,
     *,
     mode: Annotated[Mode | str, "`correct` if it was wrong; `changed` if it was true but no longer is."] = "correct",
-    expected: Annotated[int | None, "Fail unless the memory is still at this version."] = None,
+    expected: Annotated[int | None, "Fail unless the memory is current at this version."] = None,
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
     **changes: Unpack[Changes],
 ) -> Updated:
@@ -67,8 +67,7 @@ def update(
     known.check(expected, unlocks=given.get("locked") is False)
     if mode == "correct":
         correct(call, known, given)
-        # Settling a fact can raise its version again.
-        return Updated(id, "corrected", known.version + 1 if known.topic is None else Known(call, id).version)
+        return Updated(id, "corrected", known.version + 1)
     stored = replace(call, known, given)
     return Updated(stored.id, stored.status, 1, stored.ended)
 

@@ -36,7 +36,7 @@ RETURN id, m.content, coalesce(m.status, 'active'), coalesce(m.version, 1), m {
   about: [(m)-[:ABOUT]->(e:Entity) | e.name], concepts: [(m)-[:ABOUT]->(c:Concept) | c.name]}"""
 _APPLY: Final = """\
 UNWIND $seen AS seen MATCH (m:Memory {id: seen.id})
-WHERE coalesce(m.version, 1) = seen.version AND m.content = seen.content
+WHERE coalesce(m.version, 1) = seen.version AND m.content = seen.content AND coalesce(m.status, 'active') IN $statuses
 WITH count(m) AS unchanged WHERE unchanged = size($seen)
 CALL () { UNWIND $updates AS u CALL memory.update(u.id, u.content, u.options) YIELD id RETURN count(id) AS updated }
 CALL () { UNWIND $retracted AS r CALL memory.forget(r, 'retract', $reason) YIELD id RETURN count(id) AS retracted }
@@ -186,6 +186,7 @@ def apply(db: HasMemory, plan: Plan, *, retract: bool) -> Applied | None:
         "batches": [items] if items else [],
         "settings": [{"index": index, "options": options} for index, options in enumerate(settings) if options],
         "reason": REASON,
+        "statuses": list(CURRENT),
     }
     result = db.execute(_APPLY, parameters)
     if not result.rows:

@@ -133,10 +133,9 @@ def test_a_corrected_text_needs_a_new_vector(db):
     assert db.execute("MATCH (m:Memory {id: $id}) RETURN m.embedder", {"id": id}).value() is None
 
 
-def test_ending_restoring_and_forgetting_raise_the_version(db: memoradb.Database):
-    id = db.memory.store("one").id
-    db.memory.forget(db.memory.store("two", supersedes=id).id)
-    assert [memory.version for memory in db.memory.recent()] == [3]
-    db.memory.forget(id)
-    with pytest.raises(ArgumentError, match="no longer at version 3"):
-        db.memory.update(id, "three", expected=3)
+def test_an_expected_version_is_listed_and_does_not_hold_for_an_ended_memory(db: memoradb.Database):
+    id = db.memory.update(db.memory.store("one").id, "two").id
+    (listed,) = db.memory.recent()
+    db.memory.store("three", supersedes=id)
+    with pytest.raises(ArgumentError, match="is now ended"):
+        db.memory.update(id, "four", expected=listed.version)
