@@ -12,7 +12,7 @@ from memoradb.core.values import Value
 from .call import Call
 from .facts import Topic, settle_again
 from .fields import to_value
-from .schema import STALE_VECTORS, MemoryType
+from .schema import CURRENT, STALE_VECTORS, MemoryType
 from .storing import Stored, check, key_of, store_items
 from .telling import Item
 from .texts import fold
