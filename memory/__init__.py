@@ -6,7 +6,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
 - Entry points: ``layer`` exposes the operations as procedures, ``memory`` and ``attribute`` as ``db.memory``. ``call``
   is the context they run in, and ``functions`` registers ``ai.embed``.
 - Writes: ``storing``, ``changing`` and ``undoing``, supported by ``telling`` (inputs), ``texts`` (duplicate detection),
-  ``facts`` (validity intervals) and ``writes`` (batching).
+  ``facts`` (validity intervals) and ``writes`` (batching). ``secrets`` removes credentials from unreviewed text.
 - Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
 - ``recall/`` holds the ranking, which ``stages`` describes for EXPLAIN; ``embed/`` computes vectors.
 """
