@@ -7,6 +7,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
   is the context they run in, and ``functions`` registers ``ai.embed``.
 - Writes: ``storing``, ``changing`` and ``undoing``, supported by ``telling`` (inputs), ``texts`` (duplicate detection),
   ``facts`` (validity intervals) and ``writes`` (batching). ``secrets`` removes credentials from unreviewed text.
+- Imports: ``adopting`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
 - Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
 - ``recall/`` holds the ranking, which ``stages`` describes for EXPLAIN; ``embed/`` computes vectors.
 """

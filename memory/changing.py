@@ -103,7 +103,7 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
     if type is not None:
         call.rows(_type_statement((*known.types, "Memory"), type.capitalize()), id=known.id)
     if named:
-        _name(call, known, named)
+        link_names(call, known, named)
     if known.topic is not None:
         settle_again(call, [known.topic])
 
@@ -112,7 +112,7 @@ def _type_statement(old: Iterable[str], new: str) -> str:
     return f"MATCH (m:Memory {{id: $id}}) REMOVE m:{':'.join(old)} SET m:Memory:{new}"
 
 
-def _name(call: Call, known: Known, named: dict[str, list[str]]) -> None:
+def link_names(call: Call, known: Known, named: dict[str, list[str]]) -> None:
     """Replace the memory's ``ABOUT`` relationships to entities or concepts."""
     writes = Writes(call)
     for kind, names in named.items():

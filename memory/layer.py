@@ -53,8 +53,9 @@ class MemoryLayer:
         """Return a procedure for every operation."""
         from .memory import OPERATIONS
         from .operations.embedding import embedder, reembed
+        from .operations.transfer import adopt, restore
 
-        return map(self.procedure, (*OPERATIONS.values(), embedder, reembed))
+        return map(self.procedure, (*OPERATIONS.values(), embedder, reembed, adopt, restore))
 
     def procedure(self, operation: Operation[Any, Any]) -> Procedure:
         """Wrap an operation as the procedure ``memory.NAME``."""

@@ -65,6 +65,7 @@ class Status(Choice):
 
 
 CURRENT: Final = ("active", "proposed", "conflict")
+FORGOTTEN: Final = ("retracted", "archived")
 
 
 class Role(Choice):

@@ -20,7 +20,7 @@ from memoradb.storage.view import Element
 
 from .call import Call
 from .facts import Topic, is_functional, settle_again
-from .schema import STALE_VECTORS, MemoryType
+from .schema import FORGOTTEN, STALE_VECTORS, MemoryType
 
 NOTE: Final = "memory.undoes"
 """Name of the graph note in which an undo records the number of the transaction it reverts."""
@@ -31,7 +31,6 @@ _KEPT: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embed
 """Bookkeeping properties, which undo neither compares nor restores."""
 _DERIVED: Final = frozenset(("valid_to", "ended_by"))
 """Properties that ``facts.settle`` derives for functional predicates, as it does most statuses."""
-_TAKEN_BACK: Final = frozenset(("retracted", "archived"))
 _LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES")
 """Relationship types that operations add to or remove from existing memories."""
 
@@ -161,7 +160,7 @@ class _Undoing:
         changed = _different(before, after)
         if self._topic(after) is not None:
             changed -= _DERIVED
-            if not {before.get("status"), after.get("status")} & _TAKEN_BACK:
+            if not {before.get("status"), after.get("status")} & set(FORGOTTEN):
                 changed.discard("status")
         return changed
 

@@ -17,6 +17,8 @@ if TYPE_CHECKING:
 WRITTEN: Final[dict[str, str]] = {
     "reembed": ".reembed",
     "edit": ".memory_edit",
+    "import": ".memory_import",
+    "export": ".memory_export",
 }
 """The module of each subcommand that is not an operation. It defines ``command``."""
 PIPED: Final = {"store": "content", "recall": "question"}

@@ -1,4 +1,7 @@
 """Move memories in and out: imports from other tools, exports, and editing as Markdown.
 
+- Imports: start with ``importing``. ``files`` opens folders and archives, ``decoding`` finds encodings,
+  ``json_records`` streams JSON, ``formats/`` interprets it, and ``report`` counts the outcome.
+- ``json_lines`` writes and reads the lossless export.
 - Markdown: ``markdown`` defines the form, ``markdown_files`` writes and reads it, and ``editing`` applies edits.
 """

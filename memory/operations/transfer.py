@@ -1,0 +1,80 @@
+"""``adopt`` and ``restore``: the writes of ``memoradb memory import``. They are procedures but not tools."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final, TypedDict
+
+from msgspec import Struct
+
+from ..call import Call
+from ..operation import operation
+from ..telling import Item, Moment
+
+KEY_PREFIX: Final = "import:"
+"""Starts the key of an imported memory. Such a key is a hash that names the same text in every store."""
+IDENTITY: Final = {
+    "Memory": "id",
+    "Session": "id",
+    "Episode": "id",
+    "Entity": "key",
+    "Concept": "key",
+    "Predicate": "name",
+    "ImportedDocument": "id",
+}
+"""The property that identifies the nodes of each label. Of a node's labels, the first one listed counts."""
+
+
+class Document(TypedDict):
+    """Memories that belong together, such as a conversation or a note."""
+
+    items: Annotated[list[Item] | list[dict[str, Any]], "The memories, each with a `key`."]
+    title: Annotated[str | None, "The title of their session."]
+    id: Annotated[str | None, "Identifies a document that can change. Items that it no longer has are ended."]
+    revised: Annotated[Moment | None, "The time of this revision. One older than the last imported is ignored."]
+
+
+class Node(TypedDict):
+    """An exported node."""
+
+    labels: Annotated[list[str], "Its labels."]
+    properties: Annotated[dict[str, Any], "Its properties."]
+    same_key: Annotated[list[str], "Ids of the exported memories with its key, if there are several."]
+
+
+class Links(TypedDict):
+    """The exported relationships that start at one node."""
+
+    start: Annotated[tuple[str, Any], "The node's label and identifying value."]
+    version: Annotated[int, "The node's version."]
+    links: Annotated[list[tuple[str, str, Any, dict[str, Any]]], "Type, end label, end value and properties of each."]
+
+
+class Imported(Struct):
+    """Numbers of memories by outcome."""
+
+    added: Annotated[int, "New in the store."] = 0
+    known: Annotated[int, "Already in the store."] = 0
+    forgotten: Annotated[int, "Retracted or archived in the store, and left so."] = 0
+    ended: Annotated[int, "No longer current in their source."] = 0
+
+
+@operation(writes=True)
+def adopt(call: Call, documents: Annotated[list[Document], "The conversations or notes."]) -> Imported:
+    """Store the items whose keys are new. Known memories are neither reinforced nor revived."""
+    from ..adopting import adopt_documents
+
+    return adopt_documents(call, documents)
+
+
+@operation(writes=True)
+def restore(
+    call: Call,
+    nodes: Annotated[list[Node], "Nodes from `memoradb memory export`."],
+    links: Annotated[list[Links], "Relationships between nodes restored so far."],
+) -> Imported:
+    """Add the exported nodes and relationships that the store lacks, keeping their ids."""
+    from ..restoring import restore_links, restore_nodes
+
+    counts = restore_nodes(call, nodes)
+    restore_links(call, links)
+    return counts

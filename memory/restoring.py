@@ -1,0 +1,116 @@
+"""Add the nodes and relationships of an export to a store that may already have some of them.
+
+The store's memories keep their texts, and none becomes current again. One is ended if the export brings its successor.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
+from typing import Any, Final
+
+from memoradb.core.errors import ArgumentError
+
+from .adopting import DOCUMENT_INDEX
+from .call import Call
+from .facts import hold
+from .operations.transfer import IDENTITY, KEY_PREFIX, Imported, Links, Node
+from .schema import CURRENT, FORGOTTEN, make_schema
+
+_FIND: Final = """\
+MATCH (n:{0}) WHERE n.{1} IN $values
+RETURN n.{1}, n {{.status, .locked, node: id(n), version: coalesce(n.version, 1)}}"""
+_BY_KEY: Final = "UNWIND $keys AS key MATCH (m:Memory {key: key}) RETURN key, m {.id, .space, .content, .status}"
+_CREATE: Final = "UNWIND $rows AS row CREATE (n:$($labels)) SET n = row"
+_EXTEND: Final = "UNWIND $rows AS row MATCH (s:Session {id: row.id}) WHERE s.last < row.last SET s.last = row.last"
+_LINKED: Final = "UNWIND $nodes AS node MATCH (a)-[r]->(b) WHERE id(a) = node RETURN node, type(r), id(b)"
+_LINK: Final = """\
+UNWIND $rows AS row
+MATCH (a) WHERE id(a) = row.source
+MATCH (b) WHERE id(b) = row.target
+CREATE (a)-[r:$($type)]->(b) SET r = row.properties"""
+
+
+def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
+    """Create the missing nodes, and count the memories among ``nodes``."""
+    make_schema(call)
+    named = {_name(node): node for node in nodes}
+    found = _find(call, named)
+    successors = {id for node in nodes if isinstance(id := node["properties"].get("ended_by"), str)}
+    arriving = successors - {id for _, id in _find(call, (("Memory", id) for id in sorted(successors)))}
+    by_key: dict[str, list[Any]] = defaultdict(list)
+    for key, memory in call.rows(_BY_KEY, keys=[node["properties"].get("key") for node in nodes]):
+        by_key[key].append(memory)
+    counts, ended, sessions = Imported(), dict[str, Any](), list[Any]()
+    new: dict[tuple[str, ...], list[Any]] = defaultdict(list)
+    for (label, value), node in named.items():
+        theirs, ours = node["properties"], found.get((label, value))
+        if ours and ours["status"] in CURRENT and not ours["locked"] and str(theirs.get("ended_by")) in arriving:
+            ended[value] = {name: theirs.get(name) for name in ("status", "valid_to", "ended_by")}
+            counts.ended += 1
+        elif label == "Memory" and (same := ours or _duplicate(node, by_key[str(theirs.get("key"))])):
+            counts.forgotten += same["status"] in FORGOTTEN
+            counts.known += same["status"] not in FORGOTTEN
+        elif ours is None:
+            new[tuple(node["labels"])].append(theirs)
+            counts.added += label == "Memory"
+        elif label == "Session":
+            sessions.append(theirs)
+    hold(call, ended)
+    call.rows(_EXTEND, rows=sessions)
+    for labels, rows in new.items():
+        if "ImportedDocument" in labels:
+            call.rows(DOCUMENT_INDEX)
+        call.rows(_CREATE, labels=list(labels), rows=rows)
+    return counts
+
+
+def restore_links(call: Call, all_links: Sequence[Links]) -> None:
+    """Create the missing relationships, except those of memories that were changed after the export."""
+    starts = _find(call, (one["start"] for one in all_links))
+    ends = _find(call, (link[1:3] for one in all_links for link in one["links"]))
+    there = Counter(call.rows(_LINKED, nodes=[start["node"] for start in starts.values()]))
+    new: dict[str, list[Any]] = defaultdict(list)
+    for one in all_links:
+        start = starts.pop(one["start"], None)
+        if start is None or start["version"] > one["version"]:
+            continue
+        for type, label, value, properties in one["links"]:
+            if end := ends.get((label, value)):
+                link = start["node"], type, end["node"]
+                there[link] -= 1
+                if there[link] < 0:
+                    new[type].append({"source": start["node"], "target": end["node"], "properties": properties})
+    for type, rows in new.items():
+        call.rows(_LINK, type=type, rows=rows)
+
+
+def _name(node: Node) -> tuple[str, Any]:
+    for label, key in IDENTITY.items():
+        if label in node["labels"] and isinstance(value := node["properties"].get(key), str | int):
+            return label, value
+    raise ArgumentError("A node lacks the label or property that identifies it.")
+
+
+def _find(call: Call, names: Iterable[tuple[str, Any]]) -> dict[tuple[str, Any], Any]:
+    """Look nodes up by label and identifying value."""
+    wanted: dict[str, list[Any]] = defaultdict(list)
+    for label, value in names:
+        if label not in IDENTITY or not isinstance(value, str | int):
+            raise ArgumentError(f"`{label}` and {value!r} do not identify a node.")
+        wanted[label].append(value)
+    return {
+        (label, value): node
+        for label, values in wanted.items()
+        for value, node in call.rows(_FIND.format(label, IDENTITY[label]), values=values)
+    }
+
+
+def _duplicate(node: Node, with_its_key: list[Any]) -> Any:
+    """Return the memory that the store has for the same text under an id of its own, if any."""
+    theirs = node["properties"]
+    for ours in with_its_key:
+        is_same = ours["content"] == theirs.get("content") or theirs["key"].startswith(KEY_PREFIX)
+        if is_same and ours["space"] == theirs.get("space") and ours["id"] not in node["same_key"]:
+            return ours
+    return None

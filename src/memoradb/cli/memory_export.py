@@ -1,0 +1,63 @@
+"""``memoradb memory export``: write memories as JSON Lines or Markdown."""
+
+from __future__ import annotations
+
+import os
+import sys
+from contextlib import nullcontext
+from pathlib import Path
+
+import click
+
+from memoradb.bulk.graph_export import writing
+from memoradb.exchange import json_lines
+from memoradb.exchange.editing import entries
+from memoradb.exchange.markdown import Entry, render
+from memoradb.exchange.markdown_files import write_file, write_folder
+from memoradb.exchange.report import Remarks
+
+from .options import target_options
+from .target import opened
+
+
+@click.command("export")
+@click.argument("path", default="-", type=click.Path(allow_dash=True))
+@click.option(
+    "--format",
+    "form",
+    type=click.Choice(["jsonl", "markdown"]),
+    help="By default markdown if PATH is a folder or ends in .md or a slash, and otherwise jsonl.",
+)
+@click.option("--force", is_flag=True, help="Replace an existing file.")
+@target_options
+def command(path: str, form: str | None, force: bool, data: str | None, url: str | None, token: str | None) -> None:
+    """Export the memories of all spaces.
+
+    JSON Lines has all memories with their ids and relationships, for `memory import`. Markdown has the current ones,
+    for `memory edit`. Without PATH, the export goes to standard output.
+    """
+    if path != "-" and os.path.isfile(path) and not force:
+        raise click.ClickException(f"{path} exists. Give --force to replace it.")
+    if form is None and (os.path.isdir(path) or path.lower().endswith((".md", "/", os.sep))):
+        form = "markdown"
+    skipped = Remarks()
+    with opened(data, url, token) as db, db.begin(isolation="snapshot") as snapshot:
+        if form == "markdown":
+            count = len(current := list(entries(snapshot)))
+            _write_markdown(path, current)
+        else:
+            with nullcontext(sys.stdout.buffer) if path == "-" else writing(path) as file:
+                count = json_lines.write(snapshot, file, skipped)
+    click.echo(f"Memories exported: {count:,}", err=True)
+    for what, remark in skipped.items():
+        click.echo(f"Skipped {what} ({remark.count:,}); `memoradb export` writes the whole graph.", err=True)
+
+
+def _write_markdown(path: str, current: list[Entry]) -> None:
+    if path == "-":
+        sys.stdout.buffer.writelines(piece.encode() for piece in render(current))
+        return
+    try:
+        (write_file if path.lower().endswith(".md") else write_folder)(Path(path), current)
+    except OSError as error:
+        raise click.ClickException(f"{path} cannot be written: {error.strerror}.") from None

@@ -1,0 +1,81 @@
+"""``memoradb memory import``: import exports and notes, and report the outcome."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any, Final
+
+import click
+import msgspec
+
+from memoradb.exchange.formats.documents import Reading
+from memoradb.exchange.importing import Import
+from memoradb.exchange.report import Report
+
+from .memory_output import say
+from .options import target_options
+from .progress import progress
+from .target import opened
+
+_OUTCOMES: Final = {
+    "added": "added",
+    "known": "already there",
+    "forgotten": "left retracted or archived",
+    "ended": "ended because their source changed",
+}
+
+
+def _encoding(ctx: click.Context, param: click.Parameter, name: str | None) -> str | None:
+    try:
+        "a".encode(name or "utf-8")
+    except (LookupError, UnicodeError):
+        raise click.BadParameter(f"{name} is not an encoding such as cp1251, gbk or shift_jis.") from None
+    return name or None
+
+
+@click.command("import")
+@click.argument("paths", metavar="PATH...", nargs=-1, required=True, type=click.Path(exists=True, path_type=Path))
+@click.option("--space", help="The space to store the memories in.")
+@click.option("--encoding", callback=_encoding, help="The encoding of files that are not Unicode, such as cp1251.")
+@click.option("--branches", is_flag=True, help="Also import prompts that were edited and answers that were replaced.")
+@click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", help="The form of the report.")
+@target_options
+def command(
+    paths: tuple[Path, ...], form: str, data: str | None, url: str | None, token: str | None, **options: Any
+) -> None:
+    """Import exports of other tools, or notes.
+
+    PATH is a file, folder or zip archive from ChatGPT, Claude, server-memory, mem0, Letta or `memory export`, or of
+    Markdown notes. Importing again adds only what is new.
+
+    The exit status is 0 if everything was read, 3 if only a part was, and 1 if nothing was or the import stopped.
+    """
+    reading = Reading(**options)
+    with opened(data, url, token) as db:
+        try:
+            for path in paths:
+                with progress("Importing") as advance:
+                    Import(db, reading, advance).run(path)
+        except OSError as error:
+            raise click.ClickException(str(error)) from None
+        finally:  # an interrupted import keeps what it has stored
+            _show(reading.report, form)
+    raise SystemExit(reading.report.exit_status)
+
+
+def _show(report: Report, form: str) -> None:
+    if form == "json":
+        click.echo(json.dumps(vars(report), default=msgspec.structs.asdict))
+        return
+    for what, count in report.read.items():
+        say(f"Read {what}: {count:,}")
+    counts = (f"{count:,} {_OUTCOMES[name]}" for name, count in report.memories.items() if count or name == "added")
+    say(f"Memories: {', '.join(counts)}.", bold=True)
+    for heading, remarks in (("Skipped:", report.skipped), ("Warnings:", report.warnings), ("Failed:", report.failed)):
+        if remarks:
+            say(heading, bold=True)
+        for what, remark in remarks.items():
+            say(f"{what} ({remark.count:,})", "  ")
+            for example in remark.examples:
+                say(example, "    ")

@@ -1,0 +1,55 @@
+"""Turn a tree of messages into sessions. Editing a prompt or regenerating an answer starts a branch."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from msgspec import Struct
+
+from memoradb.memory.operations.transfer import Document
+
+from .documents import Reading
+
+MACHINERY: Final = "system messages, reasoning and tool calls"
+NOT_TEXT: Final = "images, audio and attached files"
+PERSON: Final = {"role": "person", "source": "user_input"}
+
+
+def assistant(name: str | None) -> dict[str, Any]:
+    """Return the options for what an assistant said."""
+    return {"role": "assistant", "source": "llm_inference", "speaker": name}
+
+
+class Turn(Struct):
+    """A node of the tree."""
+
+    parent: str | None
+    said: list[dict[str, Any]]
+    """The content and options of each memory that it yields."""
+
+
+def sessions(
+    reading: Reading, name: str, title: str | None, turns: Mapping[str, Turn], current: str | None
+) -> Iterator[Document]:
+    """Yield the branch that ends at ``current``, or else at the last leaf, and then the others if they are wanted."""
+    parents, left = {turn.parent for turn in turns.values()}, dict(turns)
+    ends = sorted(turns, key=lambda id: (id == current, id not in parents))
+    main: list[str] = []
+    branches = {name: main}
+    for end in reversed(ends):
+        id, path = end, list[str]()
+        while id in left:
+            path.append(id)
+            id = left.pop(id).parent
+        path.reverse()
+        if id not in turns or id in path:  # it leaves no other branch: the main one, or a piece cut off by a gap
+            main[:0] = path
+        elif path:
+            branches[f"{name}/{path[0]}"] = path
+    for session, path in branches.items():
+        said = [(id, one) for id in path for one in turns[id].said]
+        if path is main or reading.branches:
+            yield reading.document((reading.item((name, id), session=session, **one) for id, one in said), title=title)
+        else:
+            reading.report.skipped.add("messages on abandoned branches; --branches imports them", count=len(said))

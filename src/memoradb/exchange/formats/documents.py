@@ -1,0 +1,95 @@
+"""Build the items and documents that ``adopt`` takes."""
+
+from __future__ import annotations
+
+import re
+from base64 import urlsafe_b64encode
+from collections.abc import Iterable
+from datetime import UTC, datetime, timedelta
+from hashlib import blake2b
+from typing import Any, Final, TypeVar
+from unicodedata import normalize
+
+from msgspec import Struct, ValidationError, convert, field
+
+from memoradb.memory.operations.transfer import KEY_PREFIX, Document
+
+from ..report import Report
+from .paragraphs import paragraphs
+
+T = TypeVar("T")
+
+_SURROGATE: Final = re.compile("[\ud800-\udfff]")
+_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
+_SECONDS_MAX: Final = 1e11
+"""Larger timestamps are in milliseconds."""
+
+
+def digest(*parts: object) -> str:
+    """Hash what identifies an item or a document. Stores depend on it to recognise earlier imports."""
+    return urlsafe_b64encode(blake2b(ascii(parts).encode(), digest_size=12).digest()).decode()
+
+
+class Reading(Struct):
+    """The options and the report of an import, as readers need them."""
+
+    space: str | None = None
+    encoding: str | None = None
+    branches: bool = False
+    report: Report = field(default_factory=Report)
+    place: str = ""
+    """The file and record being read."""
+
+    def part(self, value: Any, kind: type[T]) -> T | None:
+        """Convert a part of a record. If it is invalid, report it and return None, so that the rest is kept."""
+        try:
+            return convert(value, kind)
+        except ValidationError as error:
+            self.report.failed.add("invalid parts of records", f"{self.place}: {error}")
+            return None
+
+    def item(self, scope: object, content: str, at: Any = None, **options: Any) -> dict[str, Any]:
+        """Build an item. Equal texts are one memory if their ``scope`` is equal too."""
+        if self.space and options.get("session"):  # spaces share the names of sessions
+            options["session"] = f"{self.space}/{options['session']}"
+        item = {"source": "memory_transfer", "space": self.space, "at": self.time(at), **options}
+        item = {name: self._valid(value) for name, value in item.items() if value}
+        return item | {"content": self._valid(content), "key": KEY_PREFIX + digest(scope, normalize("NFC", content))}
+
+    def document(
+        self, items: Iterable[dict[str, Any]], *, title: str | None = None, id: object = None, revised: Any = None
+    ) -> Document:
+        """Build a document. Give ``id`` if a later revision replaces this one."""
+        given = list(items)
+        kept = [item for item in given if item["content"].strip()]
+        self.report.skipped.add("empty texts", count=len(given) - len(kept))
+        name = digest(id, self.space) if id else None
+        return Document(items=kept, title=self._valid(title), id=name, revised=self.time(revised))
+
+    def text(self, session: str, title: str, text: str | None, **options: Any) -> Document:
+        """Build a document that can change, with an item for each paragraph of a Markdown text."""
+        tool = session.partition("/")[0]
+        items = (self.item(tool, one, session=session, **options) for one in paragraphs(title, text or ""))
+        return self.document(items, id=session)
+
+    def time(self, value: Any) -> datetime | None:
+        """Convert a Unix or ISO 8601 time, which is in UTC unless it says otherwise."""
+        if not value or isinstance(value, datetime):
+            return value or None
+        try:
+            if isinstance(value, str) and not re.fullmatch(r"\d{9,}(\.\d*)?", value):
+                found = datetime.fromisoformat(value.strip())
+                return found if found.tzinfo else found.replace(tzinfo=UTC)
+            number = float(value)
+            return _EPOCH + timedelta(seconds=number / 1000 if number > _SECONDS_MAX else number)
+        except (ValueError, TypeError, OverflowError):
+            self.report.warnings.add("times ignored because they are not ISO 8601", f"{self.place}: {value!s:.40}")
+            return None
+
+    def _valid(self, value: Any) -> Any:
+        if isinstance(value, list):
+            return [self._valid(name) for name in value if name and name.strip()]
+        if isinstance(value, str) and not value.isascii():
+            value, count = _SURROGATE.subn("\ufffd", value)
+            self.report.warnings.add("invalid characters replaced", self.place, count)
+        return value

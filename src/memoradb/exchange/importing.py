@@ -1,0 +1,178 @@
+"""Import a file, folder or archive: recognise each record, and store the records in batches.
+
+Each batch is a transaction, so an interrupted import keeps its work and the next one skips it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any, Final
+
+from msgspec import ValidationError
+from msgspec.structs import asdict
+
+from memoradb.core.errors import ArgumentError, ConstraintError, LimitError, TypeMismatch
+from memoradb.memory.attribute import HasMemory
+from memoradb.memory.operations.transfer import Document, adopt, restore
+
+from . import json_lines
+from .decoding import decode
+from .files import READ_ERRORS, File, files_of
+from .formats import notes, recognise
+from .formats.documents import Reading
+from .json_records import Partial, is_json, records
+from .markdown import is_export
+from .report import Report
+
+BATCH_MEMORIES: Final = 1_000
+BATCH_CHARACTERS: Final = 1 << 20
+"""A batch is stored when it reaches either size, so that other writers wait only briefly."""
+
+_JSON_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".af", ".json.gz", ".jsonl.gz")
+_DAMAGED: Final = "damaged places; the whole records before them were read"
+_UNKNOWN: Final = "files in no known format"
+
+
+class Import:
+    """One import into a database or client. Its outcome is in ``reading.report``."""
+
+    def __init__(self, db: HasMemory, reading: Reading, progress: Callable[[str, float], None]) -> None:
+        self._reading, self._report, self._progress = reading, reading.report, progress
+        self._batch = _Batch(db, reading.report)
+        self._read_bytes, self._total_bytes = 0, 1
+
+    def run(self, path: Path) -> None:
+        """Import everything at a path."""
+        report = self._report
+        with ExitStack() as stack:
+            files = files_of(path, stack, report)
+            vault, names = notes.Vault(files, self._reading), {file.name for file in files}
+            wanted: list[File] = []
+            for file in files:
+                if not (file.is_named or file.name.name.lower().endswith((*notes.SUFFIXES, *_JSON_SUFFIXES))):
+                    report.skipped.add(_UNKNOWN, str(file.name))
+                elif file.name.name != "memories.json" or file.name.with_suffix(".jsonl.gz") not in names:
+                    wanted.append(file)  # OpenMemory's archive has its memories twice
+            self._total_bytes += sum(file.size_bytes for file in wanted)
+            for file in wanted:
+                self._file(file, vault)
+        self._batch.flush()
+        if not (report.read or report.failed):
+            report.failed.add("paths with nothing to import", str(path))
+
+    def _file(self, file: File, vault: notes.Vault) -> None:
+        report, name, suffix, errors = self._report, str(file.name), file.name.suffix.lower(), list[Exception]()
+        self._reading.place = name
+        pieces = decode(self._chunks(file, errors), self._reading.encoding, name, report)
+        try:
+            head = next(pieces)
+        except UnicodeError:
+            report.failed.add("files that are not text, or need --encoding", name)
+            return
+        if suffix not in notes.SUFFIXES and (is_json(head) or name.lower().endswith(_JSON_SUFFIXES)):
+            self._records(file, records(head, pieces, lambda where: report.failed.add(_DAMAGED, f"{name}, {where}")))
+        elif suffix not in (*notes.SUFFIXES, ".txt", ""):
+            report.failed.add(_UNKNOWN, name)
+        elif is_export(text := "".join((head, *pieces))):
+            report.failed.add("Markdown exports, which `memoradb memory edit PATH` reads", name)
+        elif not errors:  # the missing part of a note must not be ended
+            report.read["notes"] += 1
+            self._add(vault.read(file, text))
+        for error in errors:
+            report.failed.add("unreadable files", f"{name}: {error}")
+
+    def _chunks(self, file: File, errors: list[Exception]) -> Iterator[bytes]:
+        try:
+            for chunk in file.chunks():
+                self._read_bytes += len(chunk)
+                if self._total_bytes > BATCH_CHARACTERS:
+                    self._progress(file.name.name, min(self._read_bytes / self._total_bytes, 1))
+                yield chunk
+        except READ_ERRORS as error:
+            errors.append(error)
+
+    def _records(self, file: File, found: Iterator[Any]) -> None:
+        report, name = self._report, str(file.name)
+        number = unknown = first_unknown = 0
+        lacks_end = False
+        for number, record in enumerate(found, 1):
+            place = self._reading.place = f"{name}, record {number}"
+            is_own = type(record) is dict and "memoradb" in record
+            if is_own and (refusal := self._refusal(record)):
+                report.failed.add(refusal, name)
+                return
+            try:
+                if is_own:
+                    lacks_end = record != json_lines.END
+                    self._restore(record)
+                elif format := recognise(record):
+                    for document in format.read(record, self._reading):
+                        self._add(document)
+                    report.read[format.name] += 1
+                elif not isinstance(record, Partial):
+                    unknown, first_unknown = unknown + 1, first_unknown or number
+            except (ValidationError, ArgumentError) as error:
+                report.failed.add("invalid records", f"{place}: {error}")
+        if lacks_end:
+            report.failed.add("exports that lack their last line", name)
+        if unknown and unknown == number:
+            (report.failed if file.is_named else report.skipped).add(_UNKNOWN, name)
+        else:
+            report.failed.add("records in no known format", f"{name}, record {first_unknown}", unknown)
+
+    def _refusal(self, line: dict[str, Any]) -> str | None:
+        if line["memoradb"] not in ("node", "links", "end") and line.get("version") != json_lines.HEADER["version"]:
+            return "exports of a newer MemoraDB"
+        return self._reading.space and "MemoraDB exports, which keep their spaces; leave out --space"
+
+    def _restore(self, line: dict[str, Any]) -> None:
+        if line["memoradb"] == "node":
+            self._batch.add("nodes", json_lines.read_node(line), self._reading.place, 1, len(str(line)))
+        elif line["memoradb"] == "links":
+            self._batch.add("links", json_lines.read_links(line), self._reading.place, 1, len(str(line)))
+        self._report.read["MemoraDB lines"] += 1
+
+    def _add(self, document: Document) -> None:
+        if items := document["items"]:  # an emptied document, like a missing one, ends nothing
+            characters = sum(len(item["content"]) for item in items)
+            self._batch.add("documents", document, self._reading.place, len(items), characters)
+
+
+class _Batch:
+    """Collects values for one argument of ``adopt`` or ``restore``, each with its place in the input."""
+
+    def __init__(self, db: HasMemory, report: Report) -> None:
+        self._db, self._report = db, report
+        self._argument = ""
+        self._waiting: list[tuple[Any, str]] = []
+        self._memories = self._characters = 0
+
+    def add(self, argument: str, value: Any, place: str, memories: int, characters: int) -> None:
+        """Add a value, first storing the batch if it is full or of another kind."""
+        if argument != self._argument or self._memories >= BATCH_MEMORIES or self._characters >= BATCH_CHARACTERS:
+            self.flush()
+        self._argument = argument
+        self._waiting.append((value, place))
+        self._memories += memories
+        self._characters += characters
+
+    def flush(self) -> None:
+        """Store the waiting values."""
+        if self._waiting:
+            self._store(self._waiting)
+        self._waiting, self._memories, self._characters = [], 0, 0
+
+    def _store(self, some: list[tuple[Any, str]]) -> None:
+        """Store values in one transaction. If it is refused, bisect to find the values at fault."""
+        operation = adopt if self._argument == "documents" else restore
+        given = {name: [] for name in operation.arguments} | {self._argument: [value for value, _ in some]}
+        try:
+            self._report.memories.update(asdict(self._db.memory.run(operation, given)))
+        except (ArgumentError, TypeMismatch, ConstraintError, LimitError) as error:
+            if len(some) == 1:
+                self._report.failed.add("records that the store refused", f"{some[0][1]}: {error.message}")
+            else:
+                self._store(some[: len(some) // 2])
+                self._store(some[len(some) // 2 :])

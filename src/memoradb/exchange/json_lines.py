@@ -1,0 +1,87 @@
+"""The lossless export: a header, a line for each node, a line for each node's relationships, and an end line.
+
+Each line names its kind in the member ``memoradb``. Values that JSON lacks are tagged as in ``bulk.typed_json``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import IO, Any, Final
+
+from msgspec import convert
+
+from memoradb.bulk.typed_json import dumps, from_json, to_json
+from memoradb.memory.attribute import HasMemory
+from memoradb.memory.operations.transfer import IDENTITY, Links, Node
+
+from .report import Remarks
+
+HEADER: Final = {"memoradb": "memories", "version": 1}
+END: Final = {"memoradb": "end"}
+PAGE_NODES: Final = 500
+"""Number of nodes that one statement reads."""
+
+_NAMES: Final = "MATCH (n:{}) RETURN id(n), n.{} ORDER BY id(n)"
+_SHARED_KEYS: Final = """\
+MATCH (m:Memory) WHERE m.key IS NOT NULL WITH m.key AS key, collect(m.id) AS ids WHERE size(ids) > 1 RETURN ids"""
+_NODES: Final = "UNWIND $ids AS id MATCH (n) WHERE id(n) = id RETURN labels(n), properties(n) ORDER BY id"
+_LINKS: Final = """\
+UNWIND $ids AS id MATCH (n)-[r]->(other) WHERE id(n) = id
+RETURN id, coalesce(n.version, 1), collect([type(r), id(other), properties(r)]) ORDER BY id"""
+_COMPUTED: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder"))
+
+
+def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks) -> int:
+    """Write the memories of all spaces and statuses that a transaction sees, and return their number."""
+    names: dict[int, tuple[str, Any]] = {}
+    for label, key in IDENTITY.items():
+        for node, value in snapshot.execute(_NAMES.format(label, key)).rows:
+            if isinstance(value, str | int):
+                names.setdefault(node, (label, value))
+            elif label == "Memory":
+                skipped.add("memories without an id")
+    file.writelines(dumps(line) + b"\n" for line in _lines(snapshot, names, skipped))
+    return sum(label == "Memory" for label, _ in names.values())
+
+
+def _lines(snapshot: HasMemory, names: dict[int, tuple[str, Any]], skipped: Remarks) -> Iterator[dict[str, Any]]:
+    def paged(statement: str) -> Iterator[Any]:
+        ids = list(names)
+        for start in range(0, len(ids), PAGE_NODES):
+            yield from snapshot.execute(statement, {"ids": ids[start : start + PAGE_NODES]}).rows
+
+    yield HEADER
+    shared = {id: ids for (ids,) in snapshot.execute(_SHARED_KEYS).rows for id in ids}
+    for labels, properties in paged(_NODES):
+        if "embedder" in properties or "next_embedder" in properties:
+            properties = {name: value for name, value in properties.items() if name not in _COMPUTED}
+        line = {"memoradb": "node", "labels": sorted(labels), "properties": _tagged(properties)}
+        same_key = "Memory" in labels and shared.get(properties.get("id"))
+        yield line | {"same_key": same_key} if same_key else line
+    for node, version, found in paged(_LINKS):
+        links = [[type, *names[end], _tagged(properties)] for type, end, properties in found if end in names]
+        skipped.add("relationships to nodes outside the memory graph", count=len(found) - len(links))
+        yield {"memoradb": "links", "start": names[node], "version": version, "links": links}
+    yield END
+
+
+def read_node(line: dict[str, Any]) -> Node:
+    """Convert a line to an input of ``restore``."""
+    node = convert({"same_key": []} | line, Node)
+    node["properties"] = _untagged(node["properties"])
+    return node
+
+
+def read_links(line: dict[str, Any]) -> Links:
+    """Convert a line to an input of ``restore``."""
+    found = convert(line, Links)
+    found["links"] = [(type, label, value, _untagged(properties)) for type, label, value, properties in found["links"]]
+    return found
+
+
+def _tagged(properties: dict[str, Any]) -> dict[str, Any]:
+    return {name: to_json(properties[name]) for name in sorted(properties)}
+
+
+def _untagged(properties: dict[str, Any]) -> dict[str, Any]:
+    return {name: from_json(value) for name, value in properties.items()}

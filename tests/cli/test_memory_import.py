@@ -1,0 +1,214 @@
+"""``memoradb memory import`` and ``export``, joined to a store that an assistant holds."""
+
+import gzip
+import json
+import zipfile
+from pathlib import Path
+
+import pytest
+
+from memoradb import open as open_database
+from memoradb.exchange import importing
+from memoradb.server.app import running
+from memoradb.server.config import ServerConfig
+from tests.cli.command import memoradb
+from tests.exchange.exports import AGENTS, CHATGPT, EXPORTS, MEM0, NOTE, SERVER_MEMORY, chat
+from tests.ports import free_port
+
+
+@pytest.fixture(autouse=True)
+def db(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with open_database(tmp_path / "data", durability="relaxed") as db:
+        yield db
+
+
+def write(name, content):
+    Path(name).parent.mkdir(exist_ok=True)
+    content = content if isinstance(content, str | bytes) else json.dumps(content)
+    Path(name).write_bytes(content.encode() if isinstance(content, str) else content)
+    return name
+
+
+def bring(*arguments, status=0, to=("--data", "data")):
+    result = memoradb("memory", "import", *arguments, *to)
+    assert result.exit_code == status, (result.output, result.exception)
+    return result.stdout
+
+
+def current(db):
+    return dict(db.execute("MATCH (m:Memory {status: 'active'}) RETURN m.content, m.id ORDER BY m.id").rows)
+
+
+def graph(db):
+    def shown(element):
+        return sorted(getattr(element, "labels", None) or [element.type]), sorted(element.properties.items())
+
+    rows = db.execute("MATCH (a) OPTIONAL MATCH (a)-[r]->(b) RETURN a, r, b").rows
+    return sorted(repr([shown(one) for one in row if one is not None]) for row in rows)
+
+
+@pytest.mark.parametrize("name", EXPORTS)
+def test_a_format_is_found_by_content_and_a_second_import_changes_nothing(db, name):
+    export, texts = EXPORTS[name]
+    bring(write("export.dat", json.dumps(export)))
+    assert list(current(db)) == texts
+    ids = list(current(db).values())
+    db.memory.update(ids[-1], "Corrected")
+    db.memory.forget(ids[0])
+    before = graph(db)
+    assert "1 left retracted" in bring(write("later.json", json.dumps(export, indent=2).encode("utf-16")))
+    assert graph(db) == before
+
+
+def test_server_memory_continues_after_bad_lines_and_revives_nothing(db):
+    lines = '{"type":"entity","na\n{"entityType":1}\n{"other":1}\n' + SERVER_MEMORY
+    shown = bring(write("memory.jsonl", lines), status=3)
+    assert "line 1: it is cut off" in shown and "record 2" in shown and "record 3" in shown
+    assert "Acme" in db.memory.recall("Where does Zoë work?")[0].content
+    db.memory.forget(db.memory.recall("tea")[0].id)
+    before = graph(db)
+    assert " 0 added" in bring(write("memory.jsonl", SERVER_MEMORY))
+    assert graph(db) == before
+
+
+def test_a_continued_conversation_continues_its_session(db):
+    bring(write("c.json", [chat("a", "Yes", "Sure?")]))
+    assert "1 added, 2 already" in bring(write("c.json", [chat("a", "Yes", "Sure?", "Yes")]))
+    found = db.execute("MATCH (a)-[:NEXT*2]->(b)-[:IN_SESSION]->(s) RETURN a.role, b.at.year, s.title")
+    assert list(found.rows) == [("person", 2023, "Trip")]
+    assert "3 added" in bring("c.json", "--space", "work")
+
+
+def test_abandoned_branches_are_counted_and_come_on_request(db):
+    shown = bring(write("c.json", [CHATGPT]))
+    assert "--branches imports them (1)" in shown and "attached files (1)" in shown and "tool calls (1)" in shown
+    assert "1 added" in bring("c.json", "--branches")
+    assert "In Denmark" in current(db)
+
+
+def test_odd_messages_and_refused_records_cost_only_themselves(db):
+    odd = chat("a", "half \ud83d", "lost", "kept")
+    odd["mapping"]["2"]["message"]["content"] = 7
+    odd["mapping"]["0"]["parent"] = "3"
+    export = [odd, {"source": "a", "relationship": "", "target": "b"}, MEM0 | {"created_at": "1/2/24"}]
+    report = json.loads(bring(write("c.json", export), "--format", "json", status=3))
+    assert list(current(db)) == ["half \ufffd", "kept", "Likes crêpes"]
+    assert len(report["failed"]) == len(report["warnings"]) == 2
+
+
+@pytest.mark.parametrize("method", [zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED])
+def test_a_cut_archive_keeps_whole_conversations_and_the_full_one_adds_the_rest(db, method):
+    with zipfile.ZipFile("full.zip", "w", method) as archive:
+        archive.writestr("user.json", '{"email": "a"}')
+        archive.writestr("__MACOSX/._user.json", b"\0\5")
+        archive.writestr("memories.jsonl.gz", gzip.compress(json.dumps(MEM0).encode()))
+        archive.writestr("conversations-000.json", json.dumps([chat("a", "One")]))
+        archive.writestr("conversations-001.json", json.dumps([chat("b", "Two"), chat("c", str(7**2000))]))
+    assert "cut off" in bring(write("cut.zip", Path("full.zip").read_bytes()[:-700]), status=3)
+    assert list(current(db)) == ["One", "Two"]
+    assert "2 added, 2 already" in bring("full.zip")
+
+
+def test_a_cut_agent_file_keeps_whole_messages(db):
+    bring(write("a.af", json.dumps(AGENTS).partition("greet")[0]), status=3)
+    assert list(current(db)) == ["Hi"]
+
+
+def test_what_is_no_export_fails(db):
+    for content in ("", "[", '{"a": 1}', "<html>", "[" * 100_000, b"\x89PNG\0\0", b"PK\3\4", '{"memoradb": "x"}'):
+        assert "Failed" in bring(write("a.json", content), status=1)
+    assert not graph(db)
+
+
+def test_an_older_export_does_not_replace_a_newer_memory(db):
+    bring(write("old.json", [MEM0]), write("new.json", [MEM0 | {"memory": "Likes tea", "updated_at": "2025-01-01"}]))
+    bring("old.json")
+    assert list(current(db)) == ["Likes tea"]
+
+
+def test_notes_bring_their_dates_links_and_tags(db):
+    write("n/Ada.md", NOTE), write("n/bo.md", ""), write("n/.trash/Old.md", "Gone")
+    assert "missing notes (1)\n    Ada.md: Cy D" in bring("n")
+    assert [text[:14] for text in current(db)] == ["Ada\ncity: Malm", "Ada\nKnows [[pe", "Ada > Code\n```"]
+    names = "MATCH (m)-[:ABOUT]->(n) WHERE m.at.year = 2024 RETURN n.name, count(*)"
+    expected = {"Ada": 3, "Bo": 1, "Cy D": 1, "people": 3, "rowing": 1}
+    assert dict(db.execute(names).rows) == expected | {"old friends": 3}
+    assert " 0 added" in bring(write("n/Ada.md", NOTE.replace("old friends", "family")))
+    assert dict(db.execute(names).rows) == expected | {"family": 3}
+
+
+def test_a_changed_note_ends_only_its_own_untouched_paragraphs(db):
+    bring(write("n/A.md", "Paris\n\nWrong\n\nTypo"), write("other/A.md", "Other"))
+    db.memory.forget(current(db)["A\nWrong"])
+    db.memory.update(current(db)["A\nTypo"], "Mine")
+    Path("n").rename("moved")
+    assert " 0 added" in bring("moved")
+    for city in ("Rome", "Paris"):
+        bring(write("moved/A.md", f"{city}\n\nWrong"))
+        assert set(current(db)) == {f"A\n{city}", "Mine", "A\nOther"}
+
+
+def test_encodings_are_recognised_or_asked_for(db):
+    for encoding in ("utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252"):
+        shown = bring(write("A.md", "Grüße\r\n“café”".encode(encoding)))
+        assert list(current(db)) == ["A\nGrüße\n“café”"] and ("Windows-1252" in shown) == (encoding == "cp1252")
+    for text, encoding in (("Живёт в Риме", "cp1251"), ("東京に住む", "shift_jis"), ("住在北京", "gbk")):
+        assert "--encoding" in bring(write("A.md", text.encode(encoding)), status=1)
+        bring("A.md", "--encoding", encoding)
+        assert list(current(db)) == [f"A\n{text}"]
+
+
+def test_an_export_is_lossless_even_if_it_first_arrives_cut(db, monkeypatch):
+    bring(write("c.json", [CHATGPT]), write("Ada.md", NOTE), write("m.jsonl", SERVER_MEMORY))
+    for city in ("Paris", "Rome", "Rome"):
+        db.memory.store(city, subject="Ada", predicate="lives_in", object=city, functional=True, space="s")
+    for type in ("concept", "skill"):
+        db.memory.forget(db.memory.store("Twice\r\n\u2028\0", type=type).id)
+    db.execute(
+        "MATCH (m {content: 'Paris'}) SET m:`My own`, m.span = duration('P1D'), m.embedding = [0.1, 2.0] "
+        "CREATE (m)-[:`my link` {day: date('2020-01-01')}]->(m), (m)-[:`my link`]->(m)"
+    )
+    whole = memoradb("memory", "export", "--data", "data").stdout_bytes
+    monkeypatch.setattr(importing, "BATCH_MEMORIES", 1)
+    with open_database("copy", durability="relaxed") as copy:
+        bring(write("e", b"\n".join(whole.split(b"\n")[:-9])), to=("--data", "copy"), status=3)
+        bring(write("e", whole), to=("--data", "copy"))
+        assert graph(copy) == graph(db)
+        assert [m.id for m in copy.memory.recall("Malmö")] == [m.id for m in db.memory.recall("Malmö")]
+
+
+def test_merging_exports_neither_duplicates_nor_revives(db):
+    def send():
+        memoradb("memory", "export", "e.jsonl", "--force", "--data", "other")
+        bring("e.jsonl")
+
+    with open_database("other", durability="relaxed") as other:
+        paris, wrong, _ = (other.memory.store(text).id for text in ("Paris", "Wrong", "Both"))
+        db.memory.forget(db.memory.store("Both").id)
+        send()
+        db.memory.forget(wrong)
+        other.memory.update(paris, "Rome", mode="changed")
+        send()
+    assert list(current(db)) == ["Rome"]
+
+
+def test_markdown_is_exported_for_edit_and_never_overwritten(db):
+    db.memory.store("Bo rows")
+    for path in ("m.md", "folder/"):
+        assert [memoradb("memory", "export", path, "--data", "data").exit_code for _ in range(2)] == [0, 1]
+        assert "memory edit" in bring(path, status=1)
+        assert "Nothing was changed" in memoradb("memory", "edit", path, "--data", "data").stdout
+
+
+def test_import_and_export_work_on_a_server(db):
+    ports = {"http": free_port(), "memoradb": free_port()}
+    with running(db, ServerConfig(http_port=ports["http"], wire_port=ports["memoradb"], mcp_port=0)):
+        for scheme, port in ports.items():
+            url = ("--url", f"{scheme}://127.0.0.1:{port}")
+            assert "2 added" in bring(write("c.json", [chat(scheme, "One", "Two")]), to=url)
+            before = graph(db)
+            memoradb("memory", "export", scheme, *url)
+            db.execute("MATCH (n) DETACH DELETE n")
+            bring(scheme, to=url)
+            assert graph(db) == before
