@@ -7,15 +7,16 @@ fraction of a month becomes days using the mean Gregorian month (30.436875 days)
 from __future__ import annotations
 
 import re
+from datetime import date, timedelta
 from fractions import Fraction
-from typing import Final
-
-from msgspec import Struct
+from typing import Any, Final
 
 from .errors import ArgumentError, ArithmeticOverflow, TypeMismatch
+from .temporal_python import PythonLike
 from .values import INTEGER_MAX, INTEGER_MIN, Value
 
 MONTH_DAYS: Final = Fraction(30436875, 1000000)
+_MONTH_SECONDS: Final = int(MONTH_DAYS * 86_400)
 SECOND_NS: Final = 1_000_000_000
 
 
@@ -27,8 +28,10 @@ def _rest(value: int, by: int) -> int:
     return value % by if value >= 0 else -(-value % by)
 
 
-class Duration(Struct, frozen=True, gc=False):
+class Duration(PythonLike, frozen=True, gc=False):
     """A span of time. ``nanoseconds`` is always 0 to 999,999,999, so ``seconds`` is rounded down."""
+
+    _COUNTERPART = timedelta
 
     months: int = 0
     days: int = 0
@@ -79,10 +82,50 @@ class Duration(Struct, frozen=True, gc=False):
             self.months * inverse, self.days * inverse, Fraction(self.time_ns, SECOND_NS) * inverse
         )
 
+    def to_python(self) -> timedelta:
+        """Convert to ``datetime.timedelta``, truncating to microseconds; raise ValueError if there are months."""
+        if self.months:
+            raise ValueError(f"{self} has months, whose length varies")
+        return timedelta(self.days, self.seconds, self.nanoseconds // 1000)
+
+    def total_seconds(self) -> float:
+        """Return the length in seconds, with days of 24 hours and months of mean length."""
+        return self._magnitude() / SECOND_NS
+
+    def _magnitude(self) -> int:
+        return (self.months * _MONTH_SECONDS + self.days * 86_400) * SECOND_NS + self.time_ns
+
+    def _adopted(self, other: Any) -> Duration | None:
+        return as_duration(other)
+
+    def __add__(self, other: Duration | timedelta) -> Duration:
+        return NotImplemented if (span := as_duration(other)) is None else self.plus(span)
+
+    def __radd__(self, other: Any) -> Any:
+        return other + self.to_python() if isinstance(other, date) else self.__add__(other)
+
+    def __sub__(self, other: Duration | timedelta) -> Duration:
+        return NotImplemented if (span := as_duration(other)) is None else self.plus(-span)
+
+    def __rsub__(self, other: Any) -> Any:
+        return (-self).__radd__(other)
+
+    def __abs__(self) -> Duration:
+        return -self if self._magnitude() < 0 else self
+
+    def __mul__(self, factor: object) -> Duration:
+        return self.times(factor) if isinstance(factor, (int, float)) else NotImplemented
+
+    def __truediv__(self, by: object) -> Any:
+        if (span := as_duration(by)) is not None:
+            return self._magnitude() / span._magnitude()
+        return self.divided(by) if isinstance(by, (int, float)) else NotImplemented
+
+    __neg__, __rmul__ = negated, __mul__
+
     def sort_key(self) -> tuple[int, int, int, int]:
         """Return a key that orders by mean length and then by components, so only equal durations tie."""
-        total = int((self.months * MONTH_DAYS + self.days) * 86_400 * SECOND_NS) + self.time_ns
-        return (total, self.months, self.days, self.time_ns)
+        return (self._magnitude(), self.months, self.days, self.time_ns)
 
     def component(self, key: str) -> Value:
         """Return a component such as ``hours``, or None if unknown. Months, days and time are never mixed."""
@@ -155,6 +198,13 @@ class Duration(Struct, frozen=True, gc=False):
         if not date and not time:
             return "PT0S"
         return f"P{date}{'T' + time if time else ''}"
+
+
+def as_duration(value: object) -> Duration | None:
+    """Return a duration or a ``timedelta`` as a duration, and anything else as None."""
+    if isinstance(value, timedelta):
+        return Duration(0, value.days, value.seconds, value.microseconds * 1000 + getattr(value, "nanoseconds", 0))
+    return value if isinstance(value, Duration) else None
 
 
 def fraction(value: Value) -> Fraction:

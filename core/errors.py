@@ -105,6 +105,10 @@ class MemoraDBError(Exception):
 # --- the query is at fault ---------------------------------------------------
 
 
+class QueryWarning(UserWarning):
+    """A statement ran, but a label, type or property in it is probably misspelt."""
+
+
 class MemQLError(MemoraDBError):
     """The statement or its parameters are invalid."""
 

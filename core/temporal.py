@@ -8,9 +8,7 @@ maps, text and other temporal values.
 from __future__ import annotations
 
 import datetime as python_datetime
-from typing import TypeAlias
-
-from msgspec import Struct
+from typing import Any, Final, Self, TypeAlias
 
 from .calendar import (
     DAY_NS,
@@ -26,9 +24,14 @@ from .calendar import (
     weekday,
 )
 from .calendar import zone as time_zone
-from .duration import Duration
+from .duration import Duration, as_duration
 from .errors import TypeMismatch
+from .temporal_python import PythonLike
 from .values import Value
+
+_EPOCH_DATE: Final = python_datetime.date(1970, 1, 1)
+_EPOCH: Final = python_datetime.datetime(1970, 1, 1)
+_EPOCH_UTC: Final = _EPOCH.replace(tzinfo=python_datetime.UTC)
 
 
 def _date_component(days: int, key: str) -> Value:
@@ -122,8 +125,64 @@ def _truncated_days(duration: Duration) -> int:
     return total // DAY_NS if total >= 0 else -(-total // DAY_NS)
 
 
-class Date(Struct, frozen=True, gc=False):
+def _field(key: str) -> Any:
+    """Expose a component as an attribute of the values that have it."""
+
+    def read(self: _Moment) -> Value:
+        if (found := self.component(key)) is None:
+            raise AttributeError(f"a {type(self).__name__} has no {key}")
+        return found
+
+    return property(read)
+
+
+class _Moment(PythonLike, frozen=True, gc=False):
+    """Python's attributes and arithmetic for dates and times. A difference is elapsed time, in days of 24 hours."""
+
+    year, month, day = _field("year"), _field("month"), _field("day")
+    hour, minute, second = _field("hour"), _field("minute"), _field("second")
+    microsecond, nanosecond = _field("microsecond"), _field("nanosecond")
+
+    def component(self, key: str) -> Value:
+        raise NotImplementedError
+
+    def plus(self, duration: Duration) -> Any:
+        raise NotImplementedError
+
+    def _adopted(self, other: Any) -> Self | None:
+        own: Any = from_python(other) if isinstance(other, (python_datetime.date, python_datetime.time)) else other
+        return own if type(own) is type(self) else None
+
+    def __add__(self, other: Duration | python_datetime.timedelta) -> Self:
+        return NotImplemented if (span := as_duration(other)) is None else self.plus(span)
+
+    __radd__ = __add__
+
+    def __sub__(self, other: Any) -> Any:
+        if (own := self._adopted(other)) is not None:
+            return Duration.of(0, *divmod(self._magnitude() - own._magnitude(), DAY_NS))
+        return NotImplemented if (span := as_duration(other)) is None else self.plus(-span)
+
+    def __rsub__(self, other: Any) -> Any:
+        return NotImplemented if (own := self._adopted(other)) is None else own - self
+
+    def isoformat(self) -> str:
+        """Format as ISO 8601 like Python does, but keep nanoseconds and large years."""
+        exact = self._exact()
+        return str(self).partition("[")[0] if exact is None else exact.isoformat()
+
+    def strftime(self, format: str) -> str:
+        """Format like ``datetime.strftime``."""
+        return self.to_python().strftime(format)
+
+    def __format__(self, spec: str) -> str:
+        return self.strftime(spec) if "%" in spec else format(str(self), spec)
+
+
+class Date(_Moment, frozen=True, gc=False):
     """A calendar date, stored as ``days`` since 1970-01-01."""
+
+    _COUNTERPART = python_datetime.date
 
     days: int
 
@@ -133,6 +192,9 @@ class Date(Struct, frozen=True, gc=False):
     def sort_key(self) -> tuple[int, ...]:
         """Return a key that sorts chronologically."""
         return (self.days,)
+
+    def _magnitude(self) -> int:
+        return self.days * DAY_NS
 
     def component(self, key: str) -> Value:
         """Return a component such as ``year``, or None if dates have no such component."""
@@ -145,11 +207,13 @@ class Date(Struct, frozen=True, gc=False):
 
     def to_python(self) -> python_datetime.date:
         """Convert to ``datetime.date``; raise OverflowError outside the years 1 to 9999."""
-        return python_datetime.date(1970, 1, 1) + python_datetime.timedelta(days=self.days)
+        return _EPOCH_DATE + python_datetime.timedelta(self.days)
 
 
-class LocalTime(Struct, frozen=True, gc=False):
+class LocalTime(_Moment, frozen=True, gc=False):
     """A time of day without a zone, stored as nanoseconds since midnight."""
+
+    _COUNTERPART = python_datetime.time
 
     ns: int
 
@@ -159,6 +223,9 @@ class LocalTime(Struct, frozen=True, gc=False):
     def sort_key(self) -> tuple[int, ...]:
         """Return a key that sorts by time of day."""
         return (self.ns,)
+
+    def _magnitude(self) -> int:
+        return self.ns
 
     def component(self, key: str) -> Value:
         """Return a component such as ``hour``, or None if ``key`` is unknown."""
@@ -174,8 +241,10 @@ class LocalTime(Struct, frozen=True, gc=False):
         return python_datetime.time(seconds // 3600, seconds // 60 % 60, seconds % 60, rest // 1000)
 
 
-class Time(Struct, frozen=True, gc=False):
+class Time(_Moment, frozen=True, gc=False):
     """A time of day with a UTC offset: ``ns`` since local midnight, and ``offset`` in seconds east of UTC."""
+
+    _COUNTERPART = python_datetime.time
 
     ns: int
     offset: int
@@ -186,6 +255,9 @@ class Time(Struct, frozen=True, gc=False):
     def sort_key(self) -> tuple[int, ...]:
         """Return a key that sorts by UTC time, then by local time."""
         return (self.ns - self.offset * SECOND_NS, self.ns)
+
+    def _magnitude(self) -> int:
+        return self.ns - self.offset * SECOND_NS
 
     def component(self, key: str) -> Value:
         """Return a component such as ``hour`` or ``offset``, or None if ``key`` is unknown."""
@@ -202,8 +274,10 @@ class Time(Struct, frozen=True, gc=False):
         return LocalTime(self.ns).to_python().replace(tzinfo=zone)
 
 
-class LocalDateTime(Struct, frozen=True, gc=False):
+class LocalDateTime(_Moment, frozen=True, gc=False):
     """A date and time of day without a time zone."""
+
+    _COUNTERPART = python_datetime.datetime
 
     days: int
     ns: int
@@ -214,6 +288,9 @@ class LocalDateTime(Struct, frozen=True, gc=False):
     def sort_key(self) -> tuple[int, ...]:
         """Return a key that sorts chronologically."""
         return (self.days, self.ns)
+
+    def _magnitude(self) -> int:
+        return self.days * DAY_NS + self.ns
 
     def component(self, key: str) -> Value:
         """Return a date or time component, or None if ``key`` is unknown."""
@@ -228,11 +305,13 @@ class LocalDateTime(Struct, frozen=True, gc=False):
 
     def to_python(self) -> python_datetime.datetime:
         """Convert to a naive ``datetime.datetime``, truncating to microseconds."""
-        return python_datetime.datetime.combine(Date(self.days).to_python(), LocalTime(self.ns).to_python())
+        return _EPOCH + python_datetime.timedelta(self.days, 0, self.ns // 1000)
 
 
-class DateTime(Struct, frozen=True, gc=False):
+class DateTime(_Moment, frozen=True, gc=False):
     """An instant, stored as local ``days`` and ``ns``, a UTC ``offset`` in seconds and an optional IANA ``zone``."""
+
+    _COUNTERPART = python_datetime.datetime
 
     days: int
     ns: int
@@ -250,6 +329,8 @@ class DateTime(Struct, frozen=True, gc=False):
     def utc_ns(self) -> int:
         """Return the nanoseconds since 1970 in UTC."""
         return self.days * DAY_NS + self.ns - self.offset * SECOND_NS
+
+    _magnitude = utc_ns
 
     def component(self, key: str) -> Value:
         """Return a date, time, zone or epoch component, or None if ``key`` is unknown."""
@@ -275,6 +356,8 @@ class DateTime(Struct, frozen=True, gc=False):
 
     def to_python(self) -> python_datetime.datetime:
         """Convert to an aware ``datetime.datetime``, truncating to microseconds."""
+        if not self.offset and not self.zone:  # the common case, which hashing needs to be fast
+            return _EPOCH_UTC + python_datetime.timedelta(self.days, 0, self.ns // 1000)
         local = LocalDateTime(self.days, self.ns).to_python()
         offset = python_datetime.timedelta(seconds=self.offset)
         if self.zone:
@@ -338,10 +421,9 @@ def at_instant(utc_ns: int, zone: Zone) -> DateTime:
 def from_python(value: python_datetime.date | python_datetime.time | python_datetime.timedelta) -> Value:
     """Convert an object of Python's ``datetime`` module to a MemQL value."""
     if isinstance(value, python_datetime.timedelta):
-        microseconds = value.seconds * 1_000_000 + value.microseconds
-        return Duration.of(0, value.days, microseconds * 1000)
+        return as_duration(value)
     if isinstance(value, python_datetime.datetime):
-        days = (value.date() - python_datetime.date(1970, 1, 1)).days
+        days = (value.date() - _EPOCH_DATE).days
         ns = _python_time_ns(value)
         offset = value.utcoffset()
         if offset is None:
@@ -351,7 +433,7 @@ def from_python(value: python_datetime.date | python_datetime.time | python_date
         moment = days * DAY_NS + ns - seconds * SECOND_NS
         return at_instant(moment, getattr(value.tzinfo, "key", None) or seconds)
     if isinstance(value, python_datetime.date):
-        return Date((value - python_datetime.date(1970, 1, 1)).days)
+        return Date((value - _EPOCH_DATE).days)
     offset = value.utcoffset()
     ns = _python_time_ns(value)
     return LocalTime(ns) if offset is None else Time(ns, int(offset.total_seconds()))
@@ -359,7 +441,7 @@ def from_python(value: python_datetime.date | python_datetime.time | python_date
 
 def _python_time_ns(value: python_datetime.time | python_datetime.datetime) -> int:
     seconds = value.hour * 3600 + value.minute * 60 + value.second
-    return seconds * SECOND_NS + value.microsecond * 1000
+    return seconds * SECOND_NS + value.microsecond * 1000 + getattr(value, "nanosecond", 0)  # as pandas has
 
 
 __all__ = [

@@ -62,6 +62,8 @@ class _Identified(Struct, frozen=True, gc=False):
     def __eq__(self, other: object) -> bool:
         return other.id == self.id if type(other) is type(self) else NotImplemented
 
+    __ne__ = object.__ne__  # Struct's own would ignore __eq__
+
     def __hash__(self) -> int:
         return hash(self.id)
 

@@ -115,6 +115,11 @@ class Notification(Struct, frozen=True):
         description = remark.description.format(*quoted) if remark.quoted else remark.description
         return cls(*remark.kind.value, description, position)
 
+    @property
+    def is_misspelling(self) -> bool:
+        """Whether an unknown name resembles a known one. Otherwise the graph may just have no such data yet."""
+        return self.category == "UNRECOGNIZED" and "Did you mean" in self.description
+
     def to_dict(self) -> dict[str, Any]:
         """Return the wire representation."""
         position = self.position

@@ -242,12 +242,17 @@ def _literal(value: Value) -> tuple[str, int]:
     if isinstance(value, bool):
         return ("true" if value else "false"), _POSTFIX
     if isinstance(value, str):
-        return f"'{_ESCAPED.sub(_escape, value)}'", _POSTFIX
+        return print_string(value), _POSTFIX
     if isinstance(value, (int, float)):
         if isinstance(value, float) and not math.isfinite(value):
             raise ValueError(f"{value} has no literal")
         return repr(value), _SIGN if math.copysign(1, value) < 0 else _POSTFIX
     raise ValueError(f"a {type(value).__name__} has no literal")
+
+
+def print_string(text: str) -> str:
+    """Format a string literal."""
+    return f"'{_ESCAPED.sub(_escape, text)}'"
 
 
 def _escape(found: re.Match[str]) -> str:

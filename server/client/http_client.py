@@ -12,7 +12,7 @@ import orjson
 
 from memoradb.core.errors import MemoraDBError, ProtocolError, RemoteProtocolError
 from memoradb.core.origin import PROGRAM
-from memoradb.result import Result
+from memoradb.result import Result, reported
 from memoradb.storage.transactions.transaction import Isolation
 
 from ..http.values import MSGPACK
@@ -37,6 +37,7 @@ class HttpClient(Transactions):
         if token is not None:
             self._headers["Authorization"] = f"Bearer {token}".encode().decode("latin-1")  # sent as UTF-8
 
+    @reported
     def execute(
         self,
         query: str,

@@ -10,7 +10,7 @@ from memoradb.core.errors import TransactionClosed
 from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.rng import SystemRandom
 from memoradb.memory.attribute import HasMemory
-from memoradb.result import Result
+from memoradb.result import Result, reported
 from memoradb.storage.transactions.transaction import Isolation
 
 T = TypeVar("T")
@@ -30,6 +30,7 @@ class ClientTransaction(HasMemory):
         self._finish = end
         self._is_open = True
 
+    @reported
     def execute(
         self, query: str, parameters: Mapping[str, Any] | None = None, *, timeout_ms: int | None = None
     ) -> Result:

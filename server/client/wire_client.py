@@ -13,7 +13,7 @@ from memoradb.core.origin import PROGRAM, Origin
 from memoradb.core.values import Value
 from memoradb.memql.parameters import normalise
 from memoradb.memql.result import StatementResult
-from memoradb.result import Result
+from memoradb.result import Result, reported
 from memoradb.storage.transactions.transaction import Isolation
 
 from ..wire.frames import FrameDecoder, encode_frame
@@ -112,6 +112,7 @@ class WireClient(Transactions):
 
     # --- statements
 
+    @reported
     def execute(
         self,
         query: str,

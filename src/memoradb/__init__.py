@@ -13,6 +13,7 @@ from memoradb.core.version import __version__
 
 if TYPE_CHECKING:
     from memoradb.core.errors import MemoraDBError as MemoraDBError
+    from memoradb.core.errors import QueryWarning as QueryWarning
     from memoradb.core.origin import Origin as Origin
     from memoradb.database import Database as Database
     from memoradb.result import Record as Record
@@ -24,13 +25,14 @@ _HOMES = {
     "Database": "memoradb.database",
     "MemoraDBError": "memoradb.core.errors",
     "Origin": "memoradb.core.origin",
+    "QueryWarning": "memoradb.core.errors",
     "Record": "memoradb.result",
     "Result": "memoradb.result",
     "connect": "memoradb.server.client",
     "open": "memoradb.sharing.open",
 }
 
-__all__ = ["Database", "MemoraDBError", "Origin", "Record", "Result", "__version__", "connect", "open"]
+__all__ = ["Database", "MemoraDBError", "Origin", "QueryWarning", "Record", "Result", "__version__", "connect", "open"]
 
 
 def __getattr__(name: str) -> Any:

@@ -32,7 +32,7 @@ from memoradb.storage.view import GraphView
 
 from .bulk.exports import Exports
 from .bulk.imports import Imports
-from .result import Result
+from .result import Result, reported
 
 if TYPE_CHECKING:
     from memoradb.memory.embed.choice import Chosen
@@ -66,6 +66,7 @@ class Transaction(HasMemory):
         self._database = database
         self._storage = storage
 
+    @reported
     def execute(
         self, query: str, parameters: Mapping[str, Any] | None = None, *, timeout_ms: int | None = None
     ) -> Result:
@@ -164,6 +165,7 @@ class Database(Imports, Exports, HasMemory):
 
     # --- statements
 
+    @reported
     def execute(
         self,
         query: str,

@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+import sys
+import warnings
 from collections.abc import Callable, Iterator, Sequence
-from functools import lru_cache
-from typing import TYPE_CHECKING, Any
+from functools import lru_cache, wraps
+from itertools import islice
+from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
+
+from msgspec.structs import asdict
 
 from memoradb.core.calendar import DAY_NS
-from memoradb.core.errors import MissingExtra
+from memoradb.core.errors import MemoraDBError, QueryWarning
+from memoradb.core.extras import import_extra
 from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
 from memoradb.core.packed_vectors import pack
+from memoradb.core.printable import printable
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, format_offset
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, Path, Relationship, Value
 from memoradb.core.vectors import Vector
@@ -18,6 +25,11 @@ from memoradb.memql.result import StatementResult, Summary
 if TYPE_CHECKING:
     import pandas
     import pyarrow
+
+Execute = TypeVar("Execute", bound=Callable[..., "Result"])
+
+PREVIEW_ROWS: Final = 40
+"""Rows that ``print`` and notebooks show."""
 
 
 class Record(tuple[Value, ...]):
@@ -120,7 +132,32 @@ class Result(Sequence[Record]):
         return self.rows[index]
 
     def __repr__(self) -> str:
-        return f"<Result {', '.join(self.columns) or '(no columns)'}: {len(self)} rows>"
+        return f"<Result {', '.join(self.columns) or '(no columns)'}: {_rows(len(self))}>"
+
+    def __str__(self) -> str:
+        from .display.tables import preview, text_table
+
+        plan = "" if self.summary.plan is None else printable(self.summary.plan) + "\n"
+        table = text_table(self.columns, preview(islice(self, PREVIEW_ROWS))) if self.columns else ""
+        return plan + table + self._caption()
+
+    def _repr_pretty_(self, printer: Any, _: bool) -> None:
+        printer.text(str(self))
+
+    def _repr_html_(self) -> str:
+        from html import escape
+
+        from .display.graphs import Graph
+        from .display.picture import RELATIONSHIPS_MAX, picture
+        from .display.tables import html_table, preview
+
+        plan = "" if self.summary.plan is None else f"<pre>{escape(printable(self.summary.plan))}</pre>"
+        graph = Graph(islice(self, RELATIONSHIPS_MAX + 1))
+        table = html_table(self.columns, preview(islice(self, PREVIEW_ROWS))) if self.columns else ""
+        return f"{plan}{picture(graph) if graph.nodes else ''}{table}<p>{self._caption()}</p>"
+
+    def _caption(self) -> str:
+        return counted(self) + (f"; the first {PREVIEW_ROWS} are shown." if len(self) > PREVIEW_ROWS else ".")
 
     def column(self, name: str) -> list[Value]:
         """Return all values of a column. Raise ``KeyError`` for an unknown name."""
@@ -159,27 +196,70 @@ class Result(Sequence[Record]):
         Raises:
             MissingExtra: pyarrow is not installed.
         """
-        try:
-            import pyarrow
-        except ImportError as error:
-            raise MissingExtra(
-                "Arrow output needs pyarrow.", hint='Install it with: pip install "memoradb[arrow]"'
-            ) from error
+        pyarrow = import_extra("pyarrow", "arrow", "Arrow output")
         arrays = [_arrow_array(pyarrow, values) for values in self._statement.values]
         return pyarrow.Table.from_arrays(arrays, names=list(self.columns))
 
     def to_df(self) -> pandas.DataFrame:
-        """Return all rows as a pandas data frame. Values without a pandas type remain Python objects."""
-        try:
-            import pandas
-        except ImportError as error:
-            raise MissingExtra(
-                "Data frames need pandas.", hint='Install it with: pip install "memoradb[arrow]"'
-            ) from error
-        columns = dict(enumerate(self._statement.values))
-        frame = pandas.DataFrame(columns)
+        """Return all rows as a pandas data frame, without losing a digit.
+
+        Integers and booleans with nulls get the nullable types. Dates and datetimes become ``datetime64``, in UTC if
+        their zones differ, and durations without months ``timedelta64``. Everything else remains Python objects.
+        """
+        pandas = import_extra("pandas", "arrow", "A data frame")
+        from .display.frames import series
+
+        frame = pandas.DataFrame(dict(enumerate(map(series, self._statement.values))))
         frame.columns = pandas.Index(list(self.columns))
         return frame
+
+    def to_networkx(self) -> Any:
+        """Return the nodes, relationships and paths in the rows as a ``networkx.MultiDiGraph``.
+
+        Ids are the keys of nodes and edges. Their attributes are the properties, and ``labels`` or ``type``. If a
+        property has that name, the attribute gets a leading underscore.
+        """
+        from .display.graphs import Graph
+
+        return Graph(self._statement.values).to_networkx()
+
+
+def reported(execute: Execute) -> Execute:
+    """Decorate a public ``execute`` method, so that the caller's mistakes are reported at the caller's line.
+
+    Misspelt names become warnings. Errors in the statement lose the engine's frames, except under ``python -X dev``.
+    """
+
+    @wraps(execute)
+    def reporting(self: Any, query: str, parameters: Any = None, **options: Any) -> Result:
+        try:
+            result = execute(self, query, parameters, **options) if options else execute(self, query, parameters)
+        except MemoraDBError as error:
+            if sys.flags.dev_mode or error.code.startswith("Neo.DatabaseError"):
+                raise
+            raise error.with_traceback(None) from error.__cause__
+        for note in result._statement.summary.notifications:
+            # Our own callers show notifications themselves, or pass the result on.
+            if note.is_misspelling and not sys._getframe(1).f_globals.get("__name__", "").startswith("memoradb."):
+                warnings.warn(printable(note.description), QueryWarning, stacklevel=2)
+        return result
+
+    return cast("Execute", reporting)
+
+
+def counted(result: Result) -> str:
+    """Describe the number of rows and the changes of a statement."""
+    rows = [_rows(len(result))] if result.columns else []
+    return ", ".join(rows + changes(result.summary)) or "Done"
+
+
+def changes(summary: Summary) -> list[str]:
+    """Describe a statement's non-zero update counters."""
+    return [f"{count:,} {name.replace('_', ' ')}" for name, count in asdict(summary.counters).items() if count]
+
+
+def _rows(count: int) -> str:
+    return f"{count:,} row{'' if count == 1 else 's'}"
 
 
 def plain(value: Value, scalar: Callable[[Value], Any] | None = None) -> Any:

@@ -4,38 +4,29 @@ from __future__ import annotations
 
 import csv
 import sys
+from itertools import islice
 from pathlib import Path
 from typing import Any, Final
 
 import click
 import orjson
-from rich.console import Console
-from rich.table import Table
-from rich.text import Text
 
 from memoradb.core.printable import printable
-from memoradb.result import Result
+from memoradb.display.notation import cell
+from memoradb.display.tables import text_table
+from memoradb.result import Result, changes, counted
 from memoradb.server.http.values import json_bytes, json_value
-from memoradb.storage.view import Counters
 
 TABLE_ROWS_MAX: Final = 1_000
 """Maximum rows in a table, which must measure all rows before printing. JSON and CSV are not limited."""
 
-WIDTH_ELSEWHERE: Final = 100_000
-"""Console width when the output is not a terminal, so that nothing is wrapped or truncated in a pipe."""
-
 
 def text_of(value: Any) -> str:
-    """Format a value for a cell: strings unchanged, everything else as JSON."""
+    """Format a value for CSV: strings unchanged, everything else as JSON."""
     value = json_value(value)
     if value is None:
         return "null"
     return value if isinstance(value, str) else json_bytes(value).decode()
-
-
-def changes(counters: Counters) -> list[str]:
-    """Describe a statement's non-zero update counters."""
-    return [f"{v:,} {n.replace('_', ' ')}" for n in type(counters).__struct_fields__ if (v := getattr(counters, n))]
 
 
 def show(result: Result, form: str = "table", hide_empty: bool = False) -> None:
@@ -45,14 +36,11 @@ def show(result: Result, form: str = "table", hide_empty: bool = False) -> None:
     or the plan if there are no columns; counters and notes go to standard error.
     """
     plan = result.summary.plan
-    for notification in result.summary.notifications:
-        place = notification.position
-        where = "" if place is None else f" (line {place.line}, column {place.column})"
-        print(printable(f"Note{where}: {notification.description}", keep=""), file=sys.stderr)
+    show_notes(result)
     if form == "table":
-        _show_table(result, hide_empty)
+        print(table_of(result, hide_empty))
         return
-    changed = changes(result.summary.counters)
+    changed = changes(result.summary)
     if changed:
         print(", ".join(changed), file=sys.stderr)
     if form == "json":
@@ -91,24 +79,23 @@ def _plan_json(result: Result) -> str:
     return printable(orjson.dumps(result.summary.plan_tree, option=orjson.OPT_INDENT_2).decode()) + "\n"
 
 
-def _show_table(result: Result, hide_empty: bool) -> None:
-    console = Console(width=None if sys.stdout.isatty() else WIDTH_ELSEWHERE, highlight=False)
-    if result.summary.plan is not None:
-        print(printable(result.summary.plan))
+def show_notes(result: Result) -> None:
+    """Print a result's notifications to standard error."""
+    for notification in result.summary.notifications:
+        place = notification.position
+        where = "" if place is None else f" (line {place.line}, column {place.column})"
+        print(printable(f"Note{where}: {notification.description}", keep=""), file=sys.stderr)
+
+
+def table_of(result: Result, hide_empty: bool = False) -> str:
+    """Return a result's plan, table and summary as text."""
+    text = "" if result.summary.plan is None else printable(result.summary.plan) + "\n"
     if result.columns:
-        table = Table(header_style="bold")
-        rows = result.rows[:TABLE_ROWS_MAX]
+        rows = list(islice(result, TABLE_ROWS_MAX))
         places = [
             i for i in range(len(result.columns)) if not (hide_empty and all(r[i] in (None, [], {}) for r in rows))
         ]
-        for place in places:
-            table.add_column(Text(printable(result.columns[place])), overflow="fold")
-        for row in rows:
-            table.add_row(*(Text(printable(text_of(row[place]))) for place in places))
-        console.print(table)
+        text += text_table([result.columns[i] for i in places], ([cell(row[i]) for i in places] for row in rows))
         if len(result) > TABLE_ROWS_MAX:
-            more = len(result) - TABLE_ROWS_MAX
-            console.print(f"... and {more:,} more rows: --format json or csv prints them all.", markup=False)
-    rows = f"{len(result):,} row{'' if len(result) == 1 else 's'}"
-    parts = ([rows] if result.columns else []) + changes(result.summary.counters)
-    console.print(f"{', '.join(parts) or 'Done'} in {result.summary.time_ns / 1e6:.1f} ms.", style="dim", markup=False)
+            text += f"... and {len(result) - TABLE_ROWS_MAX:,} more rows: --format json or csv prints them all.\n"
+    return f"{text}{counted(result)} in {result.summary.time_ns / 1e6:.1f} ms."

@@ -21,7 +21,7 @@ from memoradb.core.rng import Random
 from memoradb.database import Database, Transaction, options_of
 from memoradb.memql.session import Options, QueryEngine
 from memoradb.memql.syntax.text import statement_text
-from memoradb.result import Result
+from memoradb.result import Result, reported
 from memoradb.server.client.wire_client import WireClient, WireTransaction
 from memoradb.server.retried import CLOCK_STEP_US, kept_result
 from memoradb.storage.engine import Engine
@@ -178,6 +178,7 @@ class JoinedDatabase(Database):
 
     # --- statements
 
+    @reported
     def execute(
         self,
         query: str,
@@ -321,6 +322,7 @@ class JoinedTransaction(Transaction):
         self._end = end
         self._was_committed = was_committed
 
+    @reported
     def execute(
         self, query: str, parameters: Mapping[str, Any] | None = None, *, timeout_ms: int | None = None
     ) -> Result:

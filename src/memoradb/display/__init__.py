@@ -1,0 +1,5 @@
+"""Present query results to people and to other libraries.
+
+``notation`` writes values as Cypher does, and ``tables`` lays them out for terminals and notebooks. ``graphs`` collects
+nodes and relationships, which ``picture`` draws. ``frames`` chooses pandas' types.
+"""
