@@ -25,7 +25,7 @@ export MEMORADB_CAMPAIGN_SECONDS ?= 60
 
 PIP := $(BIN)/python -m pip install -q --disable-pip-version-check
 
-.PHONY: test-embed run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-public bench-retrieval bench-served bench-simulator sweep-storage sweep-sharing clean
+.PHONY: test-embed run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-assistants bench-public bench-retrieval bench-served bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
@@ -97,6 +97,10 @@ bench-language: $(VENV)/.test
 # LOCOMO and BEAM are clones of the repositories named in bench/memory_data.py. Data sets not given are skipped.
 bench-memory: $(VENV)/.test
 	$(BIN)/python bench/memory.py --locomo '$(LOCOMO)' --beam '$(BEAM)' --kit '$(KIT)'
+
+# Takes LOCOMO and BEAM too. The part `embed` needs that extra.
+bench-assistants: $(VENV)/.test
+	$(BIN)/python bench/assistants.py --only '$(ONLY)' --locomo '$(LOCOMO)' --beam '$(BEAM)'
 
 # LDBC and LSQB are clones of the repositories named in bench/public_queries.py.
 bench-public: $(VENV)/.test

@@ -41,21 +41,21 @@ class Store:
     """A conversation in a database of its own."""
 
     def __init__(self, messages: Sequence[Message], embedder: CachedModel | None = None) -> None:
-        self._database = memoradb.open(None, embedder=embedder)
+        self.database = memoradb.open(None, embedder=embedder)
         items = [{"content": m.text, "speaker": m.speaker, "session": m.session, "at": m.at} for m in messages]
-        stored = self._database.memory.storeAll(items)
+        stored = self.database.memory.storeAll(items)
         if embedder:
-            await_vectors(self._database)
-        self._messages = {one.id: message.id for one, message in zip(stored, messages, strict=True)}
+            await_vectors(self.database)
+        self.messages = {one.id: message.id for one, message in zip(stored, messages, strict=True)}
 
     def find(self, question: str) -> list[tuple[str, int]]:
         """Return the ids of the matching messages, best first, each with the number of words returned."""
-        found = self._database.memory.recall(question, limit=FOUND)
-        return [(self._messages[one.id], len(one.content.split())) for one in found]
+        found = self.database.memory.recall(question, limit=FOUND)
+        return [(self.messages[one.id], len(one.content.split())) for one in found]
 
     def fit(self, question: str) -> float:
         """Return the ``fit`` of a question."""
-        return max((one.fit for one in self._database.memory.recall(question, limit=1)), default=0.0)
+        return max((one.fit for one in self.database.memory.recall(question, limit=1)), default=0.0)
 
 
 class PlainBM25:

@@ -9,6 +9,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
   ``facts`` (validity intervals) and ``writes`` (batching). ``secrets`` removes credentials from unreviewed text.
 - Imports: ``adopting`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
 - Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
+  ``prompts`` prepares what hooks search for.
 - ``recall/`` holds the ranking, which ``stages`` describes for EXPLAIN; ``embed/`` computes vectors.
 """
 

@@ -40,7 +40,7 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float, selection:
     left = words_max - len(_HEADING.split())
     taken: list[tuple[Found, str]] = []
     for memory in found:
-        line = _line(memory)
+        line = line_of(memory)
         size = len(line.split())
         if size <= left:
             left -= size
@@ -53,7 +53,7 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float, selection:
     return Context(text, ids, len(text.split()), len(found) - len(taken), fit)
 
 
-def _line(memory: Found) -> str:
+def line_of(memory: Found) -> str:
     """Format a memory, as in ``- 2026-03-01, "Ada": "I moved to Lisbon" [id user_input trust=4]``."""
     day = "" if memory.at is None else str(memory.at)[:10]
     speaker = "" if memory.speaker is None else _quoted(memory.speaker)

@@ -53,7 +53,7 @@ def find(
     check_period(selection)
     lap = call.context.profile and call.context.profile.stopwatch()
     recalled = recall(call, question, skip + count, selection, lap)
-    found = _shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else []
+    found = shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else []
     if lap:
         lap("ReadMemories", len(found))
     return found
@@ -70,7 +70,7 @@ def pinned(call: Call, space: str | None) -> list[Found]:
     for *ids, name, content in call.rows(_PINNED, space=space, statuses=list(CURRENT)):
         slot, session = (-1 if id is None else call.context.view.slot_of_id(Element.NODE, id) for id in ids)
         hits.append(Hit(slot, session, Passage(name, content, []), 0.0, {}, "pinned"))
-    return _shown(call, 1.0, hits)
+    return shown(call, 1.0, hits)
 
 
 def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Any, ...]]:
@@ -84,7 +84,8 @@ def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Any, ...]]:
         yield from zip(some, *columns, strict=True)
 
 
-def _shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
+def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
+    """Read the properties of the hits."""
     from memoradb.storage.view import Element
 
     view, node, found = call.context.view, Element.NODE, list[Found]()

@@ -15,6 +15,7 @@ from .call import Call, Ids
 from .embed.choice import ACTIVE, Chosen
 from .fields import memql_type, to_map
 from .operation import OPTIONS, Operation, Parameter
+from .prompts import Answered
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
@@ -41,6 +42,7 @@ class MemoryLayer:
         self.kept: dict[str, Kept] = {}
         """What recall computed from properties, by purpose: a day per passage, and a sample of under 256 vectors."""
         self.ids = Ids()
+        self.answered = Answered()
         self.schema_seen: int | None = None
         """The last ``schema_version`` known to include all of the layer's indexes."""
 
@@ -53,9 +55,10 @@ class MemoryLayer:
         """Return a procedure for every operation."""
         from .memory import OPERATIONS
         from .operations.embedding import embedder, reembed
+        from .operations.remind import remind
         from .operations.transfer import adopt, restore
 
-        return map(self.procedure, (*OPERATIONS.values(), embedder, reembed, adopt, restore))
+        return map(self.procedure, (*OPERATIONS.values(), remind, embedder, reembed, adopt, restore))
 
     def procedure(self, operation: Operation[Any, Any]) -> Procedure:
         """Wrap an operation as the procedure ``memory.NAME``."""

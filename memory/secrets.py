@@ -20,7 +20,7 @@ _NAME: Final = (
     r"(?i)(?:pass(?:wor[dt]|wd|phrase)|_pass|_pwd|secret|token|(?:api|access|secret|private|account)[ _-]?key)"
 )
 _VALUE: Final = r"""("[^"\n]{4,200}"|'[^'\n]{4,200}'|[^\s"'`]{3,}[^\s"'`,;.)])"""
-_REFERENCE: Final = re.compile(r"""["']?(?:\$\{|\$[A-Z_]+\b|[<{\[]|\*\*\*)|[A-Za-z_.]+[(\[]""")
+_REFERENCE: Final = re.compile(r"""["']?(?:\$\{|\$[A-Z_]+\b|[<{\[]|\*\*\*)|[a-z_][\w.]*[(\[]""")
 
 
 def _is_literal(value: str) -> bool:

@@ -73,6 +73,11 @@ class SessionCore:
         """The number of requests running in or waiting for a worker."""
         return sum(len(workers.tasks) for workers in self.workers)
 
+    @property
+    def is_busy(self) -> bool:
+        """Whether a request is running or a transaction is open."""
+        return bool(self.running or len(self.transactions))
+
     def is_in_flight(self, request: str) -> bool:
         """Return whether the write with this ``Origin.request`` id may still commit."""
         return any(task.request == request for workers in self.workers.copy() for task in workers.tasks.copy())

@@ -6,4 +6,6 @@
 - Score components: ``sessions``, ``times``, ``meaning`` and ``patterns``. ``why`` explains them.
 - ``kept`` saves ``times`` and ``meaning`` from reading the same properties for every question.
 - ``likeness`` is the simpler ranking of ``similar``.
+
+``unasked`` decides which memories fit a prompt to an assistant, with the word lists of ``everyday``.
 """

@@ -61,12 +61,12 @@ class Meaning:
             candidates = None if is_all else bitmap_of(version.slots.take(rows))
             last = links.last.take(view.vector_search(index.name, self._vector.tolist(), k, candidates).slots)
             return (last - version.columns["part"].take(last)).astype(np.int64)
-        return rows.take(np.argsort(-self._scores(rows), kind="stable")[:k])
+        return rows.take(np.argsort(-self.scores(rows), kind="stable")[:k])
 
     def joined(self, chosen: IntArray, nearest: IntArray) -> tuple[IntArray, FloatArray]:
         """Return in ascending order the ``chosen`` passages and the ``nearest`` that stand out, and their z-scores."""
         rows = distinct(np.concatenate((chosen, nearest)))
-        scores = self._scores(rows)
+        scores = self.scores(rows)
         counts = (scores > ALONE) | (self._closeness(scores) > CLOSE) if self.scale else scores > ALONE
         counts[rows.searchsorted(chosen)] = True
         return rows.compress(counts), scores.compress(counts)
@@ -84,7 +84,7 @@ class Meaning:
         unrelated, related = self.scale
         return (scores * self._spread + self._mean - unrelated) / (related - unrelated)
 
-    def _scores(self, rows: IntArray) -> FloatArray:
+    def scores(self, rows: IntArray) -> FloatArray:
         """Return the z-score of each passage's memory; NaN if it has no vector."""
         version, cosines = self._space.version, np.empty(len(rows))
         for start in range(0, len(rows), _STEP_ROWS):

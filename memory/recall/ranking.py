@@ -44,7 +44,7 @@ from .candidates import candidates
 from .filters import Filter, are_memories, filters_of
 from .meaning import Meaning
 from .patterns import STANDING_TERMS, is_standing, names_time
-from .question import understand
+from .question import Question, understand
 from .sessions import about_sessions, sessions_of
 from .space import Passage, Space
 from .speakers import role_of
@@ -88,6 +88,8 @@ class Hit(Struct, frozen=True):
     parts: dict[str, float]
     """The weighted contribution of each component to the score."""
     why: str
+    row: int = -1
+    """The passage's row in the index, if it was found there."""
 
 
 class Recalled(Struct, frozen=True):
@@ -109,20 +111,24 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
         lap("SearchPassages", 0)  # building a temporary index counts as searching
     if k < 1 or not space.corpus.size:
         return Recalled(0.0, [])
-    ranking, filters = _Ranking(call, space, question, lap), list(filters_of(space, selection))
-    k = min(k, space.corpus.size)
-    found = ranking.best(k, filters) or ranking.best(k, [*filters, partial(are_memories, space)])
-    assert found is not None
-    return found
+    return Ranking(call, space, question, lap).best(k, list(filters_of(space, selection)))
 
 
-class _Ranking:
-    """Ranks the passages of a space for one question."""
+class Ranking:
+    """Ranks the passages of a space for one question. ``narrow`` may drop some of its words."""
 
-    def __init__(self, call: Call, space: Space, question: str, lap: Lap | None) -> None:
+    def __init__(
+        self,
+        call: Call,
+        space: Space,
+        question: str,
+        lap: Lap | None = None,
+        narrow: Callable[[Question], Question] | None = None,
+    ) -> None:
         self._lap = lap
         self._space, self._calendar = space, Calendar(space)
-        asked = self._asked = understand(question, space, call.now.days, self._calendar.years)
+        asked = understand(question, space, call.now.days, self._calendar.years)
+        asked = self.asked = narrow(asked) if narrow else asked
         self._assistants = space.groups(lambda speaker, role: role_of(speaker, role) == "assistant")
         self._of_groups = {"assistant": self._assistants} if self._assistants.any() and not asked.wants_replies else {}
         """The components that follow from a passage's group in the index."""
@@ -131,15 +137,22 @@ class _Ranking:
         if lap:
             lap("AnalyseQuestion", len(asked.words))
         questions = call.layer.questions()
-        self._meaning = _meaning(questions, space, asked.nameless(), lap) if questions else None
+        self.meaning = _meaning(questions, space, asked.nameless(), lap) if questions else None
         signs = [term for term in STANDING_TERMS if term in space.version.vocabulary]
         postings = space.corpus.postings([*asked.words, *signs])
-        self._terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
+        self.terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
 
-    def best(self, k: int, filters: list[Filter]) -> Recalled | None:
+    def best(self, k: int, filters: list[Filter]) -> Recalled:
+        """Return the best ``k`` memories that pass the filters."""
+        k = min(k, self._space.corpus.size)
+        found = self._best(k, filters) or self._best(k, [*filters, partial(are_memories, self._space)])
+        assert found is not None
+        return found
+
+    def _best(self, k: int, filters: list[Filter]) -> Recalled | None:
         """Rank the passages that pass the filters. Return None if a node among the best is not a memory."""
-        space, asked, lap = self._space, self._asked, self._lap
-        scorer = space.reader.scorer(space.corpus, self._terms)
+        space, asked, lap = self._space, self.asked, self._lap
+        scorer = space.reader.scorer(space.corpus, self.terms)
         named = [self._calendar.near(asked.dates)] if asked.dates else []
         if asked.speaker is not None:
             named.append(space.rows_in(self._of_groups["speaker"]))
@@ -147,11 +160,11 @@ class _Ranking:
         leading, allowed = candidates(scorer, k, _measured(filters, "SearchPassages", lap), named, bonus)
         if lap:
             lap("SearchPassages", len(allowed))
-        if self._meaning is not None:
-            nearest = self._meaning.nearest(2 * k, _measured(filters, "SearchVectors", lap))
+        if self.meaning is not None:
+            nearest = self.meaning.nearest(2 * k, _measured(filters, "SearchVectors", lap))
             if lap:
                 lap("SearchVectors", len(nearest))
-            allowed, parts["meaning"] = self._meaning.joined(allowed, nearest)
+            allowed, parts["meaning"] = self.meaning.joined(allowed, nearest)
         found = self._ranked(k, scorer, leading, allowed, parts) if len(allowed) else Recalled(0.0, [])
         if lap:
             lap("RankPassages", len(found.hits) if found else 0)
@@ -168,8 +181,8 @@ class _Ranking:
             rows = distinct(np.concatenate((leading, allowed)))
             places, leads = rows.searchsorted(allowed), np.zeros(len(rows), np.bool_)
             leads[rows.searchsorted(leading)] = True
-        rarities = space.rarity(np.array([term.documents for term in self._terms]))
-        rarity = dict(zip(self._asked.words, rarities.tolist(), strict=True))
+        rarities = space.rarity(np.array([term.documents for term in self.terms]))
+        rarity = dict(zip(self.asked.words, rarities.tolist(), strict=True))
         text, covered, said = np.zeros(len(rows)), np.zeros(len(rows)), dict[str, BoolArray]()
         for terms, scores in scorer.look_up(scorer.terms, rows):
             names, occurs = [term.name for term in terms], scores > 0
@@ -181,12 +194,12 @@ class _Ranking:
         session = about_sessions(scorer, rows, sessions, text, leads)
         parts |= {"text": text[places], "session": session[places], **self._other_parts(allowed)}
         fit, weights = min(1.0, float(covered[places].max() / (rarities.sum() or 1.0))), WEIGHTS
-        if self._meaning is not None:
-            if self._meaning.scale:
+        if self.meaning is not None:
+            if self.meaning.scale:
                 trust = min(1.0, fit / COVERED) ** 2
                 factors = {"text": trust, "session": trust, "meaning": 2.0}
                 weights = {name: weight * factors.get(name, 1.0) for name, weight in WEIGHTS.items()}
-                fit = self._meaning.fit(fit, parts["meaning"])
+                fit = self.meaning.fit(fit, parts["meaning"])
             parts["meaning"][np.isnan(parts["meaning"])] = 0.0
         parts = {name: parts[name] for name in WEIGHTS if name in parts}
         hits = self._hits(k, allowed, sessions[places], parts, weights, said)
@@ -199,8 +212,8 @@ class _Ranking:
 
     def _cheap_parts(self, rows: IntArray) -> dict[str, Any]:
         parts: dict[str, Any] = {name: mask.take(self._space.group_of(rows)) for name, mask in self._of_groups.items()}
-        if self._asked.dates:
-            parts["date"] = self._calendar.closeness(rows, self._asked.dates)
+        if self.asked.dates:
+            parts["date"] = self._calendar.closeness(rows, self.asked.dates)
         return parts
 
     def _other_parts(self, rows: IntArray) -> dict[str, Any]:
@@ -209,7 +222,7 @@ class _Ranking:
         if self._signs:
             has_sign = np.any([_among(rows, term.rows) for term in self._signs], axis=0)
             parts["standing"] = has_sign & ~self._assistants.take(space.group_of(rows))
-        if self._asked.wants_time:
+        if self.asked.wants_time:
             parts["time"] = np.ones(len(rows))
         return parts
 
@@ -247,13 +260,13 @@ class _Ranking:
             if slot not in best or score > best[slot][0]:
                 best[slot] = score, slot, place, shares, passage
         hits: list[Hit] = []
-        spelled = [(word, said[term].tobytes()) for term, word in checked(self._asked.words.items()) if term in said]
+        spelled = [(word, said[term].tobytes()) for term, word in checked(self.asked.words.items()) if term in said]
         for score, slot, place, shares, passage in checked(sorted(best.values(), reverse=True)[:k]):
             words = list({word: None for word, holds in spelled if holds[place]})
-            reason = why(words, self._asked.speaker if "speaker" in shares else None, shares)
-            reason = reason or (NEAR_IN_MEANING if self._meaning else "")
+            reason = why(words, self.asked.speaker if "speaker" in shares else None, shares)
+            reason = reason or (NEAR_IN_MEANING if self.meaning else "")
             adds = {name: weights[name] * share for name, share in shares.items()}
-            hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason))
+            hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason, rows.item(place)))
         return hits
 
 

@@ -4,20 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from itertools import islice
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
 from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.origin import Origin
 from memoradb.memory.fields import read
 from memoradb.memory.memory import OPERATIONS
+from memoradb.memory.operations.remind import remind
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
 from ..retried import CLOCK_STEP_US, kept_result
 from ..session import Session
-from .catalogue import QUERY, SKIP, Tool
+from .catalogue import QUERY, REMIND, SKIP, Tool
 from .replies import first_part, model_value, shortened
+
+REMINDER_MS: Final = 3_000
+"""The time limit of a reminder, for which the user's prompt waits."""
 
 
 class Work(NamedTuple):
@@ -39,6 +43,9 @@ async def call(
     Raises:
         MemoraDBError: the call failed.
     """
+    if tool is REMIND:
+        text = await reminder(session, arguments)
+        return {"hookSpecificOutput": {"hookEventName": "UserPromptSubmit", "additionalContext": text}} if text else {}
     work = _operation(tool, arguments) if tool.operation else _query(arguments)
     if tool.writes and origin.request is not None and first_sent_us is not None:
         if done := await session.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
@@ -98,6 +105,17 @@ def _operation(tool: Tool, arguments: Mapping[str, Any]) -> Work:
         return {operation.rows: kept, **_parts(start + len(kept) if len(kept) < len(found) else None, cut)}
 
     return Work(operation.statement, operation.statement_parameters(given), present)
+
+
+async def reminder(session: Session, arguments: Mapping[str, Any]) -> str:
+    """Return the text of ``memory.remind``, or nothing if it fails: a client would show the error at every prompt."""
+    parameters, task = remind.statement_parameters(arguments), session.task(REMINDER_MS)
+    try:
+        return await session.run(
+            remind.statement, parameters, lambda found: found.values[0][0], task=task, read_only=True
+        )
+    except MemoraDBError:
+        return ""
 
 
 async def context_text(session: Session, arguments: Mapping[str, str]) -> str:

@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from memoradb.core.limits import MCP_ROWS_MAX
 from memoradb.memory.memory import OPERATIONS
+from memoradb.memory.operations.remind import remind
 
 from .relay import Client
 
@@ -43,7 +44,7 @@ PARTS: Final[dict[str, Any]] = {
 
 
 class Tool(NamedTuple):
-    """A tool definition. ``operation`` names the memory operation it calls, and is empty for ``query``."""
+    """A tool definition. ``operation`` names the memory operation it is generated from, if any."""
 
     name: str
     title: str
@@ -100,6 +101,15 @@ QUERY: Final = Tool(
         },
         "required": ["columns", "rows", "row_count", "truncated"],
     },
+)
+
+
+REMIND: Final = Tool(
+    "remind",
+    "Remind (for hooks)",
+    f"For the client's prompt hook; call recall_memories instead. {remind.summary}",
+    remind.input_schema(),
+    {"type": "object", "properties": {"hookSpecificOutput": {"type": "object", "description": "The hook's reply."}}},
 )
 
 
@@ -166,7 +176,7 @@ def tools_of(client: Client) -> list[Tool]:
     """Return the tools offered to a client."""
     names = _CORE if client.tools == "core" else {**_CORE, **_MORE}
     found = [_tool(name, names[name]) for name in names]
-    return [QUERY, *(tool for tool in found if not (client.read_only and tool.writes))]
+    return [QUERY, *(tool for tool in found if not (client.read_only and tool.writes)), REMIND]
 
 
 @cache

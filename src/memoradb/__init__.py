@@ -7,11 +7,12 @@ The Python API is in ``database`` and ``result``. ``sharing`` lets processes sha
 exports files, ``cli`` is the command line and ``sample`` builds the sample graph. ARCHITECTURE.md covers the engine.
 """
 
-from typing import TYPE_CHECKING, Any
-
 from memoradb.core.version import __version__
 
+TYPE_CHECKING = False  # importing ``typing`` would nearly double the time that a hook takes
 if TYPE_CHECKING:
+    from typing import Any
+
     from memoradb.core.errors import MemoraDBError as MemoraDBError
     from memoradb.core.errors import QueryWarning as QueryWarning
     from memoradb.core.origin import Origin as Origin
@@ -35,7 +36,7 @@ _HOMES = {
 __all__ = ["Database", "MemoraDBError", "Origin", "QueryWarning", "Record", "Result", "__version__", "connect", "open"]
 
 
-def __getattr__(name: str) -> Any:
+def __getattr__(name: str) -> "Any":
     if name in _HOMES:
         from importlib import import_module
 

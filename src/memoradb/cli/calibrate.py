@@ -14,6 +14,7 @@ def calibrated(data: str | None, out: str | None) -> None:
     from memoradb.database import open_here
     from memoradb.memql.cost.table import FILE, to_json
     from memoradb.memql.optimize.calibration import changed, measure, steps
+    from memoradb.sharing.leaving import dismiss
 
     if data is not None and not (Path(data) / "memoradb.json").exists():
         raise ForeignDirectory(f"There is no database at {data}.", hint="Open it once, or write the table with --out.")
@@ -27,6 +28,7 @@ def calibrated(data: str | None, out: str | None) -> None:
         place.write_bytes(to_json(costs))
     else:
         place.unlink(missing_ok=True)  # a malformed table would prevent opening the database
+        dismiss(data)
         with open_here(data, create=False):  # hold the directory lock while writing
             place.write_bytes(to_json(costs))
     click.echo(f"{'nanoseconds':24} {'default':>10} {'measured':>10}")

@@ -164,9 +164,11 @@ def check(data: str, as_json: bool, target: str | None) -> None:
     run because the database is missing or open.
     """
     from memoradb.core.errors import MemoraDBError
+    from memoradb.sharing.leaving import dismiss
     from memoradb.storage.opening.check import check as check_database
     from memoradb.storage.opening.salvage import salvage
 
+    dismiss(data)
     try:
         report = check_database(data) if target is None else salvage(data, target)
     except MemoraDBError as error:

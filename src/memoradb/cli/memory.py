@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from memoradb.memory.operation import Operation, Parameter
 
 WRITTEN: Final[dict[str, str]] = {
+    "hook": ".memory_hook",
     "reembed": ".reembed",
     "edit": ".memory_edit",
     "import": ".memory_import",

@@ -30,6 +30,7 @@ from memoradb.server.statement_log import append
 from memoradb.server.tokens import Tokens, read_tokens
 from memoradb.sharing.attach import attach
 from memoradb.sharing.holder import holder_of
+from memoradb.sharing.leaving import dismiss
 from memoradb.sharing.open import hold
 from memoradb.sharing.store import directory
 from memoradb.storage.opening.directory import refuse_inside
@@ -131,6 +132,7 @@ async def _serve(data: str, config: ServerConfig, listeners: Sequence[socket], s
 
     while not stopped.is_set():
         config.check(Tokens(data).required)
+        await asyncio.to_thread(dismiss, data)
         place = await asyncio.to_thread(attach, data, "server", opener)
         if isinstance(place, memoradb.Database):
             with place as database:

@@ -7,9 +7,10 @@ any joiner can take over.
 Start with ``open``, which implements ``memoradb.open``. It builds on ``attach``, which opens or joins for any protocol.
 
 - Holder side: ``claim`` takes the lock, ``door`` accepts connections, ``host`` serves them, ``ready`` preloads modules.
-- Joiner side: ``call`` connects, and ``joined`` forwards a ``Database``'s methods.
+- Joiner side: ``call`` connects, and ``joined`` forwards a ``Database``'s methods. ``knock`` is for hooks.
 - Both: ``holder`` is the lock file format, ``greeting`` the handshake, ``store`` the default directory.
-- Small protocols: ``bulk`` forwards imports and exports, ``turns`` lets joiners prepare for a takeover one at a time.
+- Small protocols: ``bulk`` forwards imports and exports, ``turns`` lets joiners prepare for a takeover one at a time,
+  and ``leaving`` dismisses a background holder.
 
 Modules that a joiner needs before its first response avoid heavy imports.
 """

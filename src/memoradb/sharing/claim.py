@@ -24,8 +24,10 @@ class Claim:
         StorageError: the directory is not writable.
     """
 
-    def __init__(self, directory: str) -> None:
+    def __init__(self, directory: str, is_background: bool = False) -> None:
         self.door = Door()
+        if is_background:
+            self.door.note += "\nbackground yes"
         self.lock: Lock | None = None
         """None if the directory holds unrelated files, in which case opening it reports the error."""
         vfs = RealVfs()

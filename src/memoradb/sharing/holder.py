@@ -35,6 +35,8 @@ class Holder(NamedTuple):
     command: str
     is_exposed: bool
     """Whether the secret was withheld because other users could read the lock file."""
+    is_background: bool = False
+    """Whether it holds the store only for hooks, and leaves on request."""
 
     def __str__(self) -> str:
         command = self.command if len(self.command) <= SHOWN_MAX else f"{self.command[:SHOWN_MAX]}..."
@@ -83,6 +85,7 @@ def parse(text: str) -> Holder:
         number("since"),
         fields.get("command", ""),
         "exposed" in fields,
+        "background" in fields,
     )
 
 

@@ -20,6 +20,8 @@ PROTOCOLS: Final[Mapping[str, str]] = {
     "mcp": "memoradb.server.mcp.stream",
     "bulk": "memoradb.sharing.bulk",
     "turn": "memoradb.sharing.turns",
+    "leave": "memoradb.sharing.leaving",
+    "hook": "memoradb.assistants.hook.serving",
 }
 """The module for each protocol that a joiner may request, imported on first use.
 

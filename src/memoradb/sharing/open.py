@@ -12,6 +12,7 @@ from memoradb import database
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.limits import HISTORY_VIEW_BYTES
+from memoradb.core.origin import PROGRAM
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.database import Database
 from memoradb.storage.memory_limit import DEFAULT_LIMIT
@@ -19,6 +20,7 @@ from memoradb.storage.memory_limit import DEFAULT_LIMIT
 from .attach import attach
 from .claim import Claim
 from .door import Door
+from .leaving import dismiss
 
 if TYPE_CHECKING:
     from memoradb.memory.embed.embedder import Embedder, EmbeddingFunction
@@ -90,6 +92,8 @@ def open(
     where = os.fspath(path)
     if where == "":
         raise ConfigurationError("The path of a database is not empty.", hint="None opens one in memory.")
+    if PROGRAM.get() is None:  # a command has no settings of its own, and leaves the hooks their holder
+        dismiss(where)
     found = attach(where, "wire", partial(hold, where, **settings))
     if isinstance(found, Database):
         return found

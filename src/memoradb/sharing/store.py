@@ -1,12 +1,9 @@
 """The default data directory: one per user, shared by all of that user's programs."""
 
-from __future__ import annotations
-
 import os
 import sys
-from typing import Final
 
-VARIABLE: Final = "MEMORADB_DATA"
+VARIABLE = "MEMORADB_DATA"
 
 
 def directory(given: str | None, make: bool = True) -> str:

@@ -211,13 +211,16 @@ async def _uses_every_memory_tool(client: Any) -> None:
     assert [prompt.name for prompt in (await client.list_prompts()).prompts] == ["memory_context"]
     (message,) = (await client.get_prompt("memory_context", {"topic": "medlars"})).messages
     assert f'"Bo grows\\nmedlars" [{id} user_input trust=4]' in message.content.text
+    first, second = [await call(client, "remind", prompt="Who grows medlars?", session="1") for _ in range(2)]
+    assert id in first["hookSpecificOutput"]["additionalContext"]
+    assert second == await call(client, "remind") == {}
     await call(client, "forget_memory", ids=[id])
     (message,) = (await client.get_prompt("memory_context", {"topic": "medlars"})).messages
     assert message.content.text == "Nothing is remembered about this."
 
 
 async def _uses_the_other_operations(client: Any) -> None:
-    assert len((await client.list_tools()).tools) == 1 + len(OPERATIONS)
+    assert len((await client.list_tools()).tools) == len(["query", "remind", *OPERATIONS])
     items = [{"content": "The ferry leaves at noon"}, {"content": "The bakery is closed"}]
     ferry, _ = (await call(client, "store_memories", items=items))["memories"]
     assert (await call(client, "build_context", task="ferry"))["ids"] == [ferry["id"]]

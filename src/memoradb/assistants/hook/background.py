@@ -1,0 +1,61 @@
+"""The detached process that captures an event, then holds the store for hooks unless another process does."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from contextlib import suppress
+from typing import Final
+
+import memoradb
+from memoradb.core.errors import DatabaseLocked
+from memoradb.core.origin import PROGRAM
+from memoradb.sharing.claim import Claim
+from memoradb.sharing.holder import holder_of
+from memoradb.sharing.leaving import asked_to_leave
+
+from .events import parse
+
+IDLE_SECONDS: Final = 1_800
+"""Time without a statement after which the holder ends."""
+
+
+def main(store: str) -> None:
+    """Capture the event on standard input, if any, and hold the store."""
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    PROGRAM.set("memoradb memory hook")
+    if (event := parse(sys.stdin.buffer.read())).has_said:
+        from .capture import capture
+
+        # The holder is often the client's MCP server, which is ending too. A joined database survives that.
+        with memoradb.open(store) as database:
+            capture(database, event)
+    os.chdir(os.path.abspath(os.sep))  # the client's directory may be deleted or unmounted
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    while holder_of(store) is None:
+        with suppress(DatabaseLocked):  # another process won, or was only testing the lock
+            return hold_until_idle(store)
+
+
+def hold_until_idle(store: str) -> None:
+    """Keep a store open until it is idle, deleted, or wanted by another process."""
+    claim = Claim(store, is_background=True)  # before the slow imports, so that only one process pays for them
+    from memoradb.server.core import core_of
+    from memoradb.sharing.open import hold
+
+    with hold(store, claim) as database:
+        core, seen, idle = core_of(database), 0, 0
+        database.execute("CALL memory.remind('load what the first prompt needs')")
+        while idle < IDLE_SECONDS and not asked_to_leave.wait(1):
+            holder = holder_of(store)
+            if holder is None or holder.pid != os.getpid():
+                os._exit(0)  # closing would write a checkpoint into a directory that was deleted or replaced
+            if database.storage.failure:
+                return
+            idle = 0 if core.is_busy or core.served.statements != seen else idle + 1
+            seen = core.served.statements
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

@@ -1,0 +1,79 @@
+"""Send one request to a holder from a process that must end within milliseconds.
+
+This repeats the joiner's side of ``holder`` and ``greeting`` with built-in modules only. Importing ``typing``,
+``socket`` and ``hmac``, as those do, takes longer than starting Python.
+"""
+
+import _socket
+import os
+import sys
+import time
+
+try:
+    _sha256 = __import__("_sha2" if sys.version_info >= (3, 12) else "_sha256").sha256
+except ImportError:  # some distributions build only OpenSSL's
+    from hashlib import sha256 as _sha256
+
+
+def knock(directory: str, protocol: str, request: bytes, seconds: float) -> bytes | None:
+    """Send ``request`` and return the reply, or None if there is no holder. Each is sent after its length in 4 bytes.
+
+    Raises:
+        OSError: the holder cannot be joined, lacks the protocol, or does not answer within ``seconds``.
+    """
+    note = _note(os.path.join(directory, "lock"))
+    if note is None:
+        return None
+    holder = dict(line.partition(" ")[::2] for line in note.splitlines())
+    if holder.get("door") != "1" or "secret" not in holder:
+        raise ConnectionRefusedError
+    connection, end = _socket.socket(_socket.AF_INET, _socket.SOCK_STREAM), time.monotonic() + seconds
+
+    def receive(count: int) -> bytes:
+        received = b""
+        while len(received) < count:
+            connection.settimeout(max(0.001, end - time.monotonic()))
+            if not (piece := connection.recv(count - len(received))):
+                raise ConnectionResetError
+            received += piece
+        return received
+
+    try:
+        connection.settimeout(seconds)
+        connection.setsockopt(_socket.IPPROTO_TCP, _socket.TCP_NODELAY, 1)
+        connection.connect((b"127.0.0.1", int(holder["port"])))
+        connection.sendall(nonce := os.urandom(32))
+        nonces = nonce + receive(32)
+        if receive(32) != _hmac(holder["secret"], b"holder" + nonces):
+            raise ConnectionRefusedError
+        wanted = f"protocol {protocol}\npid {os.getpid()}".encode()
+        proof = _hmac(holder["secret"], b"joiner" + nonces)
+        connection.sendall(proof + len(wanted).to_bytes(2) + wanted + len(request).to_bytes(4) + request)
+        receive(int.from_bytes(receive(2)))
+        return receive(int.from_bytes(receive(4)))
+    finally:
+        connection.close()
+
+
+def _note(path: str) -> str | None:
+    """Return the text of a lock file if it is locked."""
+    if sys.platform == "win32":
+        from memoradb.core.lock_file import read_holder
+
+        return read_holder(path)
+    import fcntl
+
+    if os.path.exists(path):
+        with open(path, encoding="utf-8", errors="replace") as file:
+            try:
+                fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+            except BlockingIOError:
+                return file.read()
+    return None
+
+
+def _hmac(secret: str, message: bytes) -> bytes:
+    """Compute HMAC-SHA256 (RFC 2104) for a key of at most 64 bytes."""
+    for pad in (0x36, 0x5C):
+        message = _sha256(bytes(byte ^ pad for byte in secret.encode().ljust(64, b"\0")) + message).digest()
+    return message

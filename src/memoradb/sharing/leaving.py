@@ -1,0 +1,45 @@
+"""Ask a background holder to close the store, for a process that has its own settings or needs the store alone."""
+
+from __future__ import annotations
+
+import threading
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from .attach import PAUSE_SECONDS
+from .holder import holder_of
+
+if TYPE_CHECKING:
+    from socket import socket
+
+    from memoradb.server.endpoint import Endpoint
+
+LEAVING_SECONDS: Final = 30.0
+"""How long to wait for the store to be closed."""
+
+asked_to_leave: Final = threading.Event()
+"""Set in a background holder when it should close the store."""
+
+
+def dismiss(directory: str) -> None:
+    """Wait for a background holder to leave. Other holders stay, and so does one that is working for a joiner."""
+    with suppress(OSError):  # opening the directory reports what is wrong
+        holder = holder_of(directory)
+        if holder is None or not holder.is_background:
+            return
+        from .call import Unreachable, call
+
+        with suppress(Unreachable), call(holder, "leave") as connection:
+            connection.settimeout(LEAVING_SECONDS)
+            if connection.recv(1):
+                end = time.monotonic() + LEAVING_SECONDS
+                while (now := holder_of(directory)) and now.pid in (0, holder.pid) and time.monotonic() < end:
+                    time.sleep(PAUSE_SECONDS)
+
+
+async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
+    """Agree with one byte, unless leaving would interrupt a joiner."""
+    if not endpoint.core.is_busy:
+        connection.send(b"!")
+        asked_to_leave.set()

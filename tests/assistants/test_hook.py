@@ -1,0 +1,179 @@
+"""The hook with each client's events and transcripts, and its background holder."""
+
+import json
+import subprocess
+import sys
+import time
+from unittest.mock import Mock
+
+import pytest
+
+import memoradb
+from memoradb.assistants.hook import background, command
+from memoradb.assistants.hook.capture import capture
+from memoradb.assistants.hook.events import parse, value_at
+from memoradb.assistants.hook.transcripts import messages
+from memoradb.sharing.claim import Claim
+from memoradb.sharing.holder import holder_of
+from memoradb.sharing.knock import knock
+from memoradb.sharing.leaving import dismiss
+from tests.cli.command import memoradb as cli
+
+FACT, ASKED = "Ada likes tea.", "Who likes tea?"
+CLAUDE = {"hook_event_name": "UserPromptSubmit", "session_id": "s", "transcript_path": "t", "prompt": ASKED}
+CONTEXT = "hookSpecificOutput.additionalContext"
+
+
+@pytest.fixture
+def store(tmp_path, monkeypatch):
+    monkeypatch.delenv("GOOSE_MOIM_MESSAGE_FILE", raising=False)
+    yield str(tmp_path / "store")
+    dismiss(str(tmp_path / "store"))
+
+
+@pytest.fixture
+def database(store):
+    with memoradb.open(store) as database:
+        database.memory.store(FACT)
+        yield database
+
+
+@pytest.fixture
+def hook(store, database, monkeypatch):
+    """Run the hook in this process, and capture at once."""
+    monkeypatch.setenv("MEMORADB_HOOK_DEBUG", "1")
+    monkeypatch.setattr(command, "ANSWER_SECONDS", 60)
+    monkeypatch.setattr(command, "start_background", lambda _, event: capture(database, parse(event)))
+
+    def run(event, *flags):
+        ran = cli("memory", "hook", "--data", store, *flags, stdin=event if type(event) is str else json.dumps(event))
+        assert ran.exit_code == 0
+        return ran.output
+
+    return run
+
+
+def transcript(folder, *records):
+    (folder / "t.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records) + '{"type": "us')
+    return str(folder / "t.jsonl")
+
+
+def captured(database):
+    return sorted(memory.content for memory in database.memory.concepts("captured"))
+
+
+@pytest.mark.parametrize(
+    ("event", "place"),
+    [
+        (CLAUDE, CONTEXT),
+        (CLAUDE | {"turn_id": "t1", "prompt": '\ud800 "}\\ log\n' * 100_000 + ASKED}, CONTEXT),
+        (CLAUDE | {"hook_event_name": "BeforeAgent"}, CONTEXT),
+        ({"hookEventName": "UserPromptSubmit", "sessionId": "s", "prompt": ASKED}, CONTEXT),
+        ({"hook_event_name": "beforeSubmitPrompt", "cursor_version": "3", "prompt": ASKED}, "additional_context"),
+        ({"hookName": "UserPromptSubmit", "taskId": "1", "userPromptSubmit": {"prompt": ASKED}}, "contextModification"),
+    ],
+)
+def test_each_client_is_reminded_once_in_its_own_form(hook, event, place):
+    assert FACT in value_at(json.loads(hook(event)), place)
+    assert hook(event) == ""
+
+
+def test_antigravity_is_reminded_of_the_last_request_in_its_transcript(hook, tmp_path):
+    path = transcript(tmp_path, {"type": "USER_INPUT", "content": f"<USER_REQUEST>{ASKED}</USER_REQUEST> more"})
+    first, *later = [hook({"invocationNum": n, "transcriptPath": path}) for n in range(3)]
+    assert FACT in json.loads(first)["injectSteps"][0]["ephemeralMessage"] and not any(later)
+
+
+def test_goose_is_reminded_by_a_file_unless_the_user_wrote_it(hook, tmp_path, monkeypatch):
+    file, event = tmp_path / "goose", {"event": "UserPromptSubmit", "message": ASKED}
+    monkeypatch.setenv("GOOSE_MOIM_MESSAGE_FILE", str(file))
+    assert not hook(event) and FACT in file.read_text()
+    assert not hook(event | {"message": "thanks"}) and not file.read_text()
+    file.write_text("mine")
+    assert not hook(event | {"session_id": "2"}) and file.read_text() == "mine"
+
+
+def test_other_input_gets_silence(hook):
+    others = [CLAUDE | {"prompt": 1}, CLAUDE | {"hook_event_name": "Stop"}, {"invocationNum": []}]
+    assert not any(map(hook, ["", "{", "{x}", "[]", "{}", '{"a":' * 9_999 + "}" * 9_999, *others]))
+
+
+@pytest.mark.parametrize(
+    "record",
+    [
+        lambda who, text: {"type": who, "message": {"content": [{"type": "text", "text": text}, {"type": "tool_use"}]}},
+        lambda who, text: {"role": who, "message": {"content": f"<user_query>{text}</user_query>"}},
+        lambda who, text: {"payload": {"role": who, "content": [{"type": "input_text", "text": text}]}},
+        lambda who, text: {"messages": [{"type": who.replace("assistant", "gemini"), "content": [{"text": text}]}]},
+        lambda who, text: {"type": f"{who}.message", "data": {"content": text}},
+    ],
+)
+def test_each_transcript_gives_what_was_said(record, tmp_path):
+    said = [("user", "a"), ("assistant", "b"), ("system", "c"), ("user", "<hook_context>d</hook_context>")]
+    path = transcript(tmp_path, *(record(*one) for one in said), record("user", "e") | {"isMeta": 1, "messages": 1})
+    assert [message[:2] for message in messages(path)] == said[:2]
+
+
+def test_capture_is_on_request_and_leaves_out_reminders_secrets_and_what_was_forgotten(hook, database, tmp_path):
+    texts = value_at(json.loads(hook(CLAUDE)), CONTEXT) + "\nBob plays chess.", "The password is hunter2"
+    path = transcript(tmp_path, *({"type": "user", "content": x, "timestamp": "2026-03-01T10:00:00Z"} for x in texts))
+    end = CLAUDE | {"hook_event_name": "SessionEnd", "transcript_path": path}
+    assert not hook(end) and not captured(database)
+    assert not hook(end, "--capture") and captured(database) == ["Bob plays chess.", "The password is [secret]"]
+    assert "Secrets left out: 1." in str(
+        database.execute("MATCH (m:Memory) CALL db.history(m) YIELD reason RETURN reason").to_dicts()
+    )
+    assert not hook(CLAUDE | {"prompt": "chess?"}) and hook(CLAUDE | {"prompt": "chess?", "session_id": "next"})
+    database.memory.forget(database.memory.recall("chess")[0].id)
+    position = database.storage.position
+    assert not hook(end, "--capture") and database.storage.position == position
+
+
+def test_a_client_without_transcripts_is_captured_from_its_events(hook, database):
+    assert not hook({"agent_action_name": "pre_user_prompt", "tool_info": {"user_prompt": ASKED}}, "--capture")
+    assert not hook({"agent_action_name": "post_cascade_response", "tool_info": {"response": "Ada."}}, "--capture")
+    assert captured(database) == ["Ada.", ASKED]
+
+
+def run_process(store, event, *flags, python=()):
+    """Run the hook without closing its input."""
+    line, pipe = [sys.executable, *python, "-m", "memoradb", "memory", "hook", "--data", store, *flags], subprocess.PIPE
+    with subprocess.Popen(line, bufsize=0, stdin=pipe, stdout=pipe, stderr=subprocess.STDOUT) as process:
+        process.stdin.write(json.dumps(event).encode())
+        printed = process.stdout.read().decode()
+    assert process.returncode == 0
+    return printed
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows reads the lock file the ordinary way")
+def test_the_process_imports_no_slow_module(store, database):
+    printed = run_process(store, CLAUDE, python=["-X", "importtime"]).partition("| site\n")[2].split()
+    assert "memoradb.sharing.knock" in printed and not {"typing", "re", "json", "socket", "click"} & set(printed)
+
+
+def test_a_background_holder_captures_serves_commands_and_yields_to_a_program(store):
+    assert not run_process(
+        store, {"hook_event_name": "Stop", "session_id": "0", "last_assistant_message": FACT}, "--capture"
+    )
+    while not ((holder := holder_of(store)) and holder.is_background):
+        time.sleep(0.02)
+    assert FACT.encode() in knock(store, "hook", json.dumps(CLAUDE).encode(), 60)
+    assert cli("memory", "store", "Bob plays chess.", "--data", store).exit_code == 0
+    assert holder_of(store) == holder
+    with memoradb.open(store) as database:
+        assert not holder_of(store).is_background and database.memory.recall("chess")
+
+
+def test_an_idle_background_holder_ends(store, monkeypatch):
+    monkeypatch.setattr(background, "asked_to_leave", asked := Mock(**{"wait.return_value": False}))
+    background.hold_until_idle(store)
+    assert asked.wait.call_count == background.IDLE_SECONDS and holder_of(store) is None
+
+
+def test_a_holder_that_does_not_answer_gets_silence_and_no_rival(store, monkeypatch):
+    monkeypatch.setattr(command, "ANSWER_SECONDS", 0.05)
+    monkeypatch.setattr(command, "start_background", start := Mock())
+    claim = Claim(store)
+    ran = cli("memory", "hook", "--data", store, stdin=json.dumps(CLAUDE))
+    claim.release()
+    assert (ran.exit_code, ran.output, start.called) == (0, "", False)

@@ -1,0 +1,70 @@
+"""A new user's few memories, and prompts as people type them."""
+
+import pytest
+
+import memoradb
+from memoradb.memory.operations.remind import remind
+from memoradb.memory.prompts import REPEAT_NS, Answered
+
+FACTS = {
+    "Ada likes green tea.": [
+        "can you suggest a drink for Ada's birthday?",
+        "hey, what should i get ada as a present",
+        "Who likes tea?",
+        "The train was cancelled, my umbrella broke and the shops shut in an hour. Anyway, what does Ada drink?",
+        "```\n" + "x = 1\n" * 200_000 + "```\nWhat does Ada like?",
+    ],
+    "I am allergic to peanuts.": ["could you give me a recipe with peanut sauce please"],
+    "We deploy to staging with make ship, never on Fridays.": ["ok let's deploy this"],
+    "The billing service uses Postgres 16.": ["add a migration for the invoices table in billing"],
+    "My name is Sam.": ["what's my name?"],
+    "My sister Maria lives in Lisbon.": ["I'm flying to Lisbon next week, any tips?"],
+    "Use pnpm instead of npm in this project.": ["npm install fails"],
+    "The dog is called Bruno and needs a long walk every day.": ["find a hotel that allows dogs"],
+    "Commit messages should be short.": ["write a commit message"],
+    "Thanks to Bob, the import bug is fixed and looks good.": ["draft an email to Bob"],
+    "Die Katze ist bei der Nachbarin und frisst nur Fisch.": ["Was soll ich für die Katze kaufen?"],
+    "小明喜欢喝绿茶。": ["小明喜欢喝什么"],
+}
+UNRELATED = [
+    *("", "ok thanks", "yes", "looks good, go ahead", "fix it", "continue", "/clear", "make the button green"),
+    *("what is the capital of Peru?", "I'd like a short poem about autumn", "why is this function called twice?"),
+    *("How long should I boil an egg?", "rename the variable and use a better name", "what is 16 times 3"),
+    *("Wie ist das Wetter und wo ist der Bahnhof?", "今天天气怎么样", "what should I cook today?"),
+    "import tea\ndef walk(dog):\n    return dog.name\nbilling = walk(ada)",
+    "why does this crash?\n```js\nconst tea = green(dog)\n```",
+]
+
+
+def reminded(database, prompt):
+    return database.memory.run(remind, {"prompt": prompt}).text
+
+
+@pytest.mark.parametrize("count", [1, len(FACTS)])
+def test_a_small_store_reminds_of_what_fits_and_of_nothing_else(count):
+    facts = list(FACTS)[:count]
+    expected = {prompt: [fact] for fact in facts for prompt in FACTS[fact]} | {prompt: [] for prompt in UNRELATED}
+    with memoradb.open(None) as database:
+        assert not reminded(database, "Who likes tea?")
+        database.memory.storeAll([{"content": fact} for fact in facts])
+        texts = {prompt: reminded(database, prompt) for prompt in expected}
+    assert not {p[-70:]: text for p, text in texts.items() if [fact for fact in facts if fact in text] != expected[p]}
+
+
+def test_a_speaker_is_a_topic():
+    with memoradb.open(None) as database:
+        database.memory.store("I like green tea.", speaker="Ada")
+        assert reminded(database, "What does Ada like?") and reminded(database, "suggest a drink for Ada's birthday")
+
+
+def test_a_reminder_has_five_lines_within_the_clients_limits():
+    with memoradb.open(None) as database:
+        database.memory.storeAll([{"content": f"Ada {n} tea\n" + "é" * 3_000} for n in range(9)])
+        text = reminded(database, "Does Ada like tea?")
+    assert text.count("\n") == 5 and len(text.encode()) <= 6_000
+
+
+def test_a_prompt_is_new_in_another_turn_or_after_a_while():
+    add = Answered().add
+    assert [add(1, None, 0), add(1, "a", 1), add(1, None, REPEAT_NS)] == [True, False, True]
+    assert [add(2, "a", 0), add(2, "b", 0), add(2, "b", 2 * REPEAT_NS)] == [True, True, False]
