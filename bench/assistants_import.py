@@ -2,7 +2,8 @@
 
     python bench/assistants_import.py [--conversations 10000]
 
-The store's own memory is that of a new process that has opened it, read every text and recalled once.
+The store's own memory is measured twice: in the importing process when the import is done, and in a new process that
+has read every text and recalled once. A reopened store is smaller, because it maps its files.
 """
 
 from __future__ import annotations
@@ -27,7 +28,10 @@ TARGET_SECONDS, TARGET_MB = 150, 150
 
 IMPORT = """
 import atexit
+from memoradb.cli import memory_import
 from memoradb.cli.main import main
+from parts import resident_bytes
+memory_import.say = lambda text, *_, **__: print(text, "Open:", resident_bytes() // 1024)
 atexit.register(lambda: print(open("/proc/self/status").read()))
 main()"""
 HOLD = """
@@ -64,7 +68,7 @@ def generate(count: int) -> Iterator[dict[str, Any]]:
 def run(program: str, *arguments: str | Path) -> tuple[float, str]:
     """Run a Python program, and return its wall time in seconds and its output."""
     started = time.perf_counter()
-    output = subprocess.check_output([sys.executable, "-c", program, *arguments], text=True)
+    output = subprocess.check_output([sys.executable, "-c", program, *arguments], text=True, cwd=Path(__file__).parent)
     return time.perf_counter() - started, output
 
 
@@ -86,8 +90,9 @@ def rows(conversations: int = CONVERSATIONS) -> Iterator[Row]:
     assert f" {conversations * MESSAGES:,} added" in first and " 0 added" in second
     yield Row(f"import {conversations:,} ChatGPT conversations", seconds, TARGET_SECONDS, "target", "s")
     yield Row("import them again", seconds_again, seconds, "the first import", "s")
-    yield Row("import: peak memory", peak, held, "the store's", "MB")
-    yield Row("import: peak memory above the store's", peak - held, TARGET_MB, "target", "MB")
+    yield Row("import: peak memory", peak, held, "the reopened store's", "MB")
+    for state, own in (("still open", megabytes(first, "Open")), ("reopened", held)):
+        yield Row(f"import: peak memory above the store's, {state}", peak - own, TARGET_MB, "target", "MB")
 
 
 if __name__ == "__main__":

@@ -70,6 +70,7 @@ def _name(text: str) -> PurePosixPath:
 
 def _on_disk(path: Path, name: str, is_named: bool = False) -> File:
     stat, chunks = path.stat(), partial(_chunks, partial(path.open, "rb"))
+    name = os.fsencode(name).decode(errors="surrogateescape")  # whatever the locale
     return File(_name(name), str(path.resolve()), stat.st_size, stat.st_mtime, chunks, is_named)
 
 

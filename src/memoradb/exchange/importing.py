@@ -14,6 +14,7 @@ from msgspec import ValidationError
 from msgspec.structs import asdict
 
 from memoradb.core.errors import ArgumentError, ConstraintError, LimitError, TypeMismatch
+from memoradb.core.heap import give_back_freed_memory
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import Document, adopt, restore
 
@@ -124,7 +125,7 @@ class Import:
 
     def _refusal(self, line: dict[str, Any]) -> str | None:
         if line["memoradb"] not in ("node", "links", "end") and line.get("version") != json_lines.HEADER["version"]:
-            return "exports of a newer MemoraDB"
+            return "exports that were altered, or written by a newer MemoraDB"
         return self._reading.space and "MemoraDB exports, which keep their spaces; leave out --space"
 
     def _restore(self, line: dict[str, Any]) -> None:
@@ -162,6 +163,7 @@ class _Batch:
         """Store the waiting values."""
         if self._waiting:
             self._store(self._waiting)
+            give_back_freed_memory()  # the checkpoints of a long import leave gaps in the heap
         self._waiting, self._memories, self._characters = [], 0, 0
 
     def _store(self, some: list[tuple[Any, str]]) -> None:
