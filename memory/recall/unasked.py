@@ -35,7 +35,7 @@ from .space import Space
 if TYPE_CHECKING:
     from ..call import Call
 
-CHANCE: Final = {20: 0.31, 600: 0.76}
+CHANCE: Final = {20: 0.28, 600: 0.76}
 """By number of passages, the evidence that about one in ten unrelated prompts reaches; the first is set by hand."""
 COMMON_WEIGHT, NAME_WEIGHT, DATE_WEIGHT = 0.6, 1.5, 0.5
 """Relative to an ordinary word that occurs once."""
