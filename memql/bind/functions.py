@@ -12,7 +12,7 @@ from ..plan import expr as b
 from ..plan.nodes import Aggregate
 from ..syntax import ast_expr as e
 from ..syntax.ast_pattern import PathPattern
-from ..syntax.suggest import did_you_mean
+from ..syntax.suggest import did_you_mean_function
 from ..types import Type, require
 from .aggregation import AGGREGATES, Aggregation, contains_aggregate
 from .scope import Scope
@@ -42,7 +42,7 @@ class FunctionBinder:
             return b.Coalesce(tuple(x for x, _ in bound)), kind
         definition = self._expressions.catalog.function(name)
         if definition is None or " " in name or not name[0].isalpha():
-            hint = did_you_mean(expr.name, self._expressions.catalog.function_names())
+            hint = did_you_mean_function(expr.name, self._expressions.catalog.function_names())
             hint = hint or "SHOW FUNCTIONS lists what there is."
             raise SemanticError(
                 f"Unknown function `{expr.name}`.",

@@ -3,6 +3,7 @@
 - ``registry``: signatures, argument checks and the per-database registry.
 - ``builtin``: loads the built-in procedures, and defines those for the catalog and administration.
 - ``history``, ``indexes``, ``paths``, ``statistics``, ``transactions``: the other built-in procedures, by topic.
+- ``outline``: the text of ``db.schema.outline``.
 - ``weighted_search``: the Dijkstra, A* and Yen algorithms behind ``paths``.
 
 To add a procedure, decorate its function with ``@procedure``. A new module must also be imported in ``builtin``.

@@ -82,6 +82,14 @@ def _checkpoint(context: Context) -> Rows:
     yield {"success": True, "message": "Checkpoint completed."}
 
 
+@procedure("db.schema.outline", outputs=[("line", "STRING")])
+def _outline(context: Context) -> Rows:
+    """Describe the labels, relationship types and indexes in lines of text."""
+    from .outline import schema_lines
+
+    return ({"line": line} for line in schema_lines(context.view, _node_types(context)))
+
+
 @procedure(
     "db.schema.nodeTypeProperties",
     outputs=[

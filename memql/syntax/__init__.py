@@ -7,6 +7,6 @@ Start with ``parser.parse``.
 - Parsing: ``parser`` runs the LALR(1) ``tables``; ``lower``, ``lower_expressions`` and ``precedence`` build the nodes.
 - The tree: ``ast``, ``ast_expr`` and ``ast_pattern`` define it, ``walk`` traverses it, ``printer`` and
   ``print_expressions`` format it.
-- Error messages: ``diagnosis`` and ``suggest``.
+- Error messages: ``diagnosis`` and ``suggest``. For editors: ``completion``.
 - Without parsing: ``fingerprint`` computes plan cache keys and ``script`` splits scripts into statements.
 """

@@ -80,24 +80,25 @@ _FOREIGN: Final = {
 
 def accepted(stack: Sequence[int], tables: Tables) -> set[str]:
     """Return the terminals that the parser would accept with this state stack, by simulating each one."""
-    return {terminal for terminal in tables.actions[stack[-1]] if _takes(stack, tables, terminal)}
+    return {terminal for terminal in tables.actions[stack[-1]] if shifted(stack, tables, terminal)}
 
 
-def _takes(stack: Sequence[int], tables: Tables, terminal: str) -> bool:
+def shifted(stack: Sequence[int], tables: Tables, terminal: str) -> list[int] | None:
+    """Return the state stack after a terminal, or None if the parser would reject it."""
     check_cancelled()
     states = list(stack)
     while True:
         action = tables.actions[states[-1]].get(terminal)
         if action is None:
-            return False
+            return None
         if action >= 0:
-            return True
+            return [*states, action]
         rule = tables.rules[-1 - action]
         if rule.length:
             del states[-rule.length :]
         states.append(tables.gotos[states[-1]][rule.origin])
         if terminal == END and states[-1] == tables.end:
-            return True
+            return states
 
 
 def in_words(expected: Collection[str]) -> str:
@@ -139,6 +140,8 @@ def unexpected(text: str, tokens: Sequence[Token], token: Any, expected: set[str
         )
     words = in_words(expected)
     hint = f"Expected {words}." if words else None
+    if not isinstance(token, Token) and "INDEXES" in expected and len(tokens) == 2 and tokens[1].type == "IDENT":
+        token, hint = tokens[1], f"{hint} CALL db.schema.outline() describes the graph."  # SHOW TABLES
     if not isinstance(token, Token):
         end = tokens[-1].end_pos
         return MemQLSyntaxError("The statement ends too early.", span=Span(end, end), hint=hint, gqlstatus="42N45")
@@ -187,6 +190,8 @@ def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -
         return "Write CREATE INDEX FOR (n:Person) ON (n.name)."
     if kind == "AMP" and text.startswith("&&", token.start_pos):
         return "Write AND."
+    if kind == "NOT" and "IN" in expected and before is not None and before.type != "IS":
+        return "NOT stands before the whole condition: NOT n.city IN [...]."
     if kind == "BANG":
         return "Write NOT."
     if kind == "EQ" and "COLON" in expected and "IDENT" not in expected:

@@ -13,6 +13,25 @@ _CANDIDATES_MAX: Final = 2_000
 _NAME_MAX: Final = 100
 """Maximum characters of a name that gets a suggestion; comparing two names takes up to cubic time."""
 
+_FOREIGN_FUNCTIONS: Final = {
+    "array_agg": "collect",
+    "average": "avg",
+    "float": "toFloat",
+    "group_concat": "collect",
+    "ifnull": "coalesce",
+    "int": "toInteger",
+    "len": "size",
+    "mean": "avg",
+    "now": "datetime",
+    "nvl": "coalesce",
+    "str": "toString",
+    "strip": "trim",
+    "substr": "substring",
+    "today": "date",
+    "uuid": "randomUUID",
+}
+"""MemQL's names for functions of SQL and Python."""
+
 
 def closest(name: str, candidates: Iterable[str]) -> str | None:
     """Return the candidate most similar to ``name``, or None if none is close.
@@ -48,6 +67,16 @@ def did_you_mean(name: str, candidates: Iterable[str]) -> str | None:
     """Return a "Did you mean" hint for the closest candidate, or None."""
     best = closest(name, candidates)
     return None if best is None else f"Did you mean `{best}`?"
+
+
+def did_you_mean_function(name: str, candidates: Iterable[str]) -> str | None:
+    """Return a hint for an unknown function.
+
+    >>> did_you_mean_function("len", ["ln", "size"])
+    'Did you mean `size`?'
+    """
+    ours = _FOREIGN_FUNCTIONS.get(name.lower())
+    return f"Did you mean `{ours}`?" if ours else did_you_mean(name, candidates)
 
 
 def did_you_mean_keyword(word: str, expected: Collection[str], shown: Mapping[str, str]) -> str | None:

@@ -1,7 +1,7 @@
 """The Model Context Protocol server, built on the official SDK.
 
 Start with ``catalogue``, which lists the tools, resources and prompt. ``app`` registers them with the SDK and serves
-HTTP. ``calls`` runs tools, ``resources`` and ``schema`` read resources, and ``replies`` limits and escapes the output.
+HTTP. ``calls`` runs tools, ``resources`` reads resources, and ``replies`` limits and escapes the output.
 
 For stdio, ``memoradb mcp`` forwards messages to the process that has the store open. ``relay`` is the state of the
 forwarding side, and ``stream`` is the serving side.

@@ -15,7 +15,6 @@ from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 from ..session import Session
 from .calls import integer
 from .replies import first_part, json_text, model_value, shortened
-from .schema import schema_lines
 
 ROOM: Final = MCP_REPLY_BYTES - 500
 """Bytes available for a page's content, leaving space for the link to the next page."""
@@ -35,7 +34,7 @@ async def read_resource(session: Session, uri: str) -> str:
     start = integer(given, "offset")
     match address.netloc, unquote(address.path.strip("/")):
         case "schema", "":
-            lines = await session.perform(lambda access: list(schema_lines(access)))
+            lines = await session.perform(lambda access: access.execute("CALL db.schema.outline()").column("line"))
             return text_page(lines, start)
         case "statistics", "":
             return await session.perform(

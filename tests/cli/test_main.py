@@ -27,7 +27,7 @@ def data(tmp_path: Path) -> Path:
 def test_query_prints_a_table(data: Path) -> None:
     found = memoradb("query", "--data", data, "MATCH (p:Person) RETURN p.name AS name, p.tags AS tags ORDER BY name")
     assert found.exit_code == 0
-    for text in ("name", "tags", "Ada", '["x","y"]', "null", "2 rows"):
+    for text in ("name", "tags", "Ada", "['x', 'y']", "null", "2 rows"):
         assert text in found.stdout
 
 

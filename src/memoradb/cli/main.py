@@ -113,19 +113,26 @@ def query(
 
 
 @commands.command()
+@click.argument("directory", required=False, type=click.Path(file_okay=False))
 @target_options
 @import_option()
-def shell(data: str | None, url: str | None, token: str | None, import_directory: str | None) -> None:
-    """Run statements interactively.
+def shell(
+    directory: str | None, data: str | None, url: str | None, token: str | None, import_directory: str | None
+) -> None:
+    """Run statements interactively, on DIRECTORY or else on your own store.
 
     End each statement with a semicolon; :help lists the shell commands. To run a script, use memoradb shell --data d <
     script.memql. A script continues after an error, but exits with status 1.
     """
     from .shell import run_shell
-    from .target import opened
+    from .target import confirm_new, opened
 
-    with opened(data, url, token, import_directory) as database:
-        went_well = run_shell(database)
+    if directory is not None:
+        if data is not None:
+            raise click.UsageError("Give either DIRECTORY or --data.")
+        confirm_new(directory)
+    with opened(directory or data, url, token, import_directory) as database:
+        went_well = run_shell(database, url or getattr(database, "path", ""))
     sys.exit(0 if went_well else 1)
 
 

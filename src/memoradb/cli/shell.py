@@ -2,27 +2,31 @@
 
 from __future__ import annotations
 
-import os
+import re
+import shutil
 import sys
-from contextlib import suppress
-from pathlib import Path
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.printable import printable
+from memoradb.memql.syntax.completion import Names
 from memoradb.memql.syntax.script import split_script
 
-from .output import show
+from .output import show_notes, table_of
 from .target import parse_parameters
 
 if TYPE_CHECKING:
     from .target import Target
 
 HELP = """\
-A statement ends with a semicolon and may span several lines. Ctrl-C discards the current input.
+A statement ends with a semicolon and may span several lines.
+Tab completes, Ctrl-R searches the history, and Ctrl-C discards the current input.
   :help                show this help
+  :schema              show the labels, relationship types, properties and indexes
+  :pager on|off        page results that are longer than the screen, with $PAGER
   :param NAME VALUE    set the parameter $NAME to a JSON value (anything else is a string)
   :params              show the parameters
   :clear               remove all parameters
@@ -31,7 +35,14 @@ A statement ends with a semicolon and may span several lines. Ctrl-C discards th
   :rollback            discard the transaction's changes
   :quit                exit the shell (or press Ctrl-D)"""
 
-HISTORY_LINES = 1_000
+_NAMES = (
+    "CALL db.labels()",
+    "CALL db.relationshipTypes()",
+    "CALL db.propertyKeys()",
+    "SHOW FUNCTIONS YIELD name",
+    "SHOW PROCEDURES YIELD name",
+)
+"""The statements that list the first fields of ``Names``."""
 
 
 class Shell:
@@ -39,38 +50,61 @@ class Shell:
 
     def __init__(self, target: Target, *, interactive: bool) -> None:
         self._target = target
-        self._interactive = interactive
+        self._interactive = self._pages = interactive
         self._parameters: dict[str, Any] = {}
         self._transaction: Any = None
         self.failed = False
 
     def run(self) -> None:
         """Execute statements and commands from standard input until EOF or ``:quit``."""
-        if self._interactive:
-            print("MemoraDB. A statement ends with a semicolon; :help for help.")
-        pending = ""
-        while True:
+        read = self._editor() if self._interactive and sys.stdout.isatty() else input
+        pending: str | None = ""
+        while pending is not None:
             try:
-                line = input(self._prompt(pending))
+                pending = self._take(pending, read(self._prompt(pending)))
             except EOFError:
                 break
             except KeyboardInterrupt:
                 pending = ""
-                print()
-                continue
-            if not pending and line.lstrip().startswith(":"):
-                if line.split()[0] in (":quit", ":exit", ":q"):
-                    break
-                self._guarded(self._command, line.strip())
-                continue
-            statements, pending = split_script(f"{pending}\n{line}" if pending else line)
-            for statement in statements:
-                self._guarded(self._execute, statement)
         if pending and not self._interactive:
             self._guarded(self._execute, pending)
         if self._transaction is not None:
             self._transaction.rollback()
             print("The open transaction was rolled back.", file=sys.stderr)
+
+    def _take(self, pending: str, text: str) -> str | None:
+        """Run what ``text`` completes. Return the unfinished rest, or None to quit."""
+        for line in text.split("\n"):
+            if not pending and (command := _command_in(line)):
+                if command.split()[0] in (":quit", ":exit", ":q"):
+                    return None
+                self._guarded(self._command, command)
+                continue
+            statements, pending = _continued(pending, line)
+            for statement in statements:
+                self._guarded(self._execute, statement)
+        return pending
+
+    def _editor(self) -> Callable[[str], str]:
+        from .editor import Completions, editor
+
+        return editor(Completions(re.findall(r"(?m)^  (:\w+)", HELP), self._names), _is_complete).prompt
+
+    def _names(self) -> Names:
+        try:
+            return Names(*([row[0] for row in self._runner.execute(query)] for query in _NAMES), list(self._parameters))
+        except MemoraDBError:  # the next statement will report it
+            return Names()
+
+    @property
+    def _runner(self) -> Target:
+        return self._target if self._transaction is None else self._transaction
+
+    def _print(self, text: str) -> None:
+        if self._pages and text.count("\n") + 2 > shutil.get_terminal_size().lines:
+            click.echo_via_pager(text)
+        else:
+            print(text)
 
     def _prompt(self, pending: str) -> str:
         if not self._interactive:
@@ -93,14 +127,19 @@ class Shell:
             print("Cancelled.", file=sys.stderr)
 
     def _execute(self, statement: str) -> None:
-        runner = self._target if self._transaction is None else self._transaction
-        show(runner.execute(statement, self._parameters))
+        result = self._runner.execute(statement, self._parameters)
+        show_notes(result)
+        self._print(table_of(result))
 
     def _command(self, line: str) -> None:
         word, *rest = line.split(maxsplit=2)
         match word, rest:
             case ":help", []:
                 print(HELP)
+            case ":schema", []:
+                self._print(printable("\n".join(self._runner.execute("CALL db.schema.outline()").column("line"))))
+            case ":pager", [("on" | "off") as switch]:
+                self._pages = switch == "on"
             case ":param", [name, value]:
                 self._parameters |= parse_parameters((f"{name}={value}",))
             case ":params", []:
@@ -127,38 +166,37 @@ class Shell:
             transaction.rollback()
 
 
-def history_file() -> Path:
-    """Return the path of the shell's history file."""
-    home = os.environ.get("XDG_STATE_HOME") or str(Path.home() / ".local" / "state")
-    return Path(home) / "memoradb" / "history"
+def _command_in(line: str) -> str | None:
+    """Return the shell command that a line holds, if any. Those for leaving and for help need no colon."""
+    line = line.strip()
+    if (word := line.rstrip(";").lower()) in ("help", "quit", "exit"):
+        return f":{word}"
+    if not line.startswith(":"):
+        return None
+    return line if line.startswith(":param ") else line.rstrip(";")
 
 
-def _remember_lines() -> None:
-    """Enable line editing and persistent history, if readline is available."""
-    try:
-        import readline
-    except ImportError:
-        return
-    import atexit
-
-    path = history_file()
-    with suppress(OSError):
-        readline.read_history_file(path)
-    readline.set_history_length(HISTORY_LINES)
-
-    def save() -> None:
-        with suppress(OSError):  # history is optional; the home directory may be read-only
-            path.parent.mkdir(parents=True, exist_ok=True)
-            readline.write_history_file(path)
-
-    atexit.register(save)
+def _continued(pending: str, line: str) -> tuple[list[str], str]:
+    """Add a line to an unfinished statement. Return the finished ones, and the rest unless it is only a comment."""
+    text = f"{pending}\n{line}" if pending else line
+    statements, rest = split_script(text)
+    # Trailing blanks may be inside a string.
+    return statements, "" if re.fullmatch(r"(//.*)?", rest) else rest + text[len(text.rstrip()) :]
 
 
-def run_shell(target: Target) -> bool:
+def _is_complete(text: str) -> bool:
+    pending = ""
+    for line in text.split("\n"):
+        if pending or not _command_in(line):
+            _, pending = _continued(pending, line)
+    return not pending
+
+
+def run_shell(target: Target, name: str) -> bool:
     """Run the shell on standard input. Return False if a non-interactive script had an error."""
     interactive = sys.stdin.isatty()
     if interactive:
-        _remember_lines()
+        print(printable(f"MemoraDB on {name}. A statement ends with a semicolon; :help for help."))
     shell = Shell(target, interactive=interactive)
     shell.run()
     return interactive or not shell.failed

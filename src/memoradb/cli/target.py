@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import os
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from glob import iglob
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 import click
 import msgspec
 
 import memoradb
+from memoradb.core.printable import printable
 from memoradb.sharing.store import directory
 
 if TYPE_CHECKING:
@@ -31,10 +36,31 @@ def opened(
         with memoradb.connect(url, token=token) as client:
             yield client
     else:
+        is_new = data and not os.path.exists(data)
         with memoradb.open(
             directory(data), import_directory="." if import_directory is None else import_directory
         ) as database:
+            if data and is_new:
+                click.echo(printable(f"Created a new database in {data}.{_similar(data)}"), err=True)
             yield database
+
+
+def confirm_new(path: str) -> None:
+    """Ask before a missing directory is created. Without a terminal, raise ``click.UsageError``."""
+    if not os.path.exists(path):
+        missing = printable(f"There is no database in {path}.{_similar(path)}")
+        if not sys.stdin.isatty():
+            raise click.UsageError(f"{missing} With --data, it is created.")
+        click.confirm(f"{missing}\nCreate a new one?", abort=True)
+
+
+def _similar(path: str) -> str:
+    """Suggest a database of a similar name beside ``path``."""
+    from memoradb.memql.syntax.suggest import closest
+
+    parent = Path(path).parent
+    name = closest(Path(path).name, (os.path.dirname(file) for file in iglob("*/memoradb.json", root_dir=parent)))
+    return "" if name is None else f" Did you mean {parent / name}?"
 
 
 def parse_parameters(pairs: tuple[str, ...]) -> dict[str, Any]:

@@ -1,15 +1,13 @@
-"""The resource ``memoradb://schema``, which describes the graph so that a model can write queries."""
+"""Describe a graph's schema in lines of text, from which a person or a model can write queries."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
-from typing import Final
+from typing import Any, Final
 
 from memoradb.memql.syntax.print_expressions import print_map_key, print_name, print_property_key
-from memoradb.storage.view import Statistics
-
-from ..session import Access
+from memoradb.storage.view import GraphView, Statistics
 
 ENDS_MAX: Final = 12
 """Maximum label pairs listed per relationship type."""
@@ -18,17 +16,14 @@ NAME_MAX: Final = 300
 """Characters shown of a name, so that one name cannot crowd out the rest."""
 
 
-def schema_lines(access: Access) -> Iterator[str]:
-    """Yield lines that describe the labels, relationship types and indexes."""
-    view = access.snapshot()
+def schema_lines(view: GraphView, node_types: Iterable[Mapping[str, Any]]) -> Iterator[str]:
+    """Describe labels, relationship types and indexes, given the rows of ``db.schema.nodeTypeProperties``."""
     yield "# Nodes"
     properties: dict[str, list[str]] = {}
-    rows = access.execute(
-        "CALL db.schema.nodeTypeProperties() YIELD nodeLabels, propertyName, propertyTypes "
-        "WHERE propertyName IS NOT NULL RETURN nodeLabels[0], propertyName, propertyTypes"
-    )
-    for label, name, types in rows:
-        properties.setdefault(label, []).append(f"{_shown(print_property_key(name))}: {'|'.join(types)}")
+    for row in node_types:
+        if (name := row["propertyName"]) is not None:
+            shown = f"{_shown(print_property_key(name))}: {'|'.join(row['propertyTypes'])}"
+            properties.setdefault(row["nodeLabels"][0], []).append(shown)
     labels = {label: _shown(print_map_key(label)) for label in view.labels()}
     for label, shown in labels.items():
         count = view.statistics.nodes_with_label(label)

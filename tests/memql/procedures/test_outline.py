@@ -3,7 +3,6 @@
 import pytest
 
 import memoradb
-from memoradb.server.mcp.schema import schema_lines
 
 
 @pytest.mark.parametrize("name", ["a\n# Indexes", "a\x1b\x9b\u202e\u200b\U000e0041", "a``) b", "a " * 2_000], ids=len)
@@ -11,6 +10,6 @@ def test_a_name_cannot_forge_hide_or_crowd_out_text(name: str) -> None:
     with memoradb.open() as database:
         database.execute("CREATE (n:`@` {`@`: 1})-[:`@`]->(n)".replace("@", name))
         database.execute("CREATE INDEX `@` FOR (n:`@`) ON (n.`@`)".replace("@", name))
-        lines = "\n".join(schema_lines(database)).splitlines()
+        lines = "\n".join(database.execute("CALL db.schema.outline()").column("line")).splitlines()
     assert len(lines) == 8
     assert all(line.isprintable() and line.count("`") % 2 == 0 and len(line) < 2_000 for line in lines)
