@@ -1,5 +1,6 @@
 """The hook with each client's events and transcripts, and its background holder."""
 
+import asyncio
 import json
 import subprocess
 import sys
@@ -133,6 +134,14 @@ def test_a_client_without_transcripts_is_captured_from_its_events(hook, database
     assert not hook({"agent_action_name": "pre_user_prompt", "tool_info": {"user_prompt": ASKED}}, "--capture")
     assert not hook({"agent_action_name": "post_cascade_response", "tool_info": {"response": "Ada."}}, "--capture")
     assert captured(database) == ["Ada.", ASKED]
+
+
+def test_a_server_closes_its_store_on_its_event_loop_after_a_hook(hook, database):
+    async def stop():
+        database.close()
+
+    assert hook(CLAUDE)
+    asyncio.run(stop())
 
 
 def run_process(store, event, *flags, python=()):

@@ -42,7 +42,7 @@ class Host:
         self._endpoint = Endpoint(database)
         self._runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)
         self._loop = self._runner.get_loop()
-        self._thread = threading.Thread(target=self._loop.run_forever, name="memoradb-host", daemon=True)
+        self._thread = threading.Thread(target=self._run, name="memoradb-host", daemon=True)
         self._thread.start()
         self._conversations: set[asyncio.Task[None]] = set()
         self._joined: Counter[str] = Counter()
@@ -50,6 +50,11 @@ class Host:
         self._gate = threading.Lock()
         """Serialises admitting a joiner with closing the host."""
         self._is_closed = False
+
+    def _run(self) -> None:
+        # Closing the runner cancels leftover tasks. The thread that closes the host cannot: it may run another loop.
+        with self._runner:
+            self._loop.run_forever()
 
     def answer(self, wanted: Mapping[str, str]) -> dict[str, str]:
         """Return the handshake reply: the number of joined processes, and an ``error`` for an unknown protocol."""
@@ -103,7 +108,6 @@ class Host:
         self._endpoint.close()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
-        self._runner.close()  # also cancels tasks that libraries left on the loop
 
     async def _end(self) -> None:
         conversations = list(self._conversations)
