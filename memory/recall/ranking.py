@@ -88,8 +88,6 @@ class Hit(Struct, frozen=True):
     parts: dict[str, float]
     """The weighted contribution of each component to the score."""
     why: str
-    row: int = -1
-    """The passage's row in the index, if it was found there."""
 
 
 class Recalled(Struct, frozen=True):
@@ -126,6 +124,8 @@ class Ranking:
         narrow: Callable[[Question], Question] | None = None,
     ) -> None:
         self._lap = lap
+        self.rows: dict[int, int] = {}
+        """The index row of each hit's passage, by slot."""
         self._space, self._calendar = space, Calendar(space)
         asked = understand(question, space, call.now.days, self._calendar.years)
         asked = self.asked = narrow(asked) if narrow else asked
@@ -266,7 +266,8 @@ class Ranking:
             reason = why(words, self.asked.speaker if "speaker" in shares else None, shares)
             reason = reason or (NEAR_IN_MEANING if self.meaning else "")
             adds = {name: weights[name] * share for name, share in shares.items()}
-            hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason, rows.item(place)))
+            hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason))
+            self.rows[slot] = rows.item(place)
         return hits
 
 

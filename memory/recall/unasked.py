@@ -64,8 +64,10 @@ def fitting(call: Call, prompt: str, k: int, space_name: str | None, own_session
         return Recalled(0.0, [])
     chance = np.interp(np.log(space.corpus.size), np.log(list(CHANCE)), list(CHANCE.values()))
     fits = np.minimum(1.0, FIT_AT_CHANCE * _evidence(space, ranking, hits) / chance).tolist()
-    if (meaning := ranking.meaning) and meaning.scale:
-        fits = [meaning.fit(fit, meaning.scores(np.array([hit.row]))) for hit, fit in zip(hits, fits, strict=True)]
+    is_vague = _COMMON.issuperset(ranking.asked.words) and "?" not in prompt  # "fix it" is near to much
+    if (meaning := ranking.meaning) and meaning.scale and not is_vague:
+        scores = meaning.scores(np.array([ranking.rows[hit.slot] for hit in hits]))
+        fits = list(map(meaning.fit, fits, scores[:, None]))
     return Recalled(max(fits), [hit for hit, fit in zip(hits, fits, strict=True) if fit > SHARE_OF_BEST * max(fits)])
 
 
@@ -89,7 +91,7 @@ def _weight(term: str, token: str, asked: Question) -> float:
 def _evidence(space: Space, ranking: Ranking, hits: list[Hit]) -> FloatArray:
     asked, scorer = ranking.asked, space.reader.scorer(space.corpus, ranking.terms)
     matches: dict[str, FloatArray] = {}
-    for terms, scores in scorer.look_up(scorer.terms, np.array([hit.row for hit in hits])):
+    for terms, scores in scorer.look_up(scorer.terms, np.array([ranking.rows[hit.slot] for hit in hits])):
         matches.update(zip([term.name for term in terms], ((scores > 0) * scorer.shares).max(axis=1), strict=True))
     # A clue is a word, a date or a speaker: its weight, its rarity, and how well each hit matches it.
     forms, clues = Counter(asked.words.values()), []

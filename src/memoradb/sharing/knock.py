@@ -24,7 +24,7 @@ def knock(directory: str, protocol: str, request: bytes, seconds: float) -> byte
     note = _note(os.path.join(directory, "lock"))
     if note is None:
         return None
-    holder = dict(line.partition(" ")[::2] for line in note.splitlines())
+    holder = {name: value for name, _, value in (line.partition(" ") for line in note.splitlines())}
     if holder.get("door") != "1" or "secret" not in holder:
         raise ConnectionRefusedError
     connection, end = _socket.socket(_socket.AF_INET, _socket.SOCK_STREAM), time.monotonic() + seconds
