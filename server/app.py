@@ -24,6 +24,7 @@ from .http.admin import HealthHandler, MetricsHandler, SnapshotHandler
 from .http.base import Handler
 from .http.body import DISCARD_BYTES_MAX
 from .http.changes import ChangesHandler
+from .http.home import HomeHandler, SchemaHandler
 from .http.items import (
     BatchHandler,
     EdgesHandler,
@@ -49,12 +50,9 @@ _log = logging.getLogger("memoradb.server")
 class NotFoundHandler(Handler):
     """Answers unknown paths with 404."""
 
-    def prepare(self) -> None:
-        super().prepare()
-        if not self._finished:
-            self.set_header("Connection", "close")
-            hint = "The routes are POST /query and those below /api/v1, such as GET /api/v1/health."
-            self.fail(RemoteProtocolError(f"There is nothing at {self.request.path}.", hint=hint), 404)
+    def admit(self) -> None:
+        hint = "The routes are POST /query and those below /api/v1, such as GET /api/v1/health."
+        self.refuse(RemoteProtocolError(f"There is nothing at {self.request.path}.", hint=hint), 404)
 
 
 def make_application(endpoint: Endpoint) -> Application:
@@ -62,6 +60,8 @@ def make_application(endpoint: Endpoint) -> Application:
     base = {"endpoint": endpoint}
     return Application(
         [
+            (r"/", HomeHandler, base),
+            (r"/api/v1/schema", SchemaHandler, base),
             (r"/query", QueryHandler, base),
             (r"/api/v1/health", HealthHandler, base),
             (r"/api/v1/metrics", MetricsHandler, base),

@@ -22,7 +22,7 @@ import msgspec
 
 from memoradb.core.errors import ConfigurationError, DatabaseLocked
 from memoradb.memql.syntax.suggest import did_you_mean
-from memoradb.storage.disk.vfs import Lock, RealVfs, translate
+from memoradb.storage.disk.vfs import Lock, RealVfs, sync_descriptor, translate
 
 FILE: Final = "tokens.json"
 
@@ -152,7 +152,7 @@ def _changing(directory: str) -> Iterator[dict[str, Token]]:
         with open(part, "xb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
             file.write(msgspec.json.format(msgspec.json.encode(list(tokens.values()))) + b"\n")
             file.flush()
-            os.fsync(file.fileno())
+            sync_descriptor(file.fileno())
         part.replace(path)
         RealVfs().sync_directory(directory)
     except OSError as error:

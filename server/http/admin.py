@@ -26,7 +26,7 @@ class MetricsHandler(Handler):
 
     async def get(self) -> None:
         metrics = await self.session.metrics()
-        if any(form in self.request.headers.get("Accept", "") for form in ("text/plain", "openmetrics")):
+        if self.accepts("text/plain") or self.accepts("openmetrics"):
             self.send_bytes(prometheus_text(metrics), PROMETHEUS)
         else:
             self.answer(metrics)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from http import HTTPStatus
 from typing import Any, Final, TypeVar
@@ -20,6 +21,8 @@ T = TypeVar("T")
 
 DIGITS_MAX: Final = 19
 """Digits of the largest 64-bit integer."""
+
+_RULED_OUT: Final = re.compile(r";\s*q=0(\.0*)?\s*(;|$)")
 
 
 class Handler(BodyHandler):
@@ -45,10 +48,24 @@ class Handler(BodyHandler):
             self.check_origin()
             self.authenticate()
         except MemoraDBError as error:
-            self.set_header("Connection", "close")  # Tornado disconnects, because the body is unread
-            self.fail(error, 403 if isinstance(error, RemoteProtocolError) else None)
+            self.refuse(error, 403 if isinstance(error, RemoteProtocolError) else None)
             return
+        if self.request.headers.get("Content-Encoding", "identity").lower() != "identity":
+            self.refuse(RemoteProtocolError("The body is compressed.", hint="Send it without Content-Encoding."), 415)
+        else:
+            self.admit()
+
+    def admit(self) -> None:
+        """Go on with a request that may be served."""
         self.expect_body(self.endpoint.config.body_bytes_max)
+
+    def refuse(self, error: MemoraDBError, status: int | None) -> None:
+        """Answer with an error after discarding the body. Most clients read no answer until they have sent it all."""
+        setattr(self, str(self.request.method).lower(), lambda *_: self.fail(error, status))
+        self.expect_body(0)
+
+    def head(self, *arguments: str) -> Any:
+        return self.get(*arguments)  # Tornado leaves out the body
 
     def authenticate(self) -> None:
         """Open the request's session. Raise ``AuthenticationError`` if it lacks a required token."""
@@ -70,6 +87,11 @@ class Handler(BodyHandler):
         """If no token is configured, reject foreign ``Host`` and ``Origin`` headers to keep web pages out."""
         if not self.endpoint.tokens.required:
             check_local(self.request.host, self.request.headers.get("Origin"))
+
+    def accepts(self, media_type: str) -> bool:
+        """Return whether the ``Accept`` header names a media type without ruling it out."""
+        offers = self.request.headers.get("Accept", "").lower().split(",")
+        return any(media_type in offer and not _RULED_OUT.search(offer) for offer in offers)
 
     def count(self, name: str, default: int) -> int:
         """Return a non-negative integer from the query string, or raise ``ArgumentError``."""
@@ -97,7 +119,7 @@ class Handler(BodyHandler):
             self.fail(found)
         elif status_code == 405:
             allowed = [m for m in ("GET", "POST") if m.lower() in _own_methods(type(self))]
-            self.set_header("Allow", ", ".join(allowed))
+            self.set_header("Allow", ", ".join(allowed).replace("GET", "GET, HEAD"))
             self.fail(
                 RemoteProtocolError(
                     f"{self.request.path} does not take {self.request.method}.", hint=f"Use {' or '.join(allowed)}."

@@ -15,7 +15,7 @@ CLIENT_CLOSED_REQUEST: Final = 499
 _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
     (errors.AuthenticationError, 401),
     (errors.ConstraintError, 409),
-    (errors.DeadlineExceeded, 408),
+    (errors.DeadlineExceeded, 504),  # browsers would send the statement again after a 408
     (errors.Cancelled, CLIENT_CLOSED_REQUEST),
     (errors.TransactionError, 409),
     (errors.QueryMemoryExceeded, 503),

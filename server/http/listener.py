@@ -9,7 +9,7 @@ from tornado.httpserver import HTTPServer
 from tornado.httputil import HTTPConnection, HTTPHeaders, HTTPInputError, HTTPMessageDelegate
 from tornado.iostream import IOStream
 
-from memoradb.core.errors import LimitError
+from memoradb.core.errors import LimitError, RemoteProtocolError
 
 from ..transport.traffic import Watchdog, admit, connections
 from .errors import refusal
@@ -38,11 +38,18 @@ class _NotingStream(IOStream):
     def __init__(self, unused: IOStream, note_activity: Callable[[], None]) -> None:
         assert unused.socket is not None
         super().__init__(unused.socket, unused.max_buffer_size, unused.read_chunk_size)
+        self._is_new = True
         self._note_activity = note_activity
 
     def read_from_fd(self, buf: bytearray | memoryview) -> int | None:
         self._note_activity()
-        return super().read_from_fd(buf)
+        count = super().read_from_fd(buf)
+        if count and self._is_new:
+            self._is_new = False
+            if 0 in buf[: min(count, 8)]:  # binary, such as TLS or our wire protocol, which would wait for an answer
+                super().write_to_fd(memoryview(refusal(RemoteProtocolError("This port speaks plain HTTP."))))
+                return 0
+        return count
 
     def write_to_fd(self, data: memoryview) -> int:
         self._note_activity()

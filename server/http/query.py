@@ -30,7 +30,7 @@ class QueryHandler(Handler):
         name = body.get("transaction")
         if name is not None and not isinstance(name, str):
             raise RemoteProtocolError("`transaction` must be a string.")
-        typed = MSGPACK in self.request.headers.get("Accept", "")
+        typed = self.accepts(MSGPACK)
         present = msgpack_result if typed else json_result
         task = self.session.task(timeout)
         answer = await self.session.run(query, parameters, present, task=task, read_only=read_only, transaction=name)

@@ -6,6 +6,7 @@ import contextlib
 import errno
 import os
 import shutil
+import sys
 from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any, Final, Protocol
@@ -18,6 +19,7 @@ _ZEROS: Final = bytes(1 << 20)
 _NO_LOCKS: Final = frozenset((errno.ENOLCK, errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTSUP))
 _NO_DIRECTORY_SYNC: Final = frozenset((errno.EINVAL, errno.EBADF))
 """The errno values of file systems that do not support syncing a directory."""
+_NO_FULL_SYNC: Final = frozenset((errno.ENOTSUP, errno.EOPNOTSUPP, errno.EINVAL, errno.ENOTTY))
 
 
 class Lock(Protocol):
@@ -148,6 +150,20 @@ class Vfs(Protocol):
         ...
 
 
+def sync_descriptor(descriptor: int, *, data_only: bool = False) -> None:
+    """Make an open file survive a power loss. With ``data_only``, its modification time need not."""
+    if sys.platform == "darwin":  # where fsync leaves the data in the drive's cache
+        import fcntl
+
+        try:
+            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+            return
+        except OSError as error:
+            if error.errno not in _NO_FULL_SYNC:  # network disks have only fsync
+                raise
+    (os.fdatasync if data_only and hasattr(os, "fdatasync") else os.fsync)(descriptor)
+
+
 def translate(error: OSError, path: str) -> StorageError:
     """Convert an OSError to DiskFull or StorageError."""
     if error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
@@ -253,10 +269,7 @@ class RealFile:
 
     def sync(self) -> None:
         try:
-            if hasattr(os, "fdatasync"):
-                os.fdatasync(self._descriptor)
-            else:
-                os.fsync(self._descriptor)
+            sync_descriptor(self._descriptor, data_only=True)
         except OSError as error:
             raise translate(error, self._path) from error
 
@@ -374,7 +387,7 @@ class RealVfs:
                     file.write(part)
                 size = file.tell()
                 file.flush()
-                os.fsync(file.fileno())
+                sync_descriptor(file.fileno())
             os.replace(temporary, path)
         except BaseException as error:
             with contextlib.suppress(OSError):
@@ -412,7 +425,7 @@ class RealVfs:
         try:
             descriptor = os.open(path or ".", os.O_RDONLY)
             try:
-                os.fsync(descriptor)
+                sync_descriptor(descriptor)
             except OSError as error:
                 if error.errno not in _NO_DIRECTORY_SYNC:
                     raise

@@ -119,7 +119,9 @@ def function_page(family: str, database: Database) -> str:
 
 
 def _people_directive(lines: list[str]) -> list[str]:
-    return [] if any(line.startswith("<!-- database") for line in lines) else ["<!-- database: people -->", ""]
+    if any(line.startswith("<!-- database") for line in lines):
+        return []
+    return ["To follow these examples, [load the people graph](../people.md).", "", "<!-- database: people -->", ""]
 
 
 # --- procedures --------------------------------------------------------------

@@ -1,15 +1,17 @@
 """Run every documented example and check its output; ``--rewrite-golden`` updates the pages."""
 
 import os
+from codeop import compile_command
 from collections import Counter
 from pathlib import Path
 
 import pytest
 
+from memoradb.sample.people import STATEMENT
 from tests.docs.doc_blocks import Block, Page, parse_page, read_page
 from tests.docs.doc_reference import NOTE
 from tests.docs.doc_rendering import agrees
-from tests.docs.doc_runner import ROOT, ExampleError, PageRun
+from tests.docs.doc_runner import PEOPLE, ROOT, ExampleError, PageRun
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 NOT_RUN_MAX = 10
@@ -66,6 +68,26 @@ def rewrite(page: Page, edits: list[tuple[Block, str]]) -> None:
             lines[block.result.start + 1 : block.result.end] = body
     if edits:
         page.path.write_text("\n".join(lines), "utf-8")
+
+
+def test_a_page_names_the_graph_that_its_examples_need() -> None:
+    texts = {page: page.read_text("utf-8") for page in PAGES}
+    assert [page for page, text in texts.items() if "database: people" in text and "people.md)" not in text] == []
+    assert STATEMENT in texts[PEOPLE]
+
+
+def test_python_examples_can_be_pasted_at_the_prompt() -> None:
+    """There, an empty line ends a block, and a block must end with one."""
+    refused = []
+    for page in map(read_page, PAGES):
+        for block in (block for block in page.examples if block.language == "python"):
+            pending = []
+            try:
+                for line in block.text.split("\n"):
+                    pending = [] if compile_command("\n".join([*pending, line])) else [*pending, line]
+            except SyntaxError:
+                refused.append(f"{page.path.name}: {line}")
+    assert refused == []
 
 
 def test_few_examples_are_left_out_and_each_says_why() -> None:

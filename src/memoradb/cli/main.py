@@ -137,18 +137,18 @@ def shell(
 
 
 @commands.command()
-@click.argument("name", type=click.Choice(["python"]))
+@click.argument("name", type=click.Choice(["python", "people"]))
 @data_option()
 @click.option("--tests", is_flag=True, help="Include the library's test packages.")
 def sample(name: str, data: str, tests: bool) -> None:
     """Load a sample graph into a database.
 
     `python` is this interpreter's standard library: its packages, modules, classes, functions and parameters, linked by
-    containment, imports, inheritance, calls and raised exceptions.
+    containment, imports, inheritance, calls and raised exceptions. `people` is the manual's small graph.
     """
     from .progress import load_sample
 
-    load_sample(data, tests)
+    load_sample(data, name, tests)
 
 
 @commands.command()

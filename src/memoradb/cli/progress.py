@@ -5,12 +5,14 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 
 import click
 
+import memoradb
 from memoradb.core.printable import printable
 from memoradb.database import Database
+from memoradb.sample import people
 
 
 @contextmanager
@@ -60,10 +62,16 @@ def finished() -> Iterator[Callable[[str], None]]:
     yield lambda what: click.echo(f"{what} in {time.monotonic() - started:.1f} s.", err=True)
 
 
-def load_sample(place: str | Database, tests: bool = False) -> None:
+def load_sample(place: str | Database, name: str = "python", tests: bool = False) -> None:
     """Load the sample graph into a directory or an open database, reporting progress and a final summary."""
     from memoradb.sharing import bulk
 
+    if name == "people":
+        with memoradb.open(place) if isinstance(place, str) else nullcontext(place) as database:
+            if database.execute("MATCH (p:Person) RETURN p LIMIT 1", read_only=True):
+                raise click.UsageError("This database has people already: give a new directory.")
+            click.echo(database.execute(people.STATEMENT), err=True)
+        return
     started = time.monotonic()
     with progress("Loading the sample") as report:
         loaded = bulk.run(place, "sample", {"tests": tests}, report)

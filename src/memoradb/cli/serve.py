@@ -70,13 +70,13 @@ def run_server(settings: Settings) -> None:
     logging.basicConfig(level=logging.WARNING, handlers=[handler])
     listeners = listening_sockets(config)  # report a busy port before the slow work
     if settings.values["sample"] is not None:
-        fill(data)
+        fill(data, settings.values["sample"])
     given = [name for name in ("durability", "history", "memory_limit") if settings.sources[name] != "default"]
     with short_collections(SystemClock()):
         asyncio.run(_serve(data, config, listeners, {name: settings.values[name] for name in given}))
 
 
-def fill(data: str) -> None:
+def fill(data: str, name: str = "python") -> None:
     """Load the sample if the directory is missing or empty.
 
     It is loaded into a sibling directory that is renamed when complete, so an interrupted start leaves no partial
@@ -95,7 +95,7 @@ def fill(data: str) -> None:
         shutil.rmtree(part)
     try:
         with open_here(str(part)) as database:
-            load_sample(database)
+            load_sample(database, name)
             database.checkpoint()
         _replace(part, target)
     finally:

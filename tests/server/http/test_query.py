@@ -130,7 +130,7 @@ def test_a_read_only_request_refuses_to_write_and_writes_nothing(served: Served)
 
 def test_a_statement_beyond_its_time_is_stopped(served: Served) -> None:
     answer = served.query(LONG, timeout_ms=50)
-    assert answer.status == 408
+    assert answer.status == 504
     assert answer.json()["code"] == "Neo.ClientError.Transaction.TransactionTimedOut"
     eventually(lambda: served.running == 0)
 

@@ -33,7 +33,7 @@ def test_decoding_stops_at_the_limit_and_the_connection_goes_on(
 
     monkeypatch.setattr(served.database.query_engine, "clock", clock)
     monkeypatch.setattr(decoding._Reader, "whole", slow)
-    assert served.request("POST", "/query", {"query": "RETURN 1", "parameters": LARGE, "timeout_ms": 999}).status == 408
+    assert served.request("POST", "/query", {"query": "RETURN 1", "parameters": LARGE, "timeout_ms": 999}).status == 504
     for url in (served.http_url, served.wire_url):
         with memoradb.connect(url) as client:
             with pytest.raises(DeadlineExceeded):
