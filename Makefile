@@ -28,6 +28,7 @@ PIP := $(BIN)/python -m pip install -q --disable-pip-version-check
 .PHONY: test-embed run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-assistants bench-public bench-retrieval bench-served bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
+	@echo "To use the command memoradb in another terminal: . $(BIN)/activate"
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
 		--http-port $(HTTP_PORT) --wire-port $(WIRE_PORT) --mcp-port $(MCP_PORT)
 
@@ -140,9 +141,10 @@ $(VENV)/.made:
 	$(PIP) --upgrade 'pip>=25.1'
 	@touch $@
 
-$(VENV)/.run: $(VENV)/.made pyproject.toml
+# The installation generates the parser's tables. pip's lines show its progress; bytecode is compiled on first use.
+$(VENV)/.run: $(VENV)/.made pyproject.toml grammar/memql.lark
 	@echo "Installing MemoraDB into $(VENV) (a minute the first time)"
-	@$(PIP) -e '.[arrow]'
+	@$(BIN)/python -m pip install --disable-pip-version-check --no-compile -e '.[arrow]'
 	@touch $@
 
 $(VENV)/.test: $(VENV)/.made pyproject.toml

@@ -130,6 +130,10 @@ class FrameDecoder:
                 break
             length, crc, version, kind = _HEADER.unpack(self._header)
             if version != VERSION:
+                if self._header.startswith(b"HTTP/"):
+                    raise RemoteProtocolError(
+                        "The peer speaks HTTP.", hint="Use http:// or the wire port, usually 7688."
+                    )
                 raise RemoteProtocolError(f"The peer speaks version {version} of the wire protocol, not {VERSION}.")
             if length > FRAME_BYTES_MAX:
                 raise RemoteProtocolError(f"A frame of {length} bytes is longer than {FRAME_BYTES_MAX}.")

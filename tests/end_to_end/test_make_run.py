@@ -15,6 +15,8 @@ from pathlib import Path
 import pytest
 
 import memoradb
+from tests.docs.doc_blocks import read_page
+from tests.docs.doc_rendering import agrees
 from tests.end_to_end.checkout import clean_environment, copy_checkout
 from tests.end_to_end.processes import READY, Ports, Process, running
 
@@ -40,6 +42,16 @@ def paste(line: str, cwd: Path) -> str:
     )
     assert done.returncode == 0, f"{line}\n{done.stderr}"
     return done.stdout
+
+
+def paste_readme(checkout: Path, ports: Ports) -> None:
+    """Type each example into a shell or Python's prompt, and compare the output with the page."""
+    for block in read_page(checkout / "README.md").examples:
+        text = block.text.replace("8080", str(ports.http)).replace("7688", str(ports.wire))
+        if block.language == "python":
+            text = f"python -qi <<'END'\n{text}\n\nEND"
+        printed = paste(f"set -e; . .venv/bin/activate\n{text}", checkout)
+        assert block.result is not None and agrees(block.result.text, printed), printed
 
 
 def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: Path) -> None:
@@ -75,6 +87,7 @@ def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: P
             rows = ast.literal_eval(paste(python, checkout))
             assert rows[0][0] in ("ValueError", "TypeError")
             assert rows == sorted(rows, key=lambda row: -row[1])
+        paste_readme(checkout, ports)
         stop(server)
 
     # The second start skips installation and loading, so it is fast.
