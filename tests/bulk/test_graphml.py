@@ -97,7 +97,6 @@ BOMB = """<!DOCTYPE graphml [<!ENTITY a "aaaaaaaaaa"><!ENTITY b "&a;&a;&a;&a;&a;
         ("<graphml>", "not XML"),
         ("", "not XML"),
         ("<html></html>", "not GraphML, for it begins with <html>"),
-        ('<graphml><key id="a" attr.type="colour"/></graphml>', "the key `a` has an unknown type `colour`"),
         ('<graphml><key id="a" attr.memql="colour"/></graphml>', "unknown type `colour`"),
         ('<graphml><key id="a" attr.type="int"><default>x</default></key></graphml>', "the default of the key `a`"),
     ],
@@ -147,3 +146,46 @@ def test_an_element_has_only_so_much_text(db, tmp_path, monkeypatch):
     monkeypatch.setattr(graphml, "_CHUNK_BYTES", 50)
     with pytest.raises(LimitError, match="more than 100 characters"):
         db.import_graphml(a_file(tmp_path, wrapped(f'<node id="1"><data key="n">{"1" * 500}</data></node>')))
+
+
+def properties(db):
+    return db.execute("MATCH (n) RETURN properties(n) AS p ORDER BY id(n)").column("p")
+
+
+@pytest.mark.parametrize(("attributes", "key"), [({}, "id"), ({"id": 7}, "_id")])
+def test_networkx_keeps_the_names_of_its_nodes(db, tmp_path, attributes, key):
+    import networkx
+
+    graph = networkx.Graph([("Ana", "n1")])
+    graph.add_node("Ana", **attributes)
+    networkx.write_graphml(graph, tmp_path / "g.graphml")
+    assert db.import_graphml(tmp_path / "g.graphml").relationships == 1
+    assert properties(db) == [{key: "Ana", **attributes}, {key: "n1"}]
+
+
+def test_yed_gives_its_labels_and_no_markup(db, tmp_path):
+    text = """<graphml xmlns:y="http://www.yworks.com/xml/graphml"><key id="d6" for="node" yfiles.type="nodegraphics"/>
+    <key id="d9" for="edge" yfiles.type="edgegraphics"/><key id="d0" for="graph" attr.name="Description"/><graph>
+    <node id="n0"><data key="d6"> <y:ShapeNode> <y:Geometry height="30.0"/><y:NodeLabel hasText="false"/>
+      <y:NodeLabel>Ana<y:LabelModel> <y:Smart/> </y:LabelModel> </y:NodeLabel></y:ShapeNode></data>
+      <graph><data key="d0">inner</data><node id="n0::n0"><data key="d6"> <y:ShapeNode/> </data></node></graph></node>
+    <edge source="n0" target="n0::n0"><data key="d9"><y:Line><y:EdgeLabel>has</y:EdgeLabel></y:Line></data></edge>
+    </graph><data key="d7"><y:Resources><node/></y:Resources></data></graphml>"""
+    db.import_graphml(a_file(tmp_path, text))
+    assert properties(db) == [{}, {"label": "Ana"}]
+    assert db.execute("MATCH ()-[r]->() RETURN properties(r)").value() == {"label": "has"}
+
+
+@pytest.mark.parametrize(
+    ("type", "text", "value"),
+    [
+        ("int", "", "null"), ("double", "\n ", "null"), ("Integer", "\n 7\n", "7"), ("short", "7", "7"),
+        ("boolean", "1", "true"), ("boolean", " 0 ", "false"), ("String", " a", "' a'"), ("colour", "red", "'red'"),
+        ("date", "2020-01-02", "date('2020-01-02')"), ("string[]", '[a, "b, c"]', "['a', 'b, c']"),
+        ("listinteger", "[1, 2]", "[1, 2]"), ("liststring", "[]", "[]"),
+    ],
+)  # fmt: skip
+def test_the_types_of_gephi_and_igraph_as_values_and_defaults(db, tmp_path, type, text, value):
+    keys = f'<key id="x" for="node" attr.type="{type}"><default>{text}</default></key><key id="x" for="edge"/>'
+    db.import_graphml(a_file(tmp_path, wrapped(f'<node id="a"><data key="x">{text}</data></node><node id="b"/>', keys)))
+    assert [node.get("x") for node in properties(db)] == [db.execute(f"RETURN {value}").value()] * 2

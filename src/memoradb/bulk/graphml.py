@@ -1,4 +1,4 @@
-"""Stream GraphML files as an import source, following the conventions of Neo4j and APOC.
+"""Stream GraphML files as an import source, as Neo4j, TinkerPop, NetworkX, igraph, yEd and Gephi write them.
 
     <key id="name" for="node" attr.name="name" attr.type="string"/>
     <node id="n0" labels=":Person"><data key="labels">:Person</data><data key="name">Ana</data></node>
@@ -7,9 +7,9 @@
 Labels come from the data key ``labels`` or ``labelV``, or else the ``labels`` attribute. Types come from the key
 ``label`` or ``labelE``, or else the ``label`` attribute, and default to ``RELATED``.
 
-Keys use GraphML's types. APOC's ``attr.list`` marks a JSON array, and ``attr.memql`` names any other type from
-``text_values``. A key's default applies to elements without a value. Undirected edges point from source to target,
-nested graphs are flattened, and hyperedges are bad rows.
+``graphml_types`` parses the values. A key's default applies to elements without a value. Of the markup inside a value,
+only the text of a yEd label is kept. Undirected edges point from source to target, nested graphs are flattened, and
+hyperedges are bad rows.
 
 Files that declare XML entities are rejected, so nothing is ever expanded. Each file is read twice, first for nodes.
 """
@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import gzip
 import os
+import re
 import zlib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
@@ -32,11 +33,13 @@ from memoradb.core.values import Value
 from .assembly import with_ids
 from .bad_rows import BadRow
 from .blocks import open_file, size_of
+from .foreign import refuse_ending
+from .graphml_types import key_parser
 from .identity import file_identity
 from .ids import Keys
 from .rows import NodeRows, RelationshipRows, choice_of
-from .text_values import Parser, parser_of
-from .typed_json import from_json, loads
+from .text_values import Parser
+from .typed_json import loads
 
 PART_ELEMENTS = 50_000
 """Nodes or relationships per transaction."""
@@ -46,7 +49,8 @@ RELATED: Final = "RELATED"
 _CHUNK_BYTES: Final = 1 << 20
 _LABEL_KEYS: Final = frozenset(("labels", "labelV"))
 _TYPE_KEYS: Final = frozenset(("label", "labelE"))
-_TYPES: Final = {"boolean": "boolean", "int": "long", "long": "long", "float": "double", "double": "double"}
+_YED_LABELS: Final = frozenset(("NodeLabel", "EdgeLabel", "Label.Text"))
+_GENERATED_ID: Final = re.compile(r"n\d+(?:::n\d+)*|")
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +72,8 @@ class _Element:
     names: str | None = None
     """The labels or type, if given in a ``<data>`` element."""
     labels: tuple[str, ...] = ()
+    caption: str = ""
+    """The text that yEd shows on the element."""
     error: str | None = None
     characters: int = 0
 
@@ -78,7 +84,12 @@ class GraphmlFiles:
     def __init__(self, paths: Sequence[str], id_property: str | None = None) -> None:
         self.files = paths
         self._id_property = id_property
+        self._notes: dict[str, None] = {}
         self.bytes = 2 * sum(map(size_of, paths))
+
+    @property
+    def notes(self) -> list[str]:
+        return list(self._notes)
 
     def identity(self) -> list[object]:
         files = [file_identity(path) for path in self.files]
@@ -86,7 +97,8 @@ class GraphmlFiles:
 
     def nodes(self) -> Iterator[NodeRows]:
         for number, path in enumerate(self.files):
-            for elements, bytes in _parts(path, "node"):
+            kept_as = self._id_property
+            for elements, bytes in _parts(path, "node", self._notes):
                 good, bad = _sorted(path, elements)
                 rows = NodeRows(
                     len(good),
@@ -98,11 +110,25 @@ class GraphmlFiles:
                     bytes,
                     bad,
                 )
-                yield rows if self._id_property is None else with_ids(rows, self._id_property, False)
+                kept_as = kept_as or self._property_for_ids(path, good, rows)
+                yield rows if kept_as is None else with_ids(rows, kept_as, False)
+
+    def _property_for_ids(self, path: str, nodes: list[_Element], rows: NodeRows) -> str | None:
+        """Return a free property key if the ids are names, as in NetworkX. Labelled nodes have a database's ids."""
+        ids = [node.attributes.get("id", "") for node in nodes if not node.labels]
+        if all(map(_GENERATED_ID.fullmatch, ids)):
+            if ids:
+                self._notes[f"{path}: node ids of the form n0 are not stored; --id-property NAME stores them"] = None
+            return None
+        name = "id"
+        while name in rows.columns:
+            name = f"_{name}"
+        self._notes[f"{path}: node ids are stored as `{name}`; --id-property NAME chooses another key"] = None
+        return name
 
     def relationships(self) -> Iterator[RelationshipRows]:
         for number, path in enumerate(self.files):
-            for elements, bytes in _parts(path, "edge"):
+            for elements, bytes in _parts(path, "edge", self._notes):
                 good, bad = _sorted(path, elements)
                 starts, ends = (Keys.of_texts([e.attributes.get(a) for e in good]) for a in ("source", "target"))
                 types = choice_of([(_type(e),) for e in good])
@@ -153,13 +179,13 @@ def _columns(elements: list[_Element]) -> dict[str, Any]:
     return {key: lift([element.properties.get(key) for element in elements]) for key in keys}
 
 
-def _parts(path: str, kind: str) -> Iterator[tuple[list[_Element], int]]:
+def _parts(path: str, kind: str, notes: dict[str, None]) -> Iterator[tuple[list[_Element], int]]:
     """Yield batches of nodes or edges, each with the number of file bytes consumed."""
     with open_file(path) as raw:
         packed = raw.read(2) == b"\x1f\x8b"
         raw.seek(0)
         file: IO[bytes] = gzip.GzipFile(fileobj=raw) if packed else raw  # pyright: ignore[reportAssignmentType]
-        reader = _Reader(path, kind)
+        reader = _Reader(path, kind, notes)
         position = 0
         while True:
             try:
@@ -179,7 +205,8 @@ def _parts(path: str, kind: str) -> Iterator[tuple[list[_Element], int]]:
 class _Reader:
     """An incremental parser that collects either nodes or edges."""
 
-    def __init__(self, path: str, kind: str) -> None:
+    def __init__(self, path: str, kind: str, notes: dict[str, None]) -> None:
+        self._notes = notes
         self._path = path
         self._kind = kind
         self.found: list[_Element] = []
@@ -192,6 +219,9 @@ class _Reader:
         """The attributes of the <key> that is open."""
         self._default: str | None = None
         self._text: list[str] | None = None
+        self._markup: list[str] = []
+        """Stack of the open elements inside a value."""
+        self._has_markup = False
         self._root = False
         parser = expat.ParserCreate(namespace_separator=" ")
         parser.buffer_text = True
@@ -208,8 +238,16 @@ class _Reader:
         except expat.ExpatError as error:
             reason = expat.errors.messages[error.code]
             raise ArgumentError(
-                f"{self._path}:{error.lineno}: not XML (column {error.offset + 1}): {reason}."
+                f"{self._path}:{error.lineno}: not XML (column {error.offset + 1}): {reason}.",
+                hint="If the file is not UTF-8, its XML declaration must name the encoding."
+                if "token" in reason
+                else None,
             ) from None
+        except (LookupError, ValueError) as error:  # expat lacks the declared encoding
+            raise ArgumentError(f"{self._path}: {error}.", hint="Save the file as UTF-8.") from None
+
+    def _note(self, text: str) -> None:
+        self._notes[f"{self._path}: {text}"] = None
 
     def _here(self) -> str:
         return f"{self._path}:{self._parser.CurrentLineNumber}"
@@ -224,8 +262,17 @@ class _Reader:
         name = tag.rpartition(" ")[2]
         if not self._root:
             if name != "graphml":
+                refuse_ending(self._path, f".{name}")
                 raise ArgumentError(f"{self._here()}: not GraphML, for it begins with <{name}>.")
             self._root = True
+        if self._text is not None:
+            self._markup.append(name)
+            self._has_markup = True
+            if name in _YED_LABELS:
+                self._text = []
+            elif name == "Label":
+                self._caption(attributes.get("Text", ""))
+            return
         match name:
             case "key":
                 self._key, self._default = attributes, None
@@ -238,6 +285,13 @@ class _Reader:
                 self._open.append(element)
             case "data" if self._open:
                 self._data, self._text = attributes.get("key", ""), []
+            case "data":
+                self._text = []
+                self._note("the data of the graph itself is left out")
+            case "desc":
+                self._note("<desc> is left out")
+            case "graph" if attributes.get("edgedefault") == "undirected":
+                self._note("undirected edges point from source to target; match them as (a)--(b)")
             case _:
                 pass
 
@@ -254,15 +308,31 @@ class _Reader:
                         value=limits.IMPORT_RECORD_BYTES_MAX,
                     )
 
+    def _caption(self, text: str) -> None:
+        if self._open and (text := text.strip()):
+            element = self._open[-1]
+            if element.caption and element.caption != text:
+                self._note("only the first label of an element is kept")
+            element.caption = element.caption or text
+
     def _end(self, tag: str) -> None:
+        if self._markup:
+            if self._markup.pop() in _YED_LABELS:
+                self._caption("".join(self._text or ()))
+            return
+        if self._has_markup:
+            self._note("markup inside values, such as shapes and positions, is left out")
+            self._has_markup, self._data, self._text = False, None, None
+            return
         match tag.rpartition(" ")[2]:
             case "key" if self._key is not None:
                 self._declare(self._key, self._default)
                 self._key = None
             case "default" if self._key is not None:
                 self._default, self._text = "".join(self._text or ()), None
-            case "data" if self._data is not None:
-                self._give(self._open[-1], self._data, "".join(self._text or ()))
+            case "data":
+                if self._data is not None:
+                    self._give(self._open[-1], self._data, "".join(self._text or ()))
                 self._data = self._text = None
             case "node" | "edge" | "hyperedge" as name:
                 element = self._open.pop()
@@ -274,17 +344,25 @@ class _Reader:
     def _declare(self, attributes: dict[str, str], default: str | None) -> None:
         identity = attributes.get("id", "")
         name = attributes.get("attr.name") or identity
-        parse = _parser(attributes)
+        element = attributes.get("for", "all")
+        if identity in self._keys and element not in ("all", self._kind):
+            return  # Gephi and APOC reuse an id for a key of nodes and a key of edges
+        parse = key_parser(attributes)
         if parse is None:
-            type = attributes.get("attr.memql") or attributes.get("attr.type")
-            raise ArgumentError(f"{self._here()}: the key `{name}` has an unknown type `{type}`.")
+            if "attr.memql" in attributes:
+                raise ArgumentError(
+                    f"{self._here()}: the key `{name}` has an unknown type `{attributes['attr.memql']}`."
+                )
+            type = attributes.get("attr.list") or attributes.get("attr.type")
+            self._note(f"the key `{name}` has the unknown type `{type}` and is read as text")
+            parse = str
         value: Value = None
         if default is not None:
             try:
                 value = parse(default)
             except (MemoraDBError, ValueError) as error:
                 raise ArgumentError(f"{self._here()}: the default of the key `{name}`: {_reason(error)}.") from None
-        self._keys[identity] = _Key(name, attributes.get("for", "all"), parse, value)
+        self._keys[identity] = _Key(name, element, parse, value)
 
     def _give(self, element: _Element, identity: str, text: str) -> None:
         if element.kind != self._kind or element.error is not None:
@@ -296,6 +374,9 @@ class _Reader:
         if key is None:
             element.error = f"there is no <key> `{identity}`"
             return
+        if key.element in ("graph", "port"):
+            self._note(f"`{key.name}` belongs to a {key.element} and is left out")
+            return
         try:
             value = key.parse(text)
         except (MemoraDBError, ValueError) as error:
@@ -305,6 +386,8 @@ class _Reader:
             element.properties[key.name] = value
 
     def _finish(self, element: _Element) -> None:
+        if element.caption and element.properties.setdefault("label", element.caption) != element.caption:
+            element.properties["_label"] = element.caption
         for identity, key in self._keys.items():
             if key.default is not None and key.element in ("all", element.kind):
                 if identity in (_LABEL_KEYS if element.kind == "node" else _TYPE_KEYS):
@@ -321,36 +404,3 @@ class _Reader:
 
 def _reason(error: Exception) -> str:
     return (error.message if isinstance(error, MemoraDBError) else str(error)).removesuffix(".")
-
-
-def _parser(attributes: dict[str, str]) -> Parser | None:
-    """Return the value parser for a key, or None if its type is unknown."""
-    ours = attributes.get("attr.memql")
-    items = attributes.get("attr.list")
-    if items is not None:
-        return _list_parser(items)
-    if ours is not None:
-        try:
-            return parser_of(ours, {})
-        except ArgumentError:
-            return None
-    type = attributes.get("attr.type", "string")
-    if type == "string":
-        return lambda text: text
-    return parser_of(_TYPES[type], {}) if type in _TYPES else None
-
-
-def _list_parser(items: str) -> Parser | None:
-    """Return a parser for JSON arrays. It converts integers to floats if the item type is floating-point."""
-    if items not in _TYPES and items != "string":
-        return None
-    floats = _TYPES.get(items) == "double"
-
-    def parse(text: str) -> Value:
-        tree = loads(text)
-        if type(tree) is not list:
-            raise ValueError(f"{text[:80]!r} is not a JSON array")
-        values = [from_json(item) for item in tree]
-        return [float(v) if type(v) is int else v for v in values] if floats else values
-
-    return parse

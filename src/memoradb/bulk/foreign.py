@@ -1,0 +1,53 @@
+"""Recognise files that the bulk import does not read, and say how to bring them in."""
+
+from __future__ import annotations
+
+import shlex
+from typing import Any, Final
+
+from memoradb.core.errors import ArgumentError
+
+_MEMORY: Final = "Import it as memories: memoradb memory import {quoted}"
+_SHEETS: Final = "Save each sheet as CSV, or pass pandas.read_excel({path!r}) to import_tables."
+_NETWORKX: Final = "Save it as GraphML, or convert it: networkx.write_graphml(networkx.read_%s({path!r}), 'g.graphml')"
+_ENDINGS: Final = {
+    **dict.fromkeys((".xlsx", ".xlsm", ".xls", ".ods"), ("a spreadsheet", _SHEETS)),
+    **dict.fromkeys((".md", ".markdown"), ("Markdown", _MEMORY)),
+    ".af": ("an export of Letta", _MEMORY),
+    ".gexf": ("GEXF", _NETWORKX % "gexf"),
+    ".gml": ("GML", _NETWORKX % "gml"),
+}
+_CONVERSATIONS: Final = (("ChatGPT", {"mapping", "title"}), ("Claude", {"chat_messages", "uuid"}))
+_MEMORIES: Final = (
+    ("server-memory", {"entityType", "observations"}),
+    ("server-memory", {"relationType", "from", "to"}),
+    ("server-memory", {"entities", "relations"}),
+    ("Letta", {"agents", "blocks"}),
+    ("Letta", {"core_memory"}),
+    ("mem0", {"memory", "id"}),
+)
+
+
+def refuse_ending(path: str, ending: str) -> None:
+    """Raise ``ArgumentError`` for ``path`` if files with this ending need another tool."""
+    if ending in _ENDINGS:
+        raise _refusal(path, *_ENDINGS[ending])
+
+
+def check_record(path: str, record: dict[str, Any], has_label: bool) -> str | None:
+    """Check whether a file's first JSON record comes from a memory tool. With a label, flat ones only get a note.
+
+    Raises:
+        ArgumentError: the record cannot become a node.
+    """
+    for tool, marks in (*_CONVERSATIONS, *_MEMORIES):
+        if record.keys() >= marks:
+            if has_label and (tool, marks) in _MEMORIES:
+                return f"every record becomes a node; for an export of {tool}, use `memoradb memory import` instead"
+            raise _refusal(path, f"an export of {tool}", _MEMORY)
+    return None
+
+
+def _refusal(path: str, what: str, way: str) -> ArgumentError:
+    hint = way.format(path=path, quoted=shlex.quote(path))
+    return ArgumentError(f"{path} holds {what}, which the bulk import does not read.", hint=hint)
