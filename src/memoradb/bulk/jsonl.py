@@ -1,15 +1,18 @@
-"""Read JSON lines as an import source: nodes and relationships in APOC's format, or plain objects as nodes.
+"""Read JSON as an import source: nodes and relationships in APOC's format, or plain objects as nodes.
 
     {"type":"node","id":"0","labels":["Person"],"properties":{"name":"Ana"}}
     {"type":"relationship","id":"0","label":"KNOWS","properties":{"since":2020},"start":{"id":"0"},"end":{"id":"1"}}
 
-Lines may come in any order, so the files are read twice: for nodes, then for relationships. ``typed_json`` decodes the
-values. APOC exports dates as plain strings, and they are imported as strings.
+Records may come in any order, so the files are read twice: for nodes, then for relationships. ``typed_json`` decodes
+the values. APOC exports dates as plain strings, and they are imported as strings.
+
+In APOC's export of a query, a record is a result row. Its nodes and relationships, at any depth, are imported once.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from typing import Any, Final
 
 from memoradb.core.columns import Column, lift
@@ -19,17 +22,26 @@ from memoradb.core.values import Value
 from . import blocks
 from .assembly import with_ids
 from .bad_rows import BadRow
-from .blocks import Block, read_blocks, size_of
+from .blocks import size_of
 from .columns import check_name
+from .flattening import flat_object
+from .foreign import check_record
 from .identity import file_identity
 from .ids import Keys
+from .json_files import Records, read_records
 from .rows import Choice, NodeRows, RelationshipRows, choice_of
-from .typed_json import from_json, has_long_number, loads
+from .typed_json import from_json, loads
 
 CELLS_MAX: Final = 20_000_000
 """Maximum rows times distinct keys per part. Objects with few keys in common are split into smaller parts."""
 
 _SCALARS: Final = frozenset((bool, int, float, str))
+_NESTED: Final = frozenset((dict, list))
+_KINDS: Final = ("node", "relationship")
+_NOTES_MAX: Final = 100
+
+_Record = tuple[int, bytes, Any]
+"""A line number, the text of a record, and an object parsed from it or ``_Bad``."""
 
 
 class _Bad(Exception):
@@ -39,19 +51,28 @@ class _Bad(Exception):
 class JsonLines:
     """The import ``Source`` for JSON lines."""
 
-    def __init__(self, paths: Sequence[str], labels: tuple[str, ...] = (), id_property: str | None = None) -> None:
+    def __init__(
+        self,
+        paths: Sequence[str],
+        labels: tuple[str, ...] = (),
+        id_property: str | None = None,
+        encoding: str | None = None,
+    ) -> None:
         """Prepare to read the files.
 
         Args:
             paths: the files, which share one id space.
             labels: if not empty, every object is a node with these labels.
             id_property: the property in which to store node ids.
+            encoding: the character encoding, or None to detect it.
         """
         for label in labels:
             check_name(label, "A label")
         self.files = paths
         self._labels = labels
         self._id_property = id_property
+        self._encoding = encoding
+        self.notes: list[str] = []
         self.bytes = sum(map(size_of, paths)) * (1 if labels else 2)
 
     def identity(self) -> list[object]:
@@ -59,80 +80,140 @@ class JsonLines:
         return ["jsonl", blocks.BLOCK_BYTES, files, list(self._labels), self._id_property or ""]
 
     def nodes(self) -> Iterator[NodeRows]:
+        results = _ResultRows("node")
         for path in self.files:
-            for block in read_blocks(path):
-                yield from self._nodes(block)
+            note = partial(self._note, path)
+            for number, part in enumerate(self._parts(path)):
+                first = None if number else next((tree for _, _, tree in _objects(part)), None)
+                if type(first) is dict and (remark := check_record(path, first, bool(self._labels))):
+                    note(remark)
+                records = _objects(part) if self._labels else results.elements(path, _objects(part), note)
+                yield from self._nodes(path, records, part.bytes)
+        for path, records in results.endpoints().items():
+            yield from self._nodes(path, records, 0)
 
     def relationships(self) -> Iterator[RelationshipRows]:
-        if not self._labels:
-            for path in self.files:
-                for block in read_blocks(path):
-                    yield from self._relationships(block)
+        results = _ResultRows("relationship")
+        for path in () if self._labels else self.files:
+            for part in self._parts(path):
+                records = results.elements(path, _objects(part, _mentions_relationship), partial(self._note, path))
+                yield from self._relationships(path, records, part.bytes)
 
-    def _nodes(self, block: Block) -> Iterator[NodeRows]:
-        lines: list[int] = []
+    def _parts(self, path: str) -> Iterator[Records]:
+        return read_records(path, self._encoding or "utf-8", not self._labels, partial(self._note, path))
+
+    def _note(self, path: str, text: str) -> None:
+        if len(self.notes) < _NOTES_MAX and (note := f"{path}: {text}") not in self.notes:
+            self.notes.append(note)
+
+    def _nodes(self, path: str, records: Iterable[_Record], size: int) -> Iterator[NodeRows]:
+        lines: list[tuple[int, bytes]] = []
         rows: list[tuple[Any, tuple[str, ...], dict[str, Value]]] = []
         bad: list[BadRow] = []
-        for line, raw, tree in _objects(block):
+        note = partial(self._note, path)
+        for line, raw, tree in records:
             try:
                 if isinstance(tree, _Bad):
                     raise tree
                 if self._labels:
-                    rows.append((None, self._labels, _properties(tree)))
-                elif tree.get("type") == "node":
-                    rows.append((_id(tree.get("id")), _names(tree.get("labels") or ()), _properties(_map(tree))))
-                elif tree.get("type") == "relationship":
-                    continue
+                    flat = tree if _NESTED.isdisjoint(map(type, tree.values())) else flat_object(tree, note)
+                    rows.append((None, self._labels, _properties(flat)))
                 else:
-                    raise _Bad('neither "type": "node" nor "relationship" (plain objects need a label)')
-                lines.append(line)
-            except (_Bad, MemoraDBError) as error:
-                bad.append(BadRow(block.file, line, _reason(error), _text(raw)))
+                    rows.append((_id(tree.get("id")), _names(tree.get("labels") or ()), _properties(_map(tree))))
+                lines.append((line, raw))
+            except (_Bad, MemoraDBError, RecursionError) as error:
+                bad.append(BadRow(path, line, _reason(error), _text(raw)))
         for first, stop, columns in _tables([row[2] for row in rows]):
             part = rows[first:stop]
             labels = Choice([self._labels]) if self._labels else choice_of([row[1] for row in part])
             keys = None if self._labels else Keys.of_texts([row[0] for row in part])
-            describe = _Place(block, lines[first:stop])
+            describe = partial(_bad_row, path, lines[first:stop])
             last = stop == len(rows)
-            found = NodeRows(len(part), labels, columns, "", keys, describe, block.bytes * last, bad * (not first))
+            found = NodeRows(len(part), labels, columns, "", keys, describe, size * last, bad * (not first))
             keep = self._id_property is not None and keys is not None
             yield with_ids(found, self._id_property or "", False) if keep else found
 
-    def _relationships(self, block: Block) -> Iterator[RelationshipRows]:
-        lines: list[int] = []
+    def _relationships(self, path: str, records: Iterable[_Record], size: int) -> Iterator[RelationshipRows]:
+        lines: list[tuple[int, bytes]] = []
         rows: list[tuple[str, str | None, str | None, dict[str, Value]]] = []
         bad: list[BadRow] = []
-        for line, raw, tree in _objects(block, _mentions_relationship):
-            if isinstance(tree, _Bad) or tree.get("type") != "relationship":
-                continue  # already loaded or reported by the node pass
+        for line, raw, tree in records:
+            if isinstance(tree, _Bad):
+                continue  # already reported by the node pass
             try:
                 start, end = (_end(tree.get(which)) for which in ("start", "end"))
                 (type,) = _names([tree.get("label") or ""])
                 rows.append((type, start, end, _properties(_map(tree))))
-                lines.append(line)
+                lines.append((line, raw))
             except (_Bad, MemoraDBError) as error:
-                bad.append(BadRow(block.file, line, _reason(error), _text(raw)))
+                bad.append(BadRow(path, line, _reason(error), _text(raw)))
         for first, stop, columns in _tables([row[3] for row in rows]):
             part = rows[first:stop]
             types = choice_of([(row[0],) for row in part])
             starts, ends = (Keys.of_texts([row[i] for row in part]) for i in (1, 2))  # pyright: ignore[reportArgumentType]
-            bytes = block.bytes * (stop == len(rows))
-            describe = _Place(block, lines[first:stop])
+            share = size * (stop == len(rows))
+            describe = partial(_bad_row, path, lines[first:stop])
             yield RelationshipRows(
-                len(part), types, columns, ("", starts), ("", ends), describe, bytes, bad * (not first)
+                len(part), types, columns, ("", starts), ("", ends), describe, share, bad * (not first)
             )
 
 
-class _Place:
-    """Maps the rows of a part to their lines for error reports."""
+class _ResultRows:
+    """Picks the nodes or the relationships from records, which may be the result rows of a query."""
 
-    def __init__(self, block: Block, lines: list[int]) -> None:
-        self._block = block
-        self._lines = lines
+    def __init__(self, kind: str) -> None:
+        self._kind = kind
+        self._seen: set[str] = set()
+        self._endpoints: dict[str, tuple[str, _Record]] = {}
 
-    def __call__(self, row: int, reason: str) -> BadRow:
-        line = self._lines[row]
-        return BadRow(self._block.file, line, reason, _text(self._block.data.split(b"\n")[line - self._block.line]))
+    def elements(self, path: str, records: Iterable[_Record], note: Callable[[str], None]) -> Iterator[_Record]:
+        """Yield the elements of this kind, and the bad records."""
+        for record in records:
+            line, raw, tree = record
+            if type(tree) is not dict or (kind := tree.get("type")) == self._kind:
+                yield record
+            elif kind not in _KINDS:
+                if not (found := _nested_elements(tree)):
+                    yield (
+                        line,
+                        raw,
+                        _Bad("not APOC's node or relationship (plain objects need a label: --label)"),
+                    )
+                    continue
+                note("the records are rows of a query; values other than nodes and relationships are left out")
+                for element in found:
+                    if element["type"] != self._kind:
+                        for end in (element.get("start"), element.get("end")):
+                            if type(end) is dict:
+                                self._endpoints.setdefault(str(end.get("id")), (path, (line, raw, end)))
+                    elif (identity := str(element["id"])) not in self._seen:
+                        self._seen.add(identity)
+                        yield line, raw, element
+
+    def endpoints(self) -> dict[str, list[_Record]]:
+        """Return, by file, the nodes that result rows held only as endpoints of relationships."""
+        found: dict[str, list[_Record]] = {}
+        for identity, (path, record) in self._endpoints.items():
+            if identity not in self._seen:
+                found.setdefault(path, []).append(record)
+        return found
+
+
+def _nested_elements(row: dict[str, Any]) -> list[dict[str, Any]]:
+    found: list[dict[str, Any]] = []
+    waiting: list[Any] = [row]
+    while waiting:
+        item = waiting.pop()
+        if type(item) is dict and item.get("type") in _KINDS and "id" in item:
+            found.append(item)
+        elif type(item) in _NESTED:
+            waiting.extend(reversed(item.values() if type(item) is dict else item))
+    return found
+
+
+def _bad_row(path: str, lines: list[tuple[int, bytes]], row: int, reason: str) -> BadRow:
+    line, raw = lines[row]
+    return BadRow(path, line, reason, _text(raw))
 
 
 def _text(raw: bytes) -> str:
@@ -144,14 +225,17 @@ def _mentions_relationship(raw: bytes) -> bool:
     return b"relationship" in raw or b"\\u" in raw
 
 
-def _objects(block: Block, wanted: Callable[[bytes], object] = bytes.strip) -> Iterator[tuple[int, bytes, Any]]:
-    """Yield (line number, raw line, parsed object or ``_Bad``) for each wanted line."""
-    large = has_long_number(block.data)
-    for number, raw in enumerate(block.data.split(b"\n"), block.line):
+def _objects(part: Records, wanted: Callable[[bytes], object] = bytes.strip) -> Iterator[_Record]:
+    """Parse the wanted records."""
+    large = part.has_long_number
+    for number, raw in zip(part.lines, part.texts, strict=True):
         if not wanted(raw):
             continue
         try:
             tree = loads(raw, large)
+        except UnicodeDecodeError:
+            yield number, raw, _Bad("the record is not UTF-8; --encoding names another encoding")
+            continue
         except ValueError as error:
             yield number, raw, _Bad(f"not JSON: {error}")
             continue

@@ -1,0 +1,79 @@
+"""Turn nested data into properties, by one rule for JSON objects and for tables.
+
+A member of a nested object or struct gets a dotted key: ``address.city``. Any other value that no property can hold,
+such as a list of objects, becomes its JSON text.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import orjson
+
+from memoradb.core.errors import ArgumentError, MemoraDBError
+from memoradb.core.semantics import check_storable
+
+from .typed_json import dumps, from_json
+
+Note = Callable[[str], None]
+
+
+def flat_object(tree: dict[str, Any], note: Note) -> dict[str, Any]:
+    """Flatten parsed JSON. Raise ``ArgumentError`` if two members get the same key.
+
+    >>> flat_object({"a": {"b": 1, "c": [{"d": 2}]}}, lambda text: None)
+    {'a.b': 1, 'a.c': '[{"d":2}]'}
+    """
+    flat: dict[str, Any] = {}
+    for key, item in tree.items():
+        members = {key: item}
+        if type(item) is dict and not _is_value(item):
+            note(_dotted(key.partition(".")[0]))
+            members = flat_object({f"{key}.{name}": inner for name, inner in item.items()}, note)
+        elif type(item) is list and not _is_value(item):
+            note(_as_text(key))
+            members = {key: dumps(item).decode()}
+        if twice := flat.keys() & members.keys():
+            raise ArgumentError(f"two members are flattened to `{min(twice)}`")
+        flat |= members
+    return flat
+
+
+def _is_value(item: Any) -> bool:
+    if type(item) is dict and "crs" not in item:
+        return "$type" in item and "_value" in item
+    try:
+        check_storable(from_json(item))
+    except MemoraDBError:
+        return False
+    return True
+
+
+def flat_arrays(name: str, array: Any, note: Note) -> Iterator[tuple[str, Any]]:
+    """Yield the names and Arrow arrays of the flat columns for one Arrow array."""
+    import pyarrow
+
+    types, kind = pyarrow.types, array.type
+    if types.is_struct(kind):
+        note(_dotted(name))
+        for field, inner in zip(kind, array.flatten(), strict=True):
+            yield from flat_arrays(f"{name}.{field.name}", inner, note)
+    elif kind.num_fields == 1 and types.is_nested(kind.field(0).type):  # a map, or a list of lists or structs
+        note(_as_text(name))
+        convert = dict if types.is_map(kind) else list
+        texts = [
+            None if item is None else orjson.dumps(convert(item), str, orjson.OPT_NON_STR_KEYS)
+            for item in array.to_pylist()
+        ]
+        yield name, pyarrow.array(texts, pyarrow.large_string())
+    else:
+        yield name, array
+
+
+def _dotted(key: str) -> str:
+    return f"the members of `{key}` are stored as `{key}.NAME`"
+
+
+def _as_text(key: str) -> str:
+    return f"`{key}` is stored as JSON text where no property can hold it"

@@ -1,0 +1,145 @@
+"""Split a JSON file into records: lines, array elements, or the elements that a single object wraps."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from memoradb.core import limits
+from memoradb.core.errors import ArgumentError, LimitError
+
+from . import blocks
+from .blocks import read_blocks
+from .columns import named
+from .json_scanner import TWO_LINES, JsonScanner
+from .typed_json import has_long_number, loads
+
+_GRAPH: Final = frozenset(("nodes", "rels", "relationships"))
+_WRAPPERS: Final = frozenset(("data", "items", "records", "results", "rows", "value"))
+"""Members in which web services return their records."""
+_SEVERAL_OBJECTS: Final = re.compile(r"\n\}\s*\{")
+
+
+@dataclass(frozen=True, slots=True)
+class Records:
+    """The unparsed records of one part, as UTF-8, and the line on which each begins."""
+
+    file: str
+    texts: Sequence[bytes]
+    lines: Sequence[int]
+    has_long_number: bool
+    bytes: int
+
+
+def read_records(path: str, encoding: str, is_graph: bool, note: Callable[[str], None]) -> Iterator[Records]:
+    """Yield a file's records in parts. ``is_graph`` says that they are APOC's rather than plain objects.
+
+    Raises:
+        ArgumentError: the file is unreadable, or damaged so that the next record cannot be found.
+        LimitError: a record exceeds ``IMPORT_RECORD_BYTES_MAX``.
+    """
+    head = next((block.data for block in read_blocks(path, len, encoding)), b"").decode(errors="replace").strip()
+    is_lines, unwraps = _is_lines(head), not _SEVERAL_OBJECTS.search(head)
+    del head
+    if is_lines:
+        for block in read_blocks(path, encoding=encoding):
+            texts = block.data.split(b"\n")
+            lines = range(block.line, block.line + len(texts))
+            yield Records(path, texts, lines, has_long_number(block.data), block.bytes)
+    else:
+        yield from _Document(path, encoding, is_graph, note).parts(unwraps)
+
+
+def _is_lines(head: str) -> bool:
+    if not head.startswith(("[", "{")) or TWO_LINES.search(head):
+        return True
+    try:
+        return type(loads(head[: head.index("\n")])) is dict
+    except ValueError:
+        return False
+
+
+class _Document:
+    """Streams the records of JSON that is not one record per line."""
+
+    def __init__(self, path: str, encoding: str, is_graph: bool, note: Callable[[str], None]) -> None:
+        self._path, self._is_graph, self._note = path, is_graph, note
+        self._bytes = 0
+        self._scanner = JsonScanner(self._pieces(encoding))
+
+    def _pieces(self, encoding: str) -> Iterator[str]:
+        for block in read_blocks(self._path, len, encoding):
+            self._check_size(self._scanner.unread)
+            self._bytes += block.bytes
+            # Latin-1 maps bytes to characters one to one, so each record's UTF-8 is validated when it is parsed.
+            yield block.data.decode("latin-1")
+
+    def _check_size(self, size: int) -> None:
+        if size > (most := limits.IMPORT_RECORD_BYTES_MAX):
+            message = f"{self._path}:{self._scanner.line}: a record has more than {most:,} bytes."
+            raise LimitError(message, limit="IMPORT_RECORD_BYTES_MAX", value=most)
+
+    def parts(self, unwraps: bool) -> Iterator[Records]:
+        """Yield the records in parts of about ``BLOCK_BYTES``."""
+        texts: list[bytes] = []
+        lines: list[int] = []
+        size = 0
+        for line, text in self._records(unwraps):
+            texts.append(text.encode("latin-1"))
+            lines.append(line)
+            size += len(text)
+            if size >= blocks.BLOCK_BYTES:
+                yield Records(self._path, texts, lines, True, self._bytes)
+                texts, lines, size, self._bytes = [], [], 0, 0
+        yield Records(self._path, texts, lines, True, self._bytes)
+
+    def _records(self, unwraps: bool) -> Iterator[tuple[int, str]]:
+        scanner = self._scanner
+        try:
+            while first := scanner.peek():
+                if first == "[":
+                    yield from self._elements()
+                elif first == "{" and unwraps:
+                    yield from self._unwrapped()
+                else:
+                    yield scanner.line, scanner.source()
+        except (ValueError, RecursionError) as error:
+            raise ArgumentError(f"{self._path}:{scanner.line}: not JSON: {error}.") from None
+
+    def _elements(self) -> Iterator[tuple[int, str]]:
+        """Yield the elements of an array, or the values of an object."""
+        scanner = self._scanner
+        is_array = scanner.peek() == "["
+        for _ in scanner.elements("]" if is_array else "}"):
+            if not is_array:
+                scanner.value()
+                scanner.expect(":")
+                scanner.peek()
+            yield scanner.line, scanner.source()
+
+    def _unwrapped(self) -> Iterator[tuple[int, str]]:
+        """Yield the records that an object wraps, or the object itself if it wraps none."""
+        scanner = self._scanner
+        line, wraps, size = scanner.line, False, 0
+        others: dict[str, str] = {}
+        for number, _ in enumerate(scanner.elements("}")):
+            key = scanner.source()
+            name = str(loads(key.encode("latin-1")))
+            scanner.expect(":")
+            if self._is_graph:
+                holds_records = name in _GRAPH and scanner.peek() in ("[", "{")
+            else:
+                holds_records = not wraps and (not number or name in _WRAPPERS) and scanner.at_array_of_objects()
+            if holds_records:
+                wraps = True
+                self._note(f"records are read from `{name}`")
+                yield from self._elements()
+            else:
+                others[name] = f"{key}:{scanner.source()}"
+                self._check_size(size := size + len(others[name]))
+        if not wraps:
+            yield line, f"{{{','.join(others.values())}}}"
+        elif others:
+            self._note(f"left out beside the records: {named(others)}")
