@@ -11,6 +11,7 @@ times                           LOCAL TIME
 timestamps                      LOCAL DATETIME; with a zone ZONED DATETIME in that zone
 durations, intervals            DURATION
 lists of the above              LIST
+UUIDs                           STRING
 dictionaries, extensions        the underlying value type
 structs, maps, unions           none: no property can hold them
 ==============================  =========================================================================
@@ -61,6 +62,8 @@ def column_of(array: pyarrow.Array[Any], name: str) -> Column:
     types = pyarrow.types
     kind: Any = array.type
     if isinstance(kind, pyarrow.BaseExtensionType):
+        if kind.extension_name == "arrow.uuid":
+            return ListColumn([None if uuid is None else str(uuid) for uuid in array.to_pylist()])
         return column_of(getattr(array, "storage"), name)  # noqa: B009 - only extension arrays have it
     if types.is_dictionary(kind):
         return column_of(getattr(array, "dictionary_decode")(), name)  # noqa: B009

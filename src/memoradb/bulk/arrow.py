@@ -1,4 +1,4 @@
-"""Read in-memory Arrow tables and Arrow IPC files or streams. Feather version 2 is the IPC file format."""
+"""Read in-memory Arrow tables, data frames, and Arrow IPC files or streams. Feather 2 is the IPC file format."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.errors import ArgumentError
 
+from .frames import is_pandas, table_of
 from .tables import TableParts, opening, require_pyarrow
 
 if TYPE_CHECKING:
@@ -24,6 +25,8 @@ class ArrowParts(TableParts):
         self._reader: Any = None
         self._path: str | None = None
         rows = size = 0
+        if is_pandas(origin):
+            origin = table_of(origin)
         if isinstance(origin, (str, os.PathLike)):
             self._path = where = os.fspath(origin)
             with opening(where, "Arrow IPC"):

@@ -28,6 +28,8 @@ def as_column(values: Sequence[Value], name: str) -> Column:
     Raises:
         TypeMismatch: an item has no MemQL type.
     """
+    if is_missing := getattr(values, "isna", None):  # a pandas series marks missing values as NaN, NaT or NA
+        values = [None if missing else value for value, missing in zip(values, is_missing(), strict=True)]
     if isinstance(values, np.ndarray) and values.ndim == 1:
         if values.dtype.kind == "i":
             return TypedColumn(Kind.INTEGER, values.astype(np.int64))

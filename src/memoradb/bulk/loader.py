@@ -22,7 +22,8 @@ from memoradb.storage.transactions.transaction import Transaction
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from . import tables as parts
-from .columns import Columns, as_column, as_ids, check_name, common_length, named
+from .columns import Columns, as_ids, check_name, named
+from .frames import columns_of
 from .keys import KeyLookup
 from .tables import TableParts
 
@@ -59,14 +60,13 @@ class BulkLoader:
         labels = (label,) if isinstance(label, str) else tuple(label)
         for name in labels:
             check_name(name, "A label")
-        rows = common_length(columns)
-        if key is not None and key not in columns:
-            raise ArgumentError(f"There is no column `{key}` to be the key; there are {named(columns)}.")
+        ready, rows = columns_of(columns)
+        if key is not None and key not in ready:
+            raise ArgumentError(f"There is no column `{key}` to be the key; there are {named(ready)}.")
         if key is not None and not labels:
             raise ArgumentError(f"A key such as `{key}` identifies nodes of a label: give one.")
         if labels:
             self._ensure_unique(labels[0], key)
-        ready = {name: as_column(values, name) for name, values in columns.items()}
         ids: list[int] = []
         for start in range(0, rows, parts.PART_ROWS):
             stop = min(rows, start + parts.PART_ROWS)
@@ -174,9 +174,9 @@ class BulkLoader:
         check_name(type, "A relationship type")
         if len(start_ids) != len(end_ids):
             raise ArgumentError(f"{len(start_ids)} start ids but {len(end_ids)} end ids.")
-        if columns and common_length(columns) != len(start_ids):
-            raise ArgumentError(f"{len(start_ids)} relationships but {common_length(columns)} rows of properties.")
-        ready = {name: as_column(values, name) for name, values in columns.items()}
+        ready, rows = columns_of(columns)
+        if ready and rows != len(start_ids):
+            raise ArgumentError(f"{len(start_ids)} relationships but {rows} rows of properties.")
         from_ids, to_ids = as_ids(start_ids, "start"), as_ids(end_ids, "end")
         for start in range(0, len(from_ids), parts.RELATIONSHIP_PART_ROWS):
             stop = min(len(from_ids), start + parts.RELATIONSHIP_PART_ROWS)

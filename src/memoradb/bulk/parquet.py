@@ -1,29 +1,128 @@
-"""Read Parquet files in batches."""
+"""Read Parquet files in batches, restoring the values that pyarrow leaves as bytes, overflows or omits."""
 
 from __future__ import annotations
 
+import io
 import os
+import re
+import struct
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, Final
 
 from .tables import TableParts, opening, require_pyarrow
 
 if TYPE_CHECKING:
     import pyarrow
 
+MAGIC: Final = b"PAR1"
+
+_SERIAL: Final = re.compile(rb"(\x15\x04\x25[\x00\x02]\x18.[^\x00]*?\x25)\x2c\x00", re.DOTALL)
+"""In Thrift: an INT64 column, its repetition and name, and converted type 22, which Kuzu invented for SERIAL."""
+
 
 class ParquetParts(TableParts):
-    """A Parquet file, read row group by row group."""
+    """A Parquet file, read row group by row group. It is open only while it is read."""
 
     def __init__(self, path: str | os.PathLike[str]) -> None:
-        require_pyarrow("Reading Parquet")
-        import pyarrow.parquet as parquet
-
-        where = os.fspath(path)
+        arrow = require_pyarrow("Reading Parquet")
+        self.where = where = os.fspath(path)
         with opening(where, "Parquet"):
-            self._file = parquet.ParquetFile(where)
+            self._metadata = _metadata(where)
             size = os.path.getsize(where)
-        super().__init__(where, self._file.schema_arrow, self._file.metadata.num_rows, size)
+            with self._open("us") as file:
+                schema, leaves = file.schema_arrow, list(file.schema)
+        self._logical_types = [leaf.logical_type.type for leaf in leaves]
+        self._has_int96 = any(leaf.physical_type == "INT96" for leaf in leaves)
+        rows = self._metadata.num_rows
+        # pandas stores an index of evenly spaced integers, such as ids, only as metadata.
+        self._ranges = {
+            str(index["name"]): numbers
+            for index in (schema.pandas_metadata or {}).get("index_columns", ())
+            if isinstance(index, dict) and index["name"] not in (None, *schema.names)
+            if len(numbers := range(index["start"], index["stop"], index["step"])) == rows
+        }
+        empty = arrow.record_batch([arrow.nulls(0, kind) for kind in schema.types], schema.names)
+        super().__init__(where, self._restored(empty, 0).schema, rows, size)
+
+    def _open(self, int96_unit: str) -> Any:
+        from pyarrow import parquet
+
+        return parquet.ParquetFile(self.where, metadata=self._metadata, coerce_int96_timestamp_unit=int96_unit)
+
+    def _read(self, rows: int, int96_unit: str) -> Iterator[Any]:
+        with self._open(int96_unit) as file:
+            yield from file.iter_batches(batch_size=rows)
 
     def _batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
-        return self._file.iter_batches(batch_size=rows)
+        batches = self._read(rows, "us")
+        if self._has_int96:
+            batches = map(_finest, batches, self._read(rows, "ns"))
+        done = 0
+        for batch in batches:
+            yield self._restored(batch, done)
+            done += batch.num_rows
+
+    def _restored(self, batch: Any, first_row: int) -> Any:
+        import pyarrow
+
+        if not {"UUID", "INTERVAL"}.isdisjoint(self._logical_types):
+            leaves = iter(self._logical_types)
+            batch = pyarrow.record_batch([_typed(array, leaves) for array in batch.columns], batch.schema.names)
+        for name, numbers in self._ranges.items():
+            batch = batch.append_column(name, pyarrow.array(numbers[first_row:][: batch.num_rows], pyarrow.int64()))
+        return batch
+
+
+def _metadata(path: str) -> Any:
+    """Read a file's footer. If pyarrow rejects it, try again with Kuzu's SERIAL columns declared as INT_64."""
+    from pyarrow import parquet
+
+    try:
+        return parquet.read_metadata(path)
+    except OSError as error:
+        if "cannot be applied" not in str(error):
+            raise
+        with open(path, "rb") as file:
+            file.seek(-8, os.SEEK_END)
+            file.seek(-4 - int.from_bytes(file.read(4), "little"), os.SEEK_CUR)
+            footer = _SERIAL.sub(b"\\1\x24\x00", file.read())
+        return parquet.read_metadata(io.BytesIO(MAGIC + footer))
+
+
+def _finest(microseconds: Any, nanoseconds: Any) -> Any:
+    """Take each column in nanoseconds, unless it has a time outside 1677 to 2262, where they overflow."""
+    import pyarrow
+
+    columns: list[Any] = []
+    for coarse, fine in zip(microseconds.columns, nanoseconds.columns, strict=True):
+        try:
+            coarse.cast(fine.type)
+            columns.append(fine)
+        except pyarrow.ArrowInvalid:
+            columns.append(coarse)
+    return pyarrow.record_batch(columns, microseconds.schema.names)
+
+
+def _typed(array: Any, leaves: Iterator[str]) -> Any:
+    """Give UUIDs and intervals their Arrow types. ``leaves`` yields the Parquet type of each leaf, depth first."""
+    import pyarrow
+
+    array = getattr(array, "storage", array)
+    kind = array.type
+    if pyarrow.types.is_struct(kind):
+        members = [_typed(member, leaves) for member in array.flatten()]
+        return pyarrow.StructArray.from_arrays(members, [field.name for field in kind], mask=array.is_null())
+    if pyarrow.types.is_nested(kind):
+        values = _typed(array.values, leaves)
+        is_changed = values.type != array.values.type and pyarrow.types.is_list(kind)
+        return pyarrow.ListArray.from_arrays(array.offsets, values, mask=array.is_null()) if is_changed else array
+    match next(leaves):
+        case "UUID":
+            return pyarrow.ExtensionArray.from_storage(pyarrow.uuid(), array)
+        case "INTERVAL":
+            spans = (raw and struct.unpack("<iiI", raw) for raw in array.to_pylist())  # months, days, milliseconds
+            return pyarrow.array(
+                [s and (s[0], s[1], s[2] * 1_000_000) for s in spans], pyarrow.month_day_nano_interval()
+            )
+        case _:
+            return array
