@@ -55,10 +55,14 @@ class MemoryLayer:
         """Return a procedure for every operation."""
         from .memory import OPERATIONS
         from .operations.embedding import embedder, reembed
+        from .operations.entities import changeEntities, readEntities
         from .operations.remind import remind
         from .operations.transfer import adopt, restore
 
-        return map(self.procedure, (*OPERATIONS.values(), remind, embedder, reembed, adopt, restore))
+        return map(
+            self.procedure,
+            (*OPERATIONS.values(), remind, embedder, reembed, adopt, restore, readEntities, changeEntities),
+        )
 
     def procedure(self, operation: Operation[Any, Any]) -> Procedure:
         """Wrap an operation as the procedure ``memory.NAME``."""

@@ -32,6 +32,8 @@ class ServerConfig:
     slow_statement_ms: int = 1_000
     log_file: str | None = None
     import_directory: str | None = None
+    mcp_memory_file: str = ""
+    """The file that the ``server-memory`` tools import first, from MEMORY_FILE_PATH."""
 
     def check(self, has_named_tokens: bool = False) -> None:
         """Raise ``ConfigurationError`` if a port is invalid or a non-loopback host has no token."""

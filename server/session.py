@@ -23,6 +23,7 @@ from memoradb.core.errors import AuthenticationError, DatabaseClosed, DeadlineEx
 from memoradb.core.origin import Origin
 from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.values import Value
+from memoradb.memory.attribute import HasMemory
 from memoradb.memql.result import StatementResult
 from memoradb.memql.session import Options
 from memoradb.result import Result
@@ -340,8 +341,8 @@ class Session:
         return storage.position, storage.path is not None
 
 
-@dataclass(frozen=True, slots=True)
-class Access:
+@dataclass(frozen=True)
+class Access(HasMemory):
     """A session's blocking interface, for the function that ``Session.perform`` runs."""
 
     session: Session

@@ -87,7 +87,12 @@ _DECLARED: Final = (
     Setting("http_port", _SERVER.http_port, "HTTP port; 0 turns it off.", bounds=_PORT),
     Setting("wire_port", _SERVER.wire_port, "Port of the memoradb:// protocol; 0 turns it off.", bounds=_PORT),
     Setting("mcp_port", _SERVER.mcp_port, "MCP port, served at /mcp; 0 turns it off.", bounds=_PORT),
-    Setting("mcp_tools", _SERVER.mcp_tools, "The MCP tool set: core or all.", choices=("core", "all")),
+    Setting(
+        "mcp_tools",
+        _SERVER.mcp_tools,
+        "The MCP tool set: core, all or server-memory.",
+        choices=("core", "all", "server-memory"),
+    ),
     Setting("mcp_read_only", _SERVER.mcp_read_only, "Offer only read-only MCP tools."),
     Setting("token", None, "A single token with full access. It has no flag.", is_secret=True),
     Setting("token_file", None, "A file with the single token, instead of MEMORADB_TOKEN.", "FILE"),
@@ -163,6 +168,7 @@ class Settings:
             values["token"] = _read_token(values["token_file"])
         for name in ("log_file", "import_directory"):
             values[name] = os.path.abspath(values[name]) if values[name] else None
+        values["mcp_memory_file"] = os.environ.get("MEMORY_FILE_PATH", "")
         return ServerConfig(**{field.name: values[field.name] for field in fields(ServerConfig)})
 
 

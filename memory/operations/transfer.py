@@ -11,7 +11,7 @@ from ..operation import operation
 from ..telling import Item, Moment
 
 KEY_PREFIX: Final = "import:"
-"""Starts the key of an imported memory. Such a key is a hash that names the same text in every store."""
+"""Starts the key of an imported memory. Such a key names the same text in every store."""
 IDENTITY: Final = {
     "Memory": "id",
     "Session": "id",

@@ -165,6 +165,10 @@ def _resource(resource: Resource) -> dict[str, Any]:
 
 def make_server(endpoint: Callable[[], Awaitable[Endpoint]], client: Client, address: str = "") -> Server[Any]:
     """Build the MCP server. ``endpoint`` is awaited only by requests that need the database, so it may be slow."""
+    if client.tools == "server-memory":
+        from .server_memory import GraphHandlers
+
+        return GraphHandlers(endpoint, client, address).server()
     handlers = Handlers(endpoint, client, address)
     return Server(
         "memoradb",
@@ -193,7 +197,8 @@ class HttpApp:
         async def ready() -> Endpoint:
             return endpoint
 
-        server = make_server(ready, Client(endpoint.config.mcp_tools, endpoint.config.mcp_read_only))
+        config = endpoint.config
+        server = make_server(ready, Client(config.mcp_tools, config.mcp_read_only, memory_file=config.mcp_memory_file))
         self._app = server.streamable_http_app(
             host=endpoint.config.host, transport_security=security(endpoint.config, endpoint.tokens.required)
         )

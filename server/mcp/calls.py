@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from itertools import islice
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeVar
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
 from memoradb.core.limits import MCP_REPLY_BYTES
@@ -22,6 +22,8 @@ from .replies import first_part, model_value, shortened
 
 REMINDER_MS: Final = 3_000
 """The time limit of a reminder, for which the user's prompt waits."""
+
+T = TypeVar("T")
 
 
 class Work(NamedTuple):
@@ -47,16 +49,21 @@ async def call(
         text = await reminder(session, arguments)
         return {"hookSpecificOutput": {"hookEventName": "UserPromptSubmit", "additionalContext": text}} if text else {}
     work = _operation(tool, arguments) if tool.operation else _query(arguments)
-    if tool.writes and origin.request is not None and first_sent_us is not None:
+    return await perform(session, work, tool.writes, origin, first_sent_us)
+
+
+async def perform(
+    session: Session, work: Work, writes: bool, origin: Origin, first_sent_us: int | None
+) -> dict[str, Any]:
+    """Run a tool's statement, unless it is a retried write that has committed."""
+    if writes and origin.request is not None and first_sent_us is not None:
         if done := await session.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
             return work.present(kept_result(done, work.text))
     task = session.task(work.timeout_ms)
-    return await session.run(
-        work.text, work.parameters, work.present, task=task, read_only=not tool.writes, origin=origin
-    )
+    return await session.run(work.text, work.parameters, work.present, task=task, read_only=not writes, origin=origin)
 
 
-def find(tools: Mapping[str, Tool], name: str) -> Tool:
+def find(tools: Mapping[str, T], name: str) -> T:
     """Return the tool with this name, or raise ``ArgumentError``."""
     if name not in tools:
         raise ArgumentError(f"There is no tool `{name}`.", hint=did_you_mean(name, tools))

@@ -29,7 +29,7 @@ class Client(NamedTuple):
     """Client settings that MCP does not carry. The relay sends them as its first line."""
 
     tools: str = "core"
-    """The tool set to offer: ``core`` or ``all``."""
+    """The tool set to offer: ``core``, ``all`` or ``server-memory``."""
     read_only: bool = False
     """Whether to offer only read-only tools."""
     session: str = ""
@@ -38,6 +38,8 @@ class Client(NamedTuple):
     """First send time, in microseconds since the epoch, of requests an earlier server may have run, by ``key``."""
     import_directory: str = ""
     """The absolute path that LOAD CSV may read below; empty turns it off."""
+    memory_file: str = ""
+    """The file that the ``server-memory`` tools import first, from MEMORY_FILE_PATH."""
 
     @property
     def line(self) -> bytes:

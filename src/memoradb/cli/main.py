@@ -231,10 +231,11 @@ def status(data: str | None, as_json: bool) -> None:
 @store_option()
 @click.option(
     "--tools",
-    type=click.Choice(["core", "all"]),
+    type=click.Choice(["core", "all", "server-memory"]),
     default="core",
     show_default=True,
-    help="core: query and the eight main memory tools; all: every operation of the memory layer.",
+    help="core: query and the eight main memory tools; all: every operation of the memory layer; "
+    "server-memory: the tools of MCP's reference memory server, with the data in MEMORY_FILE_PATH.",
 )
 @click.option("--read-only", is_flag=True, help="Offer only read-only tools.")
 @import_option("Without it, LOAD CSV is off.")

@@ -36,7 +36,7 @@ def run(directory: str, client: Client) -> None:
     Raises:
         MemoraDBError: the store can be neither opened nor joined.
     """
-    conversation = Conversation(directory, client)
+    conversation = Conversation(directory, client._replace(memory_file=os.environ.get("MEMORY_FILE_PATH", "")))
     with ended_from_outside(conversation.close):
         conversation.run()
 

@@ -54,7 +54,7 @@ class Reading(Struct):
             options["session"] = f"{self.space}/{options['session']}"
         item = {"source": "memory_transfer", "space": self.space, "at": self.time(at), **options}
         item = {name: self._valid(value) for name, value in item.items() if value}
-        return item | {"content": self._valid(content), "key": KEY_PREFIX + digest(scope, normalize("NFC", content))}
+        return {"content": self._valid(content), "key": KEY_PREFIX + digest(scope, normalize("NFC", content))} | item
 
     def document(
         self, items: Iterable[dict[str, Any]], *, title: str | None = None, id: object = None, revised: Any = None

@@ -1,0 +1,63 @@
+"""``readEntities`` and ``changeEntities``: the procedures behind the tools of ``--tools server-memory``."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any
+
+from msgspec import Struct, ValidationError, convert, to_builtins
+
+from memoradb.core.errors import ArgumentError
+
+from ..call import Call
+from ..entities import CHANGES, Graph
+from ..fields import Choice
+from ..operation import Written, operation
+
+
+class Change(Choice):
+    """The name of a tool that writes."""
+
+    NAMES = tuple(CHANGES)
+
+
+class Entities(Struct):
+    """The result of ``readEntities``."""
+
+    entities: Annotated[list[dict[str, Any]], "The entities, oldest first."]
+    relations: Annotated[list[dict[str, Any]], "The relations from or to them."]
+
+
+class Changed(Written):
+    """The result of ``changeEntities``."""
+
+    added: Annotated[list[dict[str, Any]], "What was new."]
+
+
+@operation()
+def readEntities(
+    call: Call,
+    *,
+    query: Annotated[str | None, "Only entities whose name, type or observations contain this text."] = None,
+    names: Annotated[list[str] | None, "Only entities with these names."] = None,
+) -> Entities:
+    """Read the knowledge graph of the server-memory tools."""
+    return Entities(*to_builtins(Graph(call).read(query, names)))
+
+
+@operation(writes=True)
+def changeEntities(
+    call: Call,
+    change: Annotated[Change | str, "The tool's name."],
+    items: Annotated[list[Any], "The tool's argument."],
+) -> Changed:
+    """Change the knowledge graph of the server-memory tools."""
+    kind, apply = CHANGES[change]
+    try:
+        given = convert(items, kind)
+    except ValidationError as error:
+        raise ArgumentError(f"Invalid arguments for `{change}`: {error}") from None
+    call.context.origin(reason=str(change))
+    graph = Graph(call)
+    added = apply(graph, given)
+    graph.write()
+    return Changed(to_builtins(added or []))
