@@ -64,6 +64,20 @@ test-langgraph: $(VENV)/.made
 	$(RUN) tests/integrations/langgraph_kit/adapter.py \
 		$(foreach name,store async_store ttl,'$(CLONE)/libs/checkpoint-sqlite/tests/test_$(name).py')
 
+# Runs MCP's conformance suite, compares with its reference memory server, and validates the bundle. Needs npm.
+.PHONY: test-conformance bundle
+test-conformance: $(VENV)/.test
+	npm install --silent --prefix $(VENV)/npm node@22 @modelcontextprotocol/conformance@0.2.0-alpha.12 \
+		@modelcontextprotocol/server-memory@2026.8.31 @anthropic-ai/mcpb@2.1.2
+	MCP_PROGRAMS='$(abspath $(VENV))/npm/node_modules/.bin' $(BIN)/python -m pytest -q \
+		tests/server/mcp/test_conformance.py tests/server/mcp/test_server_memory.py tests/test_plugins.py
+
+# Packs this checkout for Claude Desktop, as dist/memoradb.mcpb.
+bundle: $(VENV)/.made
+	rm -rf dist/bundle
+	$(BIN)/python -m pip wheel -q --no-deps -w dist/bundle .
+	$(BIN)/python -m zipfile -c dist/memoradb.mcpb plugins/claude-desktop/* dist/bundle/*.whl
+
 # KIT is where github.com/neo4j-labs/agent-memory-tck is checked out.
 test-memory-kit: $(VENV)/.test
 	AGENT_MEMORY_KIT='$(KIT)' $(BIN)/python -m pytest -q -n 0 tests/memory/kit

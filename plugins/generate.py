@@ -1,0 +1,111 @@
+"""Write the manifests for MCP's registry and the assistants' plugin systems. Edit this script, not its output.
+
+Plugins run the installed command. Assistants copy a plugin away from the checkout, and a launcher that built an
+environment would overrun their time limits.
+"""
+
+import json
+import runpy
+import tomllib
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[1]
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+VERSION = runpy.run_path(str(ROOT / "core/version.py"))["__version__"]
+
+NAME, TITLE = PROJECT["name"], "MemoraDB"
+DESCRIPTION = "Long-term memory that stays on your machine and is shared by all your assistants"
+NAMESPACE = ""
+"""The publisher's namespace in MCP's registry. Set it once the package on PyPI is this project's."""
+
+ABOUT = {"name": NAME, "version": VERSION, "description": DESCRIPTION}
+OWNER = {"name": TITLE}
+PLUGIN = {**ABOUT, "author": OWNER, "license": PROJECT["license"], "keywords": ["memory", "knowledge-graph"]}
+SERVERS = {"mcpServers": {NAME: {"command": NAME, "args": ["mcp"]}}}
+HOOK = {"command": f"{NAME} memory hook", "timeout": 10}
+
+BUNDLE_PROJECT = f"""\
+[project]
+name = "{NAME}-bundle"
+version = "{VERSION}"
+requires-python = "{PROJECT["requires-python"]}"
+dependencies = ["{NAME}"]
+
+[tool.uv.sources]
+{NAME} = {{ path = "{NAME}-{VERSION}-py3-none-any.whl" }}
+"""
+BUNDLE_MAIN = f'''\
+"""Run the bundled wheel's command."""
+
+import runpy
+
+runpy.run_module("{NAME}", run_name="__main__")
+'''
+
+
+def hooks(prompt_event: str, units_per_second: int = 1) -> dict[str, Any]:
+    """Return a hooks file in the form that Claude Code, Codex and Gemini CLI share."""
+    hook = {"type": "command", **HOOK, "timeout": HOOK["timeout"] * units_per_second}
+    return {"hooks": {prompt_event: [{"hooks": [hook]}]}}
+
+
+def marketplace(folder: str) -> dict[str, Any]:
+    """Return a marketplace with one plugin. Assistants look for these only at the repository's root."""
+    plugin = {"name": NAME, "source": f"./plugins/{folder}", "description": DESCRIPTION}
+    return {"name": NAME, "owner": OWNER, "metadata": {"description": DESCRIPTION}, "plugins": [plugin]}
+
+
+def registry_entry(namespace: str) -> dict[str, Any]:
+    """Return ``server.json``. Without a namespace it names no package, which could be a stranger's."""
+    package = {
+        "registryType": "pypi",
+        "identifier": NAME,
+        "version": VERSION,
+        "transport": {"type": "stdio"},
+        "packageArguments": [{"type": "positional", "value": "mcp"}],
+    }
+    return {
+        "$schema": "https://static.modelcontextprotocol.io/schemas/2025-12-11/server.schema.json",
+        **ABOUT,
+        "name": f"{namespace or 'invalid.unpublished'}/{NAME}",
+        "title": TITLE,
+        "packages": [package] if namespace else [],
+    }
+
+
+MANIFESTS = {
+    "plugins/server.json": registry_entry(NAMESPACE),
+    ".claude-plugin/marketplace.json": marketplace(NAME),  # Codex reads it too
+    f"plugins/{NAME}/.claude-plugin/plugin.json": PLUGIN,
+    f"plugins/{NAME}/.codex-plugin/plugin.json": {**PLUGIN, "mcpServers": "./.mcp.json"},
+    f"plugins/{NAME}/.mcp.json": SERVERS,
+    f"plugins/{NAME}/hooks/hooks.json": hooks("UserPromptSubmit"),
+    "plugins/gemini/gemini-extension.json": ABOUT | SERVERS,
+    "plugins/gemini/hooks/hooks.json": hooks("BeforeAgent", 1000),
+    ".cursor-plugin/marketplace.json": marketplace("cursor"),
+    "plugins/cursor/.cursor-plugin/plugin.json": PLUGIN,
+    "plugins/cursor/mcp.json": SERVERS,
+    "plugins/cursor/hooks/hooks.json": {"version": 1, "hooks": {"beforeSubmitPrompt": [HOOK]}},
+    "plugins/claude-desktop/manifest.json": {
+        "manifest_version": "0.4",
+        **PLUGIN,
+        "display_name": TITLE,
+        "server": {
+            "type": "uv",
+            "entry_point": "main.py",
+            "mcp_config": {"command": "uv", "args": ["run", "--directory", "${__dirname}", "main.py", "mcp"]},
+        },
+        "tools_generated": True,
+        "prompts_generated": True,
+    },
+}
+FILES = {name: json.dumps(manifest, indent=2) + "\n" for name, manifest in MANIFESTS.items()} | {
+    "plugins/claude-desktop/pyproject.toml": BUNDLE_PROJECT,
+    "plugins/claude-desktop/main.py": BUNDLE_MAIN,
+}
+
+if __name__ == "__main__":
+    for name, text in FILES.items():
+        (ROOT / name).parent.mkdir(parents=True, exist_ok=True)
+        (ROOT / name).write_bytes(text.encode())
