@@ -36,9 +36,9 @@ def test_csv_with_bad_rows_left_out_and_said(files):
 def test_too_many_bad_rows_end_with_an_error_and_can_be_resumed(files):
     found = load(files, "--bad-tolerance", "0")
     assert found.exit_code == 1 and "is not an integer" in str(found.exception)
-    assert load(files, "--resume").exit_code == 0
+    assert load(files, "--resume").exit_code == 3
     again = load(files, "--resume")
-    assert again.exit_code == 0 and "Imported 2 nodes" in again.output
+    assert again.exit_code == 3 and "Imported 2 nodes" in again.output
     with package.open(files / "db") as db:
         assert db.execute("MATCH (n) RETURN count(*)").value() == 2
 
@@ -48,7 +48,7 @@ def test_an_interrupted_import_must_be_told_what_to_do(files, monkeypatch):
     assert load(files, "--bad-tolerance", "1").exit_code == 1
     found = load(files)
     assert found.exit_code == 1 and "was interrupted" in str(found.exception)
-    assert load(files, "--no-resume").exit_code == 0
+    assert load(files, "--no-resume").exit_code == 3
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,7 @@ def test_nothing_is_exported_into_the_database_itself_which_would_not_open_any_m
 
 
 def test_a_query_chooses_what_is_exported(files):
-    assert load(files).exit_code == 0
+    assert load(files).exit_code == 3
     query = "MATCH (n) WHERE n.age > $least RETURN n"
     place = files / "g.jsonl"
     found = memoradb("export", "--data", files / "db", place, "--query", query, "--param", "least=1")
@@ -104,7 +104,7 @@ def test_plain_objects_become_nodes_with_a_label(tmp_path):
 
 
 def test_nodes_that_are_there_already_are_matched(files):
-    assert load(files).exit_code == 0
+    assert load(files).exit_code == 3
     (files / "more.csv").write_text(":START_ID(P),:END_ID(P),:TYPE\n3,1,BACK\n")
     found = memoradb("import", "--data", files / "db", "--relationships", files / "more.csv", "--match", "P=Person.k")
     assert found.exit_code == 0, found.output

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import IO, Final
@@ -14,6 +15,9 @@ _REASON_MAX: Final = 500
 """Maximum characters of a reported reason."""
 _ROW_MAX: Final = 10_000
 """Maximum characters of a row copied to the report."""
+_SHOWN_MAX: Final = 20
+"""Maximum kinds of reasons that are kept for the result."""
+_VALUES: Final = re.compile(r"""'.*'|".*"|\d+""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +59,7 @@ class BadRows:
                 raise ConfigurationError(f"The file for bad rows, {self._path}, is one of those that are imported.")
         self._tolerance = tolerance
         self._file: IO[bytes] | None = None
+        self._kinds: dict[tuple[str, str], tuple[str, int]] = {}
         self.count = 0
         self.size = 0
         """Current size of the report in bytes."""
@@ -88,6 +93,11 @@ class BadRows:
         if not rows:
             return
         self.count += len(rows)
+        for row in rows:
+            kind = row.file, _VALUES.sub("", row.short_reason)
+            if kind in self._kinds or len(self._kinds) < _SHOWN_MAX:
+                first, count = self._kinds.get(kind) or (str(row), 0)
+                self._kinds[kind] = first, count + 1
         if self._file is not None:
             lines = (
                 f"{_quoted(r.file)},{r.line},{_quoted(r.short_reason)},{_quoted(r.row[:_ROW_MAX])}\n" for r in rows
@@ -103,6 +113,10 @@ class BadRows:
                 f"{row}.{allowed}",
                 hint="Nothing of this part was loaded; the parts before it are, and the import can be resumed.",
             )
+
+    def reasons(self) -> tuple[str, ...]:
+        """Return the first skipped row of each kind of reason, with the number of similar rows."""
+        return tuple(first + (f" (and {n - 1:,} more like it)" if n > 1 else "") for first, n in self._kinds.values())
 
     def close(self) -> None:
         """Close the file."""

@@ -23,12 +23,15 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.view import Element
 
 from .bad_rows import BadRow, BadRows
+from .identity import file_identity
 from .ids import IdMap, Keys
 from .rows import NodeRows, RelationshipRows, Source, without
 from .storable import storable
 
 NOTE: Final = "import:"
 """Prefix of the names of import notes."""
+FILE_NOTE: Final = "imported:"
+"""Prefix of the notes that mark a file's content as imported."""
 
 Report = Callable[[str, float], None] | None
 """A progress callback that takes the current phase and the fraction complete."""
@@ -42,6 +45,10 @@ class Imported:
     relationships: int
     bad_rows: int = 0
     resumed: int = 0
+    notes: tuple[str, ...] = field(default=(), compare=False)
+    """What was detected, guessed or ignored, and which files had been imported before."""
+    reasons: tuple[str, ...] = field(default=(), compare=False)
+    """Why rows were left out: the file, line and reason of the first row of each kind."""
 
 
 @dataclass(slots=True)
@@ -135,7 +142,15 @@ class GraphImport:
         done = self._done
         resumed = len(done.parts) + done.relationship_parts
         if done.finished:
-            return Imported(done.nodes, done.relationships, done.bad, done.relationship_parts)
+            note = "This import had already finished, so nothing was added"
+            return Imported(done.nodes, done.relationships, done.bad, done.relationship_parts, (note,))
+        marks = {
+            file: FILE_NOTE + digest(encode(_plain(file_identity(file)[1:]))).hex()[:32] for file in self._source.files
+        }
+        known = self._engine.snapshot().notes
+        again = [
+            f"{file}: already imported before; its rows were added again" for file in marks if marks[file] in known
+        ]
         self._bad.begin(done.bad, done.bad_size)
         try:
             for number, rows in enumerate(self._source.nodes()):
@@ -149,11 +164,15 @@ class GraphImport:
             done.finished = True
             with self._engine.begin(exclusive=True) as transaction:
                 transaction.view.put_note(self._name, done.note())
+                if done.nodes or done.relationships:
+                    for mark in marks.values():
+                        transaction.view.put_note(mark, True)
                 transaction.commit()
         finally:
             self._bad.close()
         self._engine.settle()
-        return Imported(done.nodes, done.relationships, done.bad, resumed)
+        notes = tuple(dict.fromkeys((*getattr(self._source, "notes", ()), *again)))
+        return Imported(done.nodes, done.relationships, done.bad, resumed, notes, self._bad.reasons())
 
     def _tell(self, what: str, bytes: int) -> None:
         self._bytes += bytes

@@ -129,6 +129,11 @@ class Source(Protocol):
         """The paths that are read."""
         ...
 
+    @property
+    def notes(self) -> Sequence[str]:
+        """What was detected or ignored, as lines that start with the file. It is read after the last part."""
+        ...
+
     def identity(self) -> list[object]:
         """Return the file fingerprints and options that identify this import for resuming."""
         ...

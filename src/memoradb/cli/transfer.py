@@ -7,6 +7,9 @@ from pathlib import Path
 from typing import Any
 
 import click
+from click.core import ParameterSource
+
+from memoradb.core.printable import printable
 
 FORMATS = ("csv", "parquet", "arrow", "jsonl", "graphml")
 _ENDINGS = {
@@ -96,6 +99,9 @@ def import_command(
 
     An interrupted import keeps what it loaded, and --resume continues without losing or duplicating rows.
 
+    The exit status is 1 if the import failed or every row was left out. It is 3 if some rows were left out, unless
+    --bad-rows or --bad-tolerance says that you expect this.
+
     \b
     Examples:
       memoradb import --data d --nodes Person=people.csv --relationships KNOWS=knows.csv
@@ -139,9 +145,16 @@ def import_command(
     with finished() as done:
         with progress("Importing") as report:
             loaded = bulk.run(data, "import_tables" if found in _TABLES else f"import_{found}", common, report)
+        for line in (*loaded.get("notes", ()), *(f"Left out {reason}" for reason in loaded.get("reasons", ()))):
+            click.echo(printable(line, keep=""), err=True)
         left_out = f"; {_counted(loaded['bad_rows'], 'bad row')} left out" if loaded["bad_rows"] else ""
         where = f" (see {bad_rows})" if left_out and bad_rows else ""
         done(f"Imported {_elements(loaded)}{left_out}{where}")
+    context = click.get_current_context()
+    if left_out and not (loaded["nodes"] or loaded["relationships"]):
+        context.exit(1)
+    if left_out and not bad_rows and context.get_parameter_source("bad_tolerance") is ParameterSource.DEFAULT:
+        context.exit(3)
 
 
 @click.command(name="export")
