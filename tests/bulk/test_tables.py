@@ -98,8 +98,8 @@ def test_a_value_beyond_what_memql_can_hold_makes_a_bad_row(db, tmp_path):
 
 def test_a_column_that_no_property_can_hold_is_said_before_anything_is_loaded(db, tmp_path):
     parquet.write_table(pyarrow.table({"a": [1]}), tmp_path / "1.parquet")
-    parquet.write_table(pyarrow.table({"s": [{"a": 1}]}), tmp_path / "2.parquet")
-    with pytest.raises(ArgumentError, match=r"2\.parquet: Column `s` is of Arrow type struct"):
+    parquet.write_table(pyarrow.table({"s:string": [{"a": 1}]}), tmp_path / "2.parquet")
+    with pytest.raises(ArgumentError, match=r"2\.parquet: Column `s:string` is of Arrow type struct"):
         db.import_tables(nodes=[tmp_path / "1.parquet", tmp_path / "2.parquet"])
     assert db.execute("MATCH (n) RETURN count(*)").value() == 0
 

@@ -35,7 +35,7 @@ class ArrowParts(TableParts):
         elif isinstance(origin, (arrow.Table, arrow.RecordBatch)):
             where, schema, rows, size = "the table", origin.schema, origin.num_rows, origin.nbytes
             table = origin if isinstance(origin, arrow.Table) else arrow.Table.from_batches([origin])
-            self._reader = table.to_reader()
+            self._reader = table.to_batches()
         elif hasattr(origin, "__arrow_c_stream__"):  # a reader, or a table of another library
             self._reader = arrow.RecordBatchReader.from_stream(origin)
             where, schema = "the stream", self._reader.schema

@@ -14,7 +14,7 @@ import orjson
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.semantics import check_storable
 
-from .typed_json import dumps, from_json
+from .typed_json import dumps, from_json, to_json
 
 Note = Callable[[str], None]
 
@@ -69,6 +69,12 @@ def flat_arrays(name: str, array: Any, note: Note) -> Iterator[tuple[str, Any]]:
         yield name, pyarrow.array(texts, pyarrow.large_string())
     else:
         yield name, array
+
+
+def flat_lists(name: str, lists: list[Any], note: Note) -> list[Any]:
+    """Replace the lists that hold nulls by their JSON text."""
+    note(_as_text(name))
+    return [dumps(to_json(items)).decode() if items and None in items else items for items in lists]
 
 
 def _dotted(key: str) -> str:

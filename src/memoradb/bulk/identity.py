@@ -9,6 +9,7 @@ from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError
 
 from .blocks import open_file
+from .tables import PART_ROWS, TableParts
 
 _SAMPLES: Final = 64
 _SAMPLE_BYTES: Final = 1 << 14
@@ -33,3 +34,16 @@ def file_identity(path: str) -> list[object]:
     except OSError as error:
         raise ArgumentError(f"{path} cannot be read: {error}.") from error
     return [os.path.basename(path), size, digest(*samples).hex()]
+
+
+def table_identity(table: TableParts) -> list[object]:
+    """Return hashes of all the data of a table in memory."""
+    import pyarrow
+
+    hashes: list[object] = []
+    for batch in table.batches(PART_ROWS):
+        sink = pyarrow.BufferOutputStream()
+        with pyarrow.ipc.new_stream(sink, batch.schema) as writer:
+            writer.write_batch(batch)
+        hashes.append(digest(sink.getvalue().to_pybytes()).hex())
+    return hashes

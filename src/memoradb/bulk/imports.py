@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from .tables import TableParts
 
 PathLike: TypeAlias = "str | os.PathLike[str]"
+Frame: TypeAlias = Any
+"""A data frame of pandas, Polars or another library with the Arrow C stream interface."""
 Match: TypeAlias = "Mapping[str, tuple[str, str]] | None"
 Report: TypeAlias = "Callable[[str, float], None] | None"
 
@@ -122,11 +124,12 @@ class Imports:
         return loader.relationships(tables, type, source, target, progress)
 
     def import_nodes(
-        self, label: str | Sequence[str], columns: Mapping[str, Sequence[Value]], *, key: str | None = None
+        self, label: str | Sequence[str], columns: Mapping[str, Sequence[Value]] | Frame, *, key: str | None = None
     ) -> list[int]:
         """Bulk-load nodes from columns of equal length and return their ids.
 
-        Columns may be lists or NumPy arrays. None omits a property. See ``import_parquet`` for ``key``.
+        ``columns`` is a data frame, or maps names to lists or NumPy arrays. None omits a property.
+        See ``import_parquet`` for ``key``.
 
         >>> import memoradb
         >>> db = memoradb.open(None)
@@ -144,13 +147,15 @@ class Imports:
         type: str,
         start_ids: Sequence[int],
         end_ids: Sequence[int],
-        columns: Mapping[str, Sequence[Value]] | None = None,
+        columns: Mapping[str, Sequence[Value]] | Frame | None = None,
     ) -> int:
         """Bulk-load relationships between nodes given by id, and return their number."""
         self._check_import()
         from .loader import BulkLoader
 
-        return BulkLoader(self.storage).relationship_columns(type, start_ids, end_ids, columns or {})
+        return BulkLoader(self.storage).relationship_columns(
+            type, start_ids, end_ids, {} if columns is None else columns
+        )
 
     # --- whole graphs
 
@@ -205,8 +210,12 @@ class Imports:
         self._check_import()
         from .csv import CsvGroup, CsvOptions, CsvSource
         from .file_groups import file_groups, groups_in
+        from .kuzu import kuzu_source
+        from .kuzu_schema import is_export
 
         if directory is not None:
+            if is_export(directory) and nodes is relationships is None:
+                return self._import(kuzu_source(os.fspath(directory)), bad_rows, bad_tolerance, resume, progress, match)
             nodes, relationships = groups_in(directory, (".csv", ".csv.gz"), nodes, relationships)
             multiline_fields = True
         options = CsvOptions(delimiter, quote, array_delimiter, multiline_fields, encoding, id_type, id_property)
@@ -240,9 +249,13 @@ class Imports:
         """
         self._check_import()
         from .file_groups import file_groups, groups_in
+        from .kuzu import kuzu_source
+        from .kuzu_schema import is_export
         from .table_source import TableGroup, TableSource
 
         if directory is not None:
+            if is_export(directory) and nodes is relationships is None:
+                return self._import(kuzu_source(os.fspath(directory)), bad_rows, bad_tolerance, resume, progress, match)
             nodes, relationships = groups_in(directory, (".parquet", ".arrow", ".feather"), nodes, relationships)
         source = TableSource(
             [TableGroup(files, names, False, id_property) for names, files in file_groups(nodes)],

@@ -9,7 +9,7 @@ import struct
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
 
-from .tables import TableParts, opening, require_pyarrow
+from .tables import TableParts, empty_batch, opening, require_pyarrow
 
 if TYPE_CHECKING:
     import pyarrow
@@ -24,14 +24,14 @@ class ParquetParts(TableParts):
     """A Parquet file, read row group by row group. It is open only while it is read."""
 
     def __init__(self, path: str | os.PathLike[str]) -> None:
-        arrow = require_pyarrow("Reading Parquet")
+        require_pyarrow("Reading Parquet")
         self.where = where = os.fspath(path)
         with opening(where, "Parquet"):
             self._metadata = _metadata(where)
             size = os.path.getsize(where)
             with self._open("us") as file:
                 schema, leaves = file.schema_arrow, list(file.schema)
-        self._logical_types = [leaf.logical_type.type for leaf in leaves]
+        self._logical_types = [str(leaf.logical_type).upper() for leaf in leaves]
         self._has_int96 = any(leaf.physical_type == "INT96" for leaf in leaves)
         rows = self._metadata.num_rows
         # pandas stores an index of evenly spaced integers, such as ids, only as metadata.
@@ -41,8 +41,7 @@ class ParquetParts(TableParts):
             if isinstance(index, dict) and index["name"] not in (None, *schema.names)
             if len(numbers := range(index["start"], index["stop"], index["step"])) == rows
         }
-        empty = arrow.record_batch([arrow.nulls(0, kind) for kind in schema.types], schema.names)
-        super().__init__(where, self._restored(empty, 0).schema, rows, size)
+        super().__init__(where, self._restored(empty_batch(schema), 0).schema, rows, size)
 
     def _open(self, int96_unit: str) -> Any:
         from pyarrow import parquet

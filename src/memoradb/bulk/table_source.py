@@ -1,9 +1,10 @@
-"""Read Parquet, Arrow IPC and Feather files as an import source. Columns are named as in CSV."""
+"""Read Parquet, Arrow IPC and Feather files and data frames as an import source. Columns are named as in CSV."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import chain
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -21,41 +22,78 @@ from .arrow import ArrowParts
 from .assembly import Assembly
 from .bad_rows import BadRow
 from .blocks import open_file
+from .flattening import Note, flat_arrays, flat_lists
+from .frames import table_of
 from .header import ARRAY_DELIMITER, Field, Role, parse_header, reader_of
-from .identity import file_identity
+from .identity import file_identity, table_identity
 from .ids import Keys
-from .parquet import ParquetParts
+from .parquet import MAGIC, ParquetParts
+from .partitions import with_partitions
 from .rows import NodeRows, RelationshipRows, choice_of
-from .tables import TableParts, require_pyarrow
+from .tables import Derived, TableParts, require_pyarrow
 from .text_values import parser_of
 
 if TYPE_CHECKING:
     import pyarrow
 
 T = TypeVar("T")
-_PARQUET_MAGIC: Final = b"PAR1"
+_PANDAS_INDEX: Final = "__index_level_0__"
 
 
-def table_at(path: str) -> TableParts:
-    """Open a file as Parquet or Arrow, according to its magic number."""
+def table_at(path: Any) -> TableParts:
+    """Open a data frame, or a file as Parquet or Arrow according to its magic number."""
+    if not isinstance(path, str):
+        return ArrowParts(table_of(path))
     with open_file(path) as file:
-        magic = file.read(len(_PARQUET_MAGIC))
-    return ParquetParts(path) if magic == _PARQUET_MAGIC else ArrowParts(path)
+        magic = file.read(len(MAGIC))
+    return ParquetParts(path) if magic == MAGIC else ArrowParts(path)
 
 
 @dataclass(frozen=True)
 class TableGroup:
     """A group of node or relationship files. ``names`` holds the labels or type common to all rows."""
 
-    files: Sequence[str]
+    files: Sequence[Any]
+    """Paths or data frames."""
     names: tuple[str, ...]
     relationships: bool
     id_property: str | None
 
+    @cached_property
+    def notes(self) -> list[str]:
+        """What was found out about the columns."""
+        return []
+
+    def _note(self, text: str) -> None:
+        first = self.files[0]
+        if (note := f"{first if isinstance(first, str) else 'the table'}: {text}") not in self.notes:
+            self.notes.append(note)
+
+    def _open(self) -> list[TableParts]:
+        return with_partitions([table_at(file) for file in self.files], self._note)
+
+    @cached_property
+    def _tables(self) -> list[TableParts]:
+        return [Derived(table, self._flat) for table in self._open()]
+
+    def _flat(self, batch: Any) -> Iterator[tuple[str, Any]]:
+        for name, array in zip(batch.schema.names, batch.columns, strict=True):
+            if name == _PANDAS_INDEX and array.type == "int64":
+                self._note(f"`{name}`, the row number of pandas, is left out")
+            elif ":" in name:  # an annotated column means what its header says
+                yield name, array
+            else:
+                yield from flat_arrays(name, array, self._note)
+
+    def fingerprints(self) -> list[object]:
+        """Return the identity of each file or frame."""
+        pairs = zip(self.files, self._tables, strict=True)
+        return [file_identity(file) if isinstance(file, str) else table_identity(table) for file, table in pairs]
+
     def tables(self) -> Iterator[tuple[TableParts, list[Field]]]:
         """Yield each file's table with its validated header."""
-        for path in self.files:
-            table = table_at(path)
+        for table in self._tables:
+            path = table.where
             fields = parse_header(table.names, path, self.relationships)
             if self.relationships and not self.names and not any(f.role is Role.TYPE for f in fields):
                 raise ArgumentError(
@@ -76,7 +114,7 @@ class TableGroup:
             for batch in table.batches(rows):
                 last = done + batch.num_rows >= table.rows
                 share = table.bytes - sent if last else table.bytes * batch.num_rows // max(1, table.rows)
-                yield _part(table.where, fields, batch, done, assembly, share)
+                yield _part(table.where, fields, batch, done, assembly, share, self._note)
                 done += batch.num_rows
                 sent += share
 
@@ -92,7 +130,13 @@ def _check_type(column: pyarrow.Field, path: str) -> None:
 
 
 def _part(
-    path: str, fields: Sequence[Field], batch: pyarrow.RecordBatch, done: int, assembly: Assembly, bytes: int
+    path: str,
+    fields: Sequence[Field],
+    batch: pyarrow.RecordBatch,
+    done: int,
+    assembly: Assembly,
+    bytes: int,
+    note: Note,
 ) -> NodeRows | RelationshipRows:
     columns: dict[int, Column] = {}
     keys: dict[int, Keys] = {}
@@ -108,6 +152,8 @@ def _part(
             keys[i] = _readable(Keys.of_arrow, array, field, wrong)
         else:
             columns[i] = _property(field, array, wrong)
+            if field.type is None and hasattr(array, "value_lengths") and array.flatten().null_count:
+                columns[i] = ListColumn(flat_lists(field.name, columns[i].values(), note))
 
     def describe(row: int, reason: str) -> BadRow:
         cells = (f"{name}: {_shown(batch.column(i), row)}" for i, name in enumerate(batch.schema.names))
@@ -213,12 +259,16 @@ class TableSource:
         self._nodes = nodes
         self._relationships = relationships
         # Summing the sizes also validates every header before anything is loaded.
-        self.files = [file for group in (*nodes, *relationships) for file in group.files]
+        self.files = [file for group in (*nodes, *relationships) for file in group.files if isinstance(file, str)]
         self.bytes = sum(t.bytes for g in (*nodes, *relationships) for t, _ in g.tables())
+
+    @property
+    def notes(self) -> list[str]:
+        return [note for group in (*self._nodes, *self._relationships) for note in group.notes]
 
     def identity(self) -> list[object]:
         groups = [
-            [g.relationships, list(g.names), g.id_property or "", [file_identity(f) for f in g.files]]
+            [g.relationships, list(g.names), g.id_property or "", g.fingerprints()]
             for g in (*self._nodes, *self._relationships)
         ]
         return ["tables", tables.PART_ROWS, tables.RELATIONSHIP_PART_ROWS, *groups]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
@@ -64,7 +64,8 @@ class TableParts(ABC):
             try:
                 batch = next(batches, None)
             except (pyarrow.ArrowException, OSError) as error:
-                raise ArgumentError(f"{self.where} is damaged: {error}") from error
+                fault = "cannot be read by pyarrow" if isinstance(error, NotImplementedError) else "is damaged"
+                raise ArgumentError(f"{self.where} {fault}: {error}") from error
             if batch is None:
                 return
             yield batch
@@ -74,7 +75,45 @@ class TableParts(ABC):
         from memoradb.storage.arrow import column_of
 
         for batch in self.batches(rows):
-            yield {name: column_of(batch.column(i), name) for i, name in enumerate(self.names)}, batch.num_rows
+            yield {name: column_of(batch[name], name) for name in batch.schema.names}, batch.num_rows
+
+
+class Derived(TableParts):
+    """A table whose (name, array) columns are computed from each batch of another table."""
+
+    def __init__(self, table: TableParts, columns: Callable[[Any], Iterable[tuple[str, Any]]]) -> None:
+        self._table, self._columns = table, columns
+        super().__init__(table.where, self._derive(empty_batch(table.schema)).schema, table.rows, table.bytes)
+
+    def _derive(self, batch: Any) -> Any:
+        import pyarrow
+
+        columns = list(self._columns(batch))
+        return pyarrow.record_batch([array for _, array in columns], [name for name, _ in columns])
+
+    def _batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
+        return map(self._derive, self._table.batches(rows))
+
+
+class Chained(TableParts):
+    """The rows of several tables, one after another. Its schema has the columns common to all."""
+
+    def __init__(self, where: str, tables: Sequence[TableParts]) -> None:
+        import pyarrow
+
+        self._tables = tables
+        schema = pyarrow.schema([one for one in tables[0].schema if all(one.name in table.names for table in tables)])
+        super().__init__(where, schema, sum(table.rows for table in tables), sum(table.bytes for table in tables))
+
+    def _batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
+        return (batch for table in self._tables for batch in table.batches(rows))
+
+
+def empty_batch(schema: pyarrow.Schema) -> Any:
+    """Return a record batch without rows."""
+    import pyarrow
+
+    return pyarrow.record_batch([pyarrow.nulls(0, kind) for kind in schema.types], schema.names)
 
 
 @contextmanager
