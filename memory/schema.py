@@ -125,7 +125,7 @@ SCHEMA: Final = {
     "memory_fact": "CREATE INDEX memory_fact IF NOT EXISTS FOR (m:Memory) ON (m.subject, m.predicate)",
     "memory_session": "CREATE CONSTRAINT memory_session IF NOT EXISTS FOR (s:Session) REQUIRE s.id IS UNIQUE",
     "memory_entity": "CREATE CONSTRAINT memory_entity IF NOT EXISTS FOR (e:Entity) REQUIRE e.key IS UNIQUE",
-    "memory_concept": "CREATE CONSTRAINT memory_concept IF NOT EXISTS FOR (c:Concept) REQUIRE c.key IS UNIQUE",
+    "memory_topic": "CREATE INDEX memory_topic IF NOT EXISTS FOR (c:Concept) ON (c.key)",
     "memory_predicate": "CREATE CONSTRAINT memory_predicate IF NOT EXISTS FOR (p:Predicate) REQUIRE p.name IS UNIQUE",
     TEXT_INDEX: """\
 CREATE FULLTEXT INDEX memory_text IF NOT EXISTS FOR (m:Memory) ON EACH [m.content] OPTIONS {indexConfig: {
@@ -142,6 +142,8 @@ def make_schema(call: Call) -> None:
     if view.schema_version == layer.schema_seen:
         return
     there = {definition.name for definition in view.indexes()}
+    if "memory_concept" in there:  # of older stores; memories of the type Concept have this label, and may share a key
+        call.rows("DROP CONSTRAINT memory_concept")
     for name, statement in SCHEMA.items():
         if name not in there:
             call.rows(statement)

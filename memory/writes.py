@@ -35,7 +35,7 @@ _DETAIL: Final = {"Session": ", n.last", "Entity": ", n.name"}
 _FIND: Final = {
     label: f"MATCH (n:{label} {{{keys[0]}: $key}}) RETURN id(n){_DETAIL.get(label, '')}"
     for label, keys in PROPERTIES.items()
-}
+} | {"Concept": "MATCH (n:Concept {key: $key}) WHERE NOT n:Memory RETURN id(n)"}
 _PLANNED: Final = -1
 
 _Shape: TypeAlias = tuple[tuple[str, bool], ...]

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 from typing import Any, Final
 
-from memoradb.memql.syntax.print_expressions import print_map_key, print_name, print_property_key
 from memoradb.storage.view import GraphView, Statistics
+
+from ..syntax.print_expressions import print_map_key, print_name, print_property_key
 
 ENDS_MAX: Final = 12
 """Maximum label pairs listed per relationship type."""

@@ -186,7 +186,7 @@ def test_a_database_that_remembers_nothing_has_none_of_it():
         assert db.memory.recent() == []
         assert len(db.execute("SHOW INDEXES")) == 0
         db.memory.store("Ada likes tea")
-        assert len(db.execute("SHOW CONSTRAINTS")) == 5
+        assert len(db.execute("SHOW CONSTRAINTS")) == 4
 
 
 def lives_in(db: memoradb.Database, place: str, since: str, **more: Any) -> Any:
@@ -257,3 +257,12 @@ def test_the_statements_of_a_batch_do_not_grow_with_it():
             db.memory.storeAll([{"content": f"{i} of {size}", "session": str(size)} for i in range(size)])
         counts.append(rows.call_count)
     assert counts[0] == counts[1]
+
+
+def test_memories_of_the_type_concept_are_not_topics():
+    with memoradb.open() as db:
+        db.execute("CREATE CONSTRAINT memory_concept FOR (c:Concept) REQUIRE c.key IS UNIQUE")
+        for text in ("Tea is a drink.", "Tea is a plant."):
+            db.memory.store(text, type="concept", key="tea")
+        db.memory.store("Ada likes it.", concepts=["Tea"])
+        assert db.execute("MATCH ()-[:ABOUT]->(c) RETURN labels(c), c.name").rows == [(["Concept"], "Tea")]
