@@ -78,6 +78,15 @@ bundle: $(VENV)/.made
 	$(BIN)/python -m pip wheel -q --no-deps -w dist/bundle .
 	$(BIN)/python -m zipfile -c dist/memoradb.mcpb plugins/claude-desktop/* dist/bundle/*.whl
 
+# CLONE is where github.com/topoteretes/cognee is checked out. Without it, the tests in Cognee's package run.
+.PHONY: test-cognee
+test-cognee: RUN := $(VENV)/cognee/bin/python
+test-cognee: $(VENV)/.made
+	$(PYTHON) -m venv $(VENV)/cognee
+	$(RUN) -m pip install -q -e '.[cognee,test]' pytest-asyncio
+	$(RUN) -m tests.integrations.cognee_kit.adapter '$(CLONE)'
+	$(RUN) -m pytest -q -p no:asyncio tests/integrations/test_cognee.py
+
 # KIT is where github.com/neo4j-labs/agent-memory-tck is checked out.
 test-memory-kit: $(VENV)/.test
 	AGENT_MEMORY_KIT='$(KIT)' $(BIN)/python -m pytest -q -n 0 tests/memory/kit

@@ -1,4 +1,5 @@
 """Stores for agent frameworks. Each needs the extra of the same name.
 
+- ``cognee``: Cognee's graph store. Its statements (``cognee_graph``) and statistics (``cognee_metrics``) need no extra.
 - ``langgraph``: LangGraph's ``BaseStore``.
 """
