@@ -66,7 +66,7 @@ def column_of(array: pyarrow.Array[Any], name: str) -> Column:
             return ListColumn([None if uuid is None else str(uuid) for uuid in array.to_pylist()])
         return column_of(getattr(array, "storage"), name)  # noqa: B009 - only extension arrays have it
     if types.is_dictionary(kind):
-        return column_of(getattr(array, "dictionary_decode")(), name)  # noqa: B009
+        return column_of(decoded(array), name)
     if types.is_integer(kind):
         return _integers(array, kind, name)
     if types.is_floating(kind):
@@ -87,6 +87,12 @@ def column_of(array: pyarrow.Array[Any], name: str) -> Column:
     if types.is_list(kind) or types.is_large_list(kind) or types.is_fixed_size_list(kind):
         return _lists(array, kind, name)
     raise TypeMismatch(f"Column `{name}` is of Arrow type {kind}, which no property can hold.")
+
+
+def decoded(array: Any) -> Any:
+    """Expand a dictionary array. Polars uses string views for its categories, which pyarrow cannot take from."""
+    values = array.dictionary
+    return (values.cast("large_string") if str(values.type) == "string_view" else values).take(array.indices)
 
 
 def _is_text(types: Any, kind: Any) -> bool:

@@ -60,7 +60,7 @@ def test_a_slice_of_lists_of_one_size_is_its_lists(items, data):
 def test_numbers_become_typed_columns():
     for array, kind in (
         (pyarrow.array([1], pyarrow.uint16()), Kind.INTEGER),
-        (pyarrow.array([0.5], pyarrow.float16()), Kind.FLOAT),
+        (pyarrow.array([0.5]).cast(pyarrow.float16()), Kind.FLOAT),
         (pyarrow.array([True, None]), Kind.BOOLEAN),
     ):
         column = column_of(array, "x")

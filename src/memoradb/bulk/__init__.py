@@ -8,6 +8,8 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
   ``graphml``. ``ids`` maps external ids to nodes, ``storable`` and ``bad_rows`` handle invalid rows, and ``identity``
   fingerprints files for resuming.
 - Parsing: ``blocks`` reads text files, ``csv_arrow`` parses CSV, and ``assembly`` builds the parts.
+- Other tools' data: ``json_files`` (over ``json_scanner``) finds JSON records, ``flattening`` handles nested values,
+  ``frames`` data frames, ``partitions`` Spark's folders and ``kuzu`` Kuzu's exports. ``foreign`` explains the rest.
 - Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules.
 - Conventions for both directions: ``header``, ``text_values``, ``typed_json`` and ``file_groups``.
 """

@@ -7,12 +7,12 @@ such as a list of objects, becomes its JSON text.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from itertools import islice
 from typing import Any
-
-import orjson
 
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.semantics import check_storable
+from memoradb.storage.arrow import column_of
 
 from .typed_json import dumps, from_json, to_json
 
@@ -44,7 +44,7 @@ def _is_value(item: Any) -> bool:
     if type(item) is dict and "crs" not in item:
         return "$type" in item and "_value" in item
     try:
-        check_storable(from_json(item))
+        check_storable(from_json(item) if type(item) is dict or dict in map(type, item[:1]) else item)
     except MemoraDBError:
         return False
     return True
@@ -61,14 +61,28 @@ def flat_arrays(name: str, array: Any, note: Note) -> Iterator[tuple[str, Any]]:
             yield from flat_arrays(f"{name}.{field.name}", inner, note)
     elif kind.num_fields == 1 and types.is_nested(kind.field(0).type):  # a map, or a list of lists or structs
         note(_as_text(name))
-        convert = dict if types.is_map(kind) else list
-        texts = [
-            None if item is None else orjson.dumps(convert(item), str, orjson.OPT_NON_STR_KEYS)
-            for item in array.to_pylist()
-        ]
+        texts = [None if tree is None else dumps(tree) for tree in _trees(array, name)]
         yield name, pyarrow.array(texts, pyarrow.large_string())
     else:
         yield name, array
+
+
+def _trees(array: Any, name: str) -> list[Any]:
+    """Convert an Arrow array of any depth to one JSON tree per row."""
+    import pyarrow
+
+    types, kind = pyarrow.types, array.type
+    if types.is_struct(kind):
+        members = {field.name: _trees(inner, name) for field, inner in zip(kind, array.flatten(), strict=True)}
+        present = enumerate(array.is_valid().to_pylist())
+        return [{key: trees[row] for key, trees in members.items()} if valid else None for row, valid in present]
+    if types.is_map(kind):
+        rows = _trees(array.cast(pyarrow.list_(kind.field(0))), name)
+        return [None if row is None else {str(key): value for key, value in map(dict.values, row)} for row in rows]
+    if hasattr(array, "value_lengths"):
+        items = iter(_trees(array.flatten(), name))
+        return [None if count is None else list(islice(items, count)) for count in array.value_lengths().to_pylist()]
+    return list(map(to_json, column_of(array, name).values()))
 
 
 def flat_lists(name: str, lists: list[Any], note: Note) -> list[Any]:

@@ -47,6 +47,17 @@ def table_of(frame: Any) -> Any:
         ) from None
 
 
+def period_texts(array: Any, dtype: str) -> Any:
+    """Convert the numbers that pandas stores for a type such as ``period[M]`` to texts such as ``2024-02``."""
+    import pandas
+    import pyarrow
+
+    numbers = getattr(array, "storage", array).to_pylist()
+    frequency = dtype.removeprefix("period[").removesuffix("]")
+    texts = [None if n is None else str(pandas.Period(ordinal=n, freq=frequency)) for n in numbers]
+    return pyarrow.array(texts, pyarrow.string())
+
+
 def columns_of(given: Any) -> tuple[dict[str, Column], int]:
     """Convert a frame, or a mapping from names to sequences, to (columns, row count)."""
     if is_frame(given):

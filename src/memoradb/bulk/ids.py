@@ -16,7 +16,7 @@ import numpy as np
 
 from memoradb.core.columns import Column, FloatArray, IntArray, Kind, TypedColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
-from memoradb.storage.arrow import column_of
+from memoradb.storage.arrow import column_of, decoded
 
 from .text_values import text_of
 
@@ -100,7 +100,7 @@ class Keys:
 
         types = pyarrow.types
         if types.is_dictionary(array.type):
-            return Keys.of_arrow(getattr(array, "dictionary_decode")())  # noqa: B009 - only such arrays have it
+            return Keys.of_arrow(decoded(array))
         is_text = types.is_string(array.type) or types.is_large_string(array.type)
         numbers = _integers(array) if is_text or types.is_integer(array.type) else None
         if numbers is not None:

@@ -38,7 +38,9 @@ CELLS_MAX: Final = 20_000_000
 _SCALARS: Final = frozenset((bool, int, float, str))
 _NESTED: Final = frozenset((dict, list))
 _KINDS: Final = ("node", "relationship")
+_NO_ELEMENT: Final = 'neither "type": "node" nor "relationship" (plain objects need a label: --label)'
 _NOTES_MAX: Final = 100
+"""Maximum notes per import; every record could otherwise add some."""
 
 _Record = tuple[int, bytes, Any]
 """A line number, the text of a record, and an object parsed from it or ``_Bad``."""
@@ -123,7 +125,7 @@ class JsonLines:
                 lines.append((line, raw))
             except (_Bad, MemoraDBError, RecursionError) as error:
                 bad.append(BadRow(path, line, _reason(error), _text(raw)))
-        for first, stop, columns in _tables([row[2] for row in rows]):
+        for first, stop, columns in _runs([row[2] for row in rows], 0, len(rows)):
             part = rows[first:stop]
             labels = Choice([self._labels]) if self._labels else choice_of([row[1] for row in part])
             keys = None if self._labels else Keys.of_texts([row[0] for row in part])
@@ -147,7 +149,7 @@ class JsonLines:
                 lines.append((line, raw))
             except (_Bad, MemoraDBError) as error:
                 bad.append(BadRow(path, line, _reason(error), _text(raw)))
-        for first, stop, columns in _tables([row[3] for row in rows]):
+        for first, stop, columns in _runs([row[3] for row in rows], 0, len(rows)):
             part = rows[first:stop]
             types = choice_of([(row[0],) for row in part])
             starts, ends = (Keys.of_texts([row[i] for row in part]) for i in (1, 2))  # pyright: ignore[reportArgumentType]
@@ -177,7 +179,7 @@ class _ResultRows:
                     yield (
                         line,
                         raw,
-                        _Bad("not APOC's node or relationship (plain objects need a label: --label)"),
+                        _Bad(_NO_ELEMENT),
                     )
                     continue
                 note("the records are rows of a query; values other than nodes and relationships are left out")
@@ -237,7 +239,8 @@ def _objects(part: Records, wanted: Callable[[bytes], object] = bytes.strip) -> 
             yield number, raw, _Bad("the record is not UTF-8; --encoding names another encoding")
             continue
         except ValueError as error:
-            yield number, raw, _Bad(f"not JSON: {error}")
+            is_comment = raw.lstrip().startswith((b"#", b"//", b"/*", b"```"))
+            yield number, raw, _Bad(f"not JSON: {'remove this comment or code fence' if is_comment else error}")
             continue
         yield number, raw, tree if type(tree) is dict else _Bad("not a JSON object")
 
@@ -286,15 +289,11 @@ def _properties(tree: dict[str, Any]) -> dict[str, Value]:
     return found
 
 
-def _tables(rows: Sequence[dict[str, Value]]) -> Iterator[tuple[int, int, dict[str, Column]]]:
+def _runs(rows: Sequence[dict[str, Value]], first: int, stop: int) -> Iterator[tuple[int, int, dict[str, Column]]]:
     """Convert objects to columns, yielding (first, stop, columns) runs that respect ``CELLS_MAX``.
 
     There is always at least one run, to carry the block's bad rows and progress.
     """
-    yield from _runs(rows, 0, len(rows))
-
-
-def _runs(rows: Sequence[dict[str, Value]], first: int, stop: int) -> Iterator[tuple[int, int, dict[str, Column]]]:
     keys = dict.fromkeys(key for row in rows[first:stop] for key in row)
     count = stop - first
     if count > 1 and count * len(keys) > CELLS_MAX:

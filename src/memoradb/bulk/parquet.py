@@ -9,6 +9,7 @@ import struct
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
 
+from .frames import period_texts
 from .tables import TableParts, empty_batch, opening, require_pyarrow
 
 if TYPE_CHECKING:
@@ -34,10 +35,13 @@ class ParquetParts(TableParts):
         self._logical_types = [str(leaf.logical_type).upper() for leaf in leaves]
         self._has_int96 = any(leaf.physical_type == "INT96" for leaf in leaves)
         rows = self._metadata.num_rows
+        pandas = schema.pandas_metadata or {}
+        kinds = {one.get("field_name"): str(one.get("numpy_type")) for one in pandas.get("columns", ())}
+        self._periods = {name: kinds[name] for name in schema.names if kinds.get(name, "").startswith("period[")}
         # pandas stores an index of evenly spaced integers, such as ids, only as metadata.
         self._ranges = {
             str(index["name"]): numbers
-            for index in (schema.pandas_metadata or {}).get("index_columns", ())
+            for index in pandas.get("index_columns", ())
             if isinstance(index, dict) and index["name"] not in (None, *schema.names)
             if len(numbers := range(index["start"], index["stop"], index["step"])) == rows
         }
@@ -50,7 +54,8 @@ class ParquetParts(TableParts):
 
     def _read(self, rows: int, int96_unit: str) -> Iterator[Any]:
         with self._open(int96_unit) as file:
-            yield from file.iter_batches(batch_size=rows)
+            if self.rows:  # pyarrow 19 fails on a file without row groups
+                yield from file.iter_batches(batch_size=rows)
 
     def _batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
         batches = self._read(rows, "us")
@@ -67,6 +72,8 @@ class ParquetParts(TableParts):
         if not {"UUID", "INTERVAL"}.isdisjoint(self._logical_types):
             leaves = iter(self._logical_types)
             batch = pyarrow.record_batch([_typed(array, leaves) for array in batch.columns], batch.schema.names)
+        for name, kind in self._periods.items():
+            batch = batch.set_column(batch.schema.get_field_index(name), name, period_texts(batch[name], kind))
         for name, numbers in self._ranges.items():
             batch = batch.append_column(name, pyarrow.array(numbers[first_row:][: batch.num_rows], pyarrow.int64()))
         return batch
@@ -113,8 +120,10 @@ def _typed(array: Any, leaves: Iterator[str]) -> Any:
         return pyarrow.StructArray.from_arrays(members, [field.name for field in kind], mask=array.is_null())
     if pyarrow.types.is_nested(kind):
         values = _typed(array.values, leaves)
-        is_changed = values.type != array.values.type and pyarrow.types.is_list(kind)
-        return pyarrow.ListArray.from_arrays(array.offsets, values, mask=array.is_null()) if is_changed else array
+        if values.type == array.values.type or not hasattr(array, "offsets"):
+            return array
+        children = values.flatten() if pyarrow.types.is_map(kind) else [values]
+        return type(array).from_arrays(array.offsets, *children, mask=array.is_null())
     match next(leaves):
         case "UUID":
             return pyarrow.ExtensionArray.from_storage(pyarrow.uuid(), array)

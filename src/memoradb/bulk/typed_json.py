@@ -36,6 +36,7 @@ from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 from memoradb.core.vectors import Vector, as_floats
 
 _AS_THEY_ARE: Final = frozenset((type(None), bool, int, str))
+_UNCHECKED: Final = frozenset((bool, float, str))
 _POINT: Final = re.compile(r"\s*SRID\s*=\s*(\d+)\s*;\s*POINT\s*(?:Z\s*)?\(([^()]*)\)\s*", re.IGNORECASE)
 
 
@@ -111,6 +112,8 @@ def from_json(value: Any) -> Value:
     if kind in _AS_THEY_ARE or kind is float:
         return value
     if kind is list:
+        if _UNCHECKED.issuperset(map(type, value)):
+            return value
         try:
             return [from_json(item) for item in value]
         except RecursionError:
