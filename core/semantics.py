@@ -19,6 +19,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable
 from typing import Any, Final
 
+from msgspec.structs import astuple
+
 from . import strings
 from .allocation import LEDGER, SHORT_LIST, require, sliced_list
 from .errors import TypeMismatch
@@ -36,6 +38,7 @@ _NUMBERS: Final = frozenset((int, float))
 _OWN_KEYS: Final = frozenset((int, str, type(None), NodeRef, RelationshipRef))
 """Common types whose values are their own equivalence keys."""
 _TEMPORALS: Final = (Date, LocalTime, Time, LocalDateTime, DateTime)
+_TEMPORAL_TAGS: Final[dict[type, tuple[str]]] = {kind: (kind.__name__,) for kind in (*_TEMPORALS, Duration)}
 
 TYPE_NAMES: Final[dict[type, str]] = {
     type(None): "NULL",
@@ -356,6 +359,8 @@ def equivalence_key(value: Value, built: list[int] | None = None) -> Any:
         return ("list", *_keys(equivalence_key, value, built))
     if kind is dict:
         return ("map", *_entry_keys(equivalence_key, value, built))
+    if kind in _TEMPORAL_TAGS:  # a tuple hashes many times faster than they do
+        return _TEMPORAL_TAGS[kind] + astuple(value)
     return value
 
 

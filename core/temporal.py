@@ -31,7 +31,6 @@ from .values import Value
 
 _EPOCH_DATE: Final = python_datetime.date(1970, 1, 1)
 _EPOCH: Final = python_datetime.datetime(1970, 1, 1)
-_EPOCH_UTC: Final = _EPOCH.replace(tzinfo=python_datetime.UTC)
 
 
 def _date_component(days: int, key: str) -> Value:
@@ -153,7 +152,7 @@ class _Moment(PythonLike, frozen=True, gc=False):
         own: Any = from_python(other) if isinstance(other, (python_datetime.date, python_datetime.time)) else other
         return own if type(own) is type(self) else None
 
-    def __add__(self, other: Duration | python_datetime.timedelta) -> Self:
+    def __add__(self, other: Duration | python_datetime.timedelta) -> Any:
         return NotImplemented if (span := as_duration(other)) is None else self.plus(span)
 
     __radd__ = __add__
@@ -356,8 +355,6 @@ class DateTime(_Moment, frozen=True, gc=False):
 
     def to_python(self) -> python_datetime.datetime:
         """Convert to an aware ``datetime.datetime``, truncating to microseconds."""
-        if not self.offset and not self.zone:  # the common case, which hashing needs to be fast
-            return _EPOCH_UTC + python_datetime.timedelta(self.days, 0, self.ns // 1000)
         local = LocalDateTime(self.days, self.ns).to_python()
         offset = python_datetime.timedelta(seconds=self.offset)
         if self.zone:

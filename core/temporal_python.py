@@ -10,16 +10,6 @@ from msgspec import Struct
 from msgspec.structs import astuple
 
 
-def _comparison(holds: Callable[[Any, Any], bool]) -> Callable[[PythonLike, Any], bool]:
-    def compare(self: PythonLike, other: Any) -> bool:
-        if type(other) is type(self):
-            return holds(self.sort_key(), other.sort_key())
-        own = self._adopted(other)
-        return NotImplemented if own is None else holds(self._magnitude(), own._magnitude())
-
-    return compare
-
-
 class PythonLike(Struct, frozen=True, gc=False):
     """A value that equals and hashes like its Python counterpart, if converting it loses nothing.
 
@@ -60,8 +50,23 @@ class PythonLike(Struct, frozen=True, gc=False):
         exact = self._exact()
         return hash(astuple(self) if exact is None else exact)
 
-    __lt__, __le__ = _comparison(operator.lt), _comparison(operator.le)
-    __gt__, __ge__ = _comparison(operator.gt), _comparison(operator.ge)
+    def _compare(self, holds: Callable[[Any, Any], bool], other: Any) -> bool:
+        if type(other) is type(self):
+            return holds(self.sort_key(), other.sort_key())
+        own = self._adopted(other)
+        return NotImplemented if own is None else holds(self._magnitude(), own._magnitude())
+
+    def __lt__(self, other: Any) -> bool:
+        return self._compare(operator.lt, other)
+
+    def __le__(self, other: Any) -> bool:
+        return self._compare(operator.le, other)
+
+    def __gt__(self, other: Any) -> bool:
+        return self._compare(operator.gt, other)
+
+    def __ge__(self, other: Any) -> bool:
+        return self._compare(operator.ge, other)
 
     def __repr__(self) -> str:
         return f"{type(self).__name__.lower()}('{self}')"

@@ -15,10 +15,25 @@ from .config import ServerConfig
 PREFIX: Final = "MEMORADB_"
 FILE_VARIABLE: Final = "MEMORADB_CONFIG"
 
-_OF_TESTS: Final = ("campaign_", "each_rule_", "factorised_", "isolation_", "rewrite_", "scrambled_", "simulate_")
+_OF_TESTS: Final = (
+    "campaign_",
+    "each_rule_",
+    "factorised_",
+    "isolation_",
+    "rewrite_",
+    "scrambled_",
+    "simulate_",
+    "test_",
+)
 """Prefixes of the variables that tune the test suite."""
 
-_READ_ELSEWHERE: Final = (FILE_VARIABLE, "MEMORADB_HOOK_DEBUG", "MEMORADB_VECTOR_LIBRARY")
+_READ_ELSEWHERE: Final = (
+    FILE_VARIABLE,
+    "MEMORADB_EMBEDDER_KEY",
+    "MEMORADB_EMBEDDER_URL",
+    "MEMORADB_HOOK_DEBUG",
+    "MEMORADB_VECTOR_LIBRARY",
+)
 
 _TRUTH: Final = {
     "true": True,

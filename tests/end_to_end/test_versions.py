@@ -36,7 +36,7 @@ OF_THE_LIBRARIES = (
     "tests/storage/test_stored.py",
     "tests/storage/text/test_analyzer.py",
 )
-"""A file for each library's use. MEMORADB_VERSION_TESTS names others, such as ``tests`` for all."""
+"""A file for each library's use. MEMORADB_TEST_VERSIONS names others, such as ``tests`` for all."""
 
 
 def interpreter(version: str) -> str | Path:
@@ -59,7 +59,7 @@ def test_other_versions_pass(version, resolution, tests, tmp_path):
     install = (*UV, "pip", "install", "--python", python, "--only-binary", ":all:", "-r", "pyproject.toml")
     run(*install, "--extra", "arrow", "--extra", "networkx", "--resolution", resolution, cwd=ROOT)
     run(*install, "--extra", "test", cwd=ROOT)  # keeps what is installed
-    chosen = os.environ.get("MEMORADB_VERSION_TESTS", "").split() or tests
+    chosen = os.environ.get("MEMORADB_TEST_VERSIONS", "").split() or tests
     options = ("-q", "--tb=short", "-p", "no:cacheprovider", "--ignore", __file__)
     env = clean_environment() | {"PYTHONPATH": str(ROOT / "src")}
     run(python, "-m", "pytest", *options, *chosen, cwd=ROOT, env=env, seconds=7_200)

@@ -92,7 +92,8 @@ class Shell:
 
     def _names(self) -> Names:
         try:
-            return Names(*([row[0] for row in self._runner.execute(query)] for query in _NAMES), list(self._parameters))
+            found = [[row[0] for row in self._runner.execute(query)] for query in _NAMES]
+            return Names(*found, parameters=list(self._parameters))
         except MemoraDBError:  # the next statement will report it
             return Names()
 

@@ -61,14 +61,14 @@ def _layout(ids: list[int], edges: list[Relationship]) -> dict[int, complex]:
     for edge in edges:
         start, end = ids.index(edge.start), ids.index(edge.end)
         linked[start, end] = linked[end, start] = 1
-    places = np.sqrt(order + 1) * np.exp(2.4j * order)  # a spiral, so that no two coincide
+    places = np.asarray(np.sqrt(order + 1) * np.exp(2.4j * order), np.complex128)  # a spiral, so that no two coincide
     for step in np.geomspace(2, 0.01, 200):
         apart = places[:, None] - places
         distance = np.abs(apart) + 1e-6
-        gravity = 0.4 * places.real + 1j * places.imag  # keeps components together, in a wide shape
+        gravity = 0.4 * np.real(places) + 1j * np.imag(places)  # keeps components together, in a wide shape
         force = (apart * (1.5 / distance**2 - linked * distance / 2)).sum(axis=1) - gravity
         places += force / np.maximum(np.abs(force) / step, 4)
-    places = (places - complex(places.real.min(), places.imag.min())) * _SPACING * len(ids) ** -0.15
+    places = (places - complex(np.real(places).min(), np.imag(places).min())) * _SPACING * len(ids) ** -0.15
     return dict(zip(ids, (places + complex(_MARGIN, _MARGIN)).tolist(), strict=True))
 
 
