@@ -141,7 +141,8 @@ class CompositeIndex(RebuiltIndex):
     def contents(self) -> dict[Any, Any]:
         self.settle()
         found: dict[Any, Any] = dict(self._held)
-        for key, slots in () if self._run is None else self._run.items():
+        for values, slots in () if self._run is None else self._run.items():
+            key = key_of(values)
             held = found.get(key, [])
             slots = sorted([*slots, *(held if isinstance(held, list) else (held,))])
             found[key] = slots if len(slots) > 1 else slots[0]

@@ -68,7 +68,7 @@ class Run:
         return value
 
     def values(self, keys: NDArray[Any]) -> list[Any]:
-        """Convert stored keys back to values, each of which is its own equivalence key."""
+        """Convert stored keys back to values."""
         return keys.tolist()
 
     # --- equality

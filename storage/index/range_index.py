@@ -45,7 +45,7 @@ GONE_MIN = 4_096
 """Runs are compacted once tombstones exceed (slots + GONE_MIN) / GONE_PART: a quarter of the slots plus 1,024."""
 
 _UNIQUE_KINDS = frozenset((int, str, *KINDS))
-"""Types that are their own equivalence keys and have no special cases such as NaN or 1 = 1.0."""
+"""Types that have no special cases such as NaN or 1 = 1.0."""
 
 _OWN_KEYS = frozenset((int, str))
 """Types of values that are their own equivalence keys."""
@@ -178,10 +178,11 @@ class RangeIndex(RebuiltIndex):
         fresh = len(slots) > 1 and not self._keys and slots[0] >= self._frozen.top
         if fresh and len(kinds := set(map(type, values))) == 1:
             if kinds <= _UNIQUE_KINDS:
-                held: dict[Any, Held] = dict(zip(values, slots, strict=True))
+                keys = values if kinds <= _OWN_KEYS else list(map(equivalence_key, values))
+                held: dict[Any, Held] = dict(zip(keys, slots, strict=True))
                 if len(held) == len(slots):  # all values are distinct
-                    self._keys += values
-                    self._entries = _Entries(held)
+                    self._entries = _Entries(held, {} if keys is values else dict(zip(keys, values, strict=True)))
+                    self._keys += keys
                     self._elements += len(slots)
                     return True
         return False
@@ -315,7 +316,8 @@ class RangeIndex(RebuiltIndex):
     def contents(self) -> dict[Any, Any]:
         self.settle()
         found = dict(self._entries.held)
-        for key, slots in self._frozen.contents().items():
+        for value, slots in self._frozen.contents().items():
+            key = equivalence_key(value)
             held = found.get(key, [])
             slots = sorted([*slots, *(held if isinstance(held, list) else (held,))])
             found[key] = slots if len(slots) > 1 else slots[0]
