@@ -256,6 +256,25 @@ def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | N
 
 
 @commands.command()
+@click.argument("clients", nargs=-1, metavar="[CLIENT]...")
+@store_option()
+@click.option("--capture", is_flag=True, help="Also store what is said in each session.")
+@click.option("--remove", is_flag=True, help="Remove the server and the hook. Your memories stay.")
+@click.option("--yes", "-y", is_flag=True, help="Do not ask; required without a terminal.")
+@click.option("--dry-run", is_flag=True, help="Only show the changes.")
+def install(clients: tuple[str, ...], data: str | None, capture: bool, remove: bool, yes: bool, dry_run: bool) -> None:
+    """Add the MCP server and the hook to your assistants.
+
+    Shows the changes to their files, and asks first. CLIENT is antigravity, claude-code, claude-desktop, cline, codex,
+    continue, cursor, gemini, goose, lm-studio, opencode, vscode, windsurf or zed; the default is all that are found.
+    """
+    from .install import run
+
+    if not run(clients, data, capture, remove, yes, dry_run):
+        sys.exit(1)
+
+
+@commands.command()
 def version() -> None:
     """Print the version, and which optional libraries are installed."""
     from importlib.util import find_spec

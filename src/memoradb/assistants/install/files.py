@@ -1,0 +1,165 @@
+"""Plan and apply the change to one file. Texts are None for a missing file.
+
+A file has up to two backups: ``previous``, from before the last change, and ``original``, from before MemoraDB was
+added. The latter tells a removal whether the file and its empty containers were there before.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import tempfile
+from contextlib import suppress
+from hashlib import blake2b
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from memoradb.sharing.store import own_store
+
+from . import NAME
+from .entries import Document, Entry, remove
+from .scripts import MARK
+
+BOM: Final = "\ufeff"
+
+
+class SharedFile(NamedTuple):
+    """A configuration file in which only some entries belong to MemoraDB."""
+
+    path: Path
+    entries: list[Entry]
+
+    def is_installed(self, text: str | None) -> bool:
+        """Return whether the text has one of the entries."""
+        document = self._parse(text)
+        return any(any(entry.places(document)) for entry in self.entries)
+
+    def installed(self, text: str | None, original: str | None) -> str | None:
+        """Return the text with all entries up to date."""
+        if not any(entry.value for entry in self.entries):
+            return self.removed(text, original)
+        return self._edited(text, original, removes=False)
+
+    def removed(self, text: str | None, original: str | None) -> str | None:
+        """Return the text without the entries: exactly ``original``, if nothing else has changed since."""
+        if not self.is_installed(text):
+            return text
+        rest = self._edited(text, original, removes=True)
+        # Placeholders stand for the hooks that other options would have installed.
+        entries = [entry._replace(value=entry.value or {"server": NAME, "tool": "remind"}) for entry in self.entries]
+        with suppress(ValueError):
+            fresh = self._replace(entries=entries)._edited(original, original, removes=False)
+            if rest == self._edited(fresh, original, removes=True):
+                return original
+        return rest
+
+    def _edited(self, text: str | None, original: str | None, removes: bool) -> str:
+        document, first = self._parse(text), self._parse(original)
+        for entry in self.entries:
+            if removes:
+                remove(entry, document, first)
+            else:
+                entry.add(document, first)
+        return (BOM if text and text.startswith(BOM) else "") + document.text
+
+    def _parse(self, text: str | None) -> Document:
+        return Document((text or "").removeprefix(BOM), self.path.suffix)
+
+
+class OwnFile(NamedTuple):
+    """A file that belongs to MemoraDB as a whole."""
+
+    path: Path
+    text: str | None
+
+    def is_installed(self, text: str | None) -> bool:
+        """Return whether MemoraDB wrote the text."""
+        return MARK in (text or "")
+
+    def installed(self, text: str | None, original: str | None) -> str | None:
+        """Return the file's text, unless that would replace the user's own."""
+        if self.text and text is not None and not self.is_installed(text):
+            raise ValueError("it was not written by MemoraDB")
+        return self.text or self.removed(text, original)
+
+    def removed(self, text: str | None, original: str | None) -> str | None:
+        """Return None, unless the text is the user's own."""
+        return None if self.is_installed(text) else text
+
+
+File = SharedFile | OwnFile
+
+
+def plan(file: File, removes: bool) -> tuple[str | None, str | None]:
+    """Return the file's text before and after the change. Raise ``ValueError`` or ``OSError`` to refuse the file."""
+    before = _read(file.path)
+    try:
+        after = (file.removed if removes else file.installed)(before, _read(_backup(file, "original")))
+    except RecursionError:
+        raise ValueError("it is nested too deeply") from None
+    if before not in (None, after) and not (os.access(file.path, os.W_OK) and file.path.stat().st_mode & 0o222):
+        raise ValueError("it is read-only")
+    return before, after
+
+
+def apply(file: File, removes: bool) -> bool:
+    """Back up and change a file; return whether it changed. It is read again, since its client may be running."""
+    before, after = plan(file, removes)
+    if before == after:
+        return False
+    backups().parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    if before is not None:
+        _write(_backup(file, "previous"), before)
+    if not file.is_installed(before):
+        _write(_backup(file, "original"), before)
+    _write(file.path, after)
+    if after is None:
+        for folder in file.path.parents[:2]:
+            if ("plugins", NAME) in (folder.parts[-2:], folder.parts[-3:-1]):
+                with suppress(OSError):  # not empty
+                    folder.rmdir()
+    return True
+
+
+def backups() -> Path:
+    """Return the folder of backups. Beside their files, they could be loaded as hooks or committed with dotfiles."""
+    return Path(own_store()).with_name("install-backups")
+
+
+def _backup(file: File, kind: str) -> Path:
+    digest = blake2b(bytes(file.path), digest_size=4).hexdigest()
+    return backups() / f"{file.path.parent.name.lstrip('.')}-{file.path.name}-{digest}.{kind}"
+
+
+def _read(path: Path) -> str | None:
+    try:
+        return path.read_bytes().decode()
+    except FileNotFoundError:
+        return None
+    except UnicodeDecodeError:
+        raise ValueError("it is not UTF-8 text") from None
+
+
+def _write(path: Path, text: str | None) -> None:
+    """Replace a file, or a link's target, atomically. It keeps its mode and owner; a new file is private."""
+    path = path.resolve()
+    if text is None:
+        path.unlink(missing_ok=True)
+        return
+    path.parent.mkdir(parents=True, exist_ok=True)
+    descriptor, temporary = tempfile.mkstemp(prefix=".", dir=path.parent)
+    try:
+        with open(descriptor, "wb") as file:
+            file.write(text.encode())
+            file.flush()
+            os.fsync(descriptor)
+        if path.exists():
+            status = path.stat()
+            if sys.platform != "win32":
+                os.chown(temporary, status.st_uid, status.st_gid)
+            os.chmod(temporary, status.st_mode)
+        elif text.startswith("#!"):
+            os.chmod(temporary, 0o700)
+        os.replace(temporary, path)
+    finally:
+        Path(temporary).unlink(missing_ok=True)

@@ -1,0 +1,261 @@
+"""``memoradb install`` in a temporary home, and the commands that it installs."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+import memoradb
+from memoradb.assistants.install import files, json_text
+from memoradb.assistants.install.clients import clients
+from memoradb.assistants.install.entries import Document, Entry, Hook
+from memoradb.assistants.install.launch import Launch, is_hook_line, shell_line
+from memoradb.cli import install as command
+from tests.cli.command import memoradb as cli
+
+LAUNCH, NODE = Launch(["/bin/memoradb"], [], True), shutil.which("node")
+FACT, ASKED = "Ada likes tea.", "Who likes tea?"
+THEIRS = {
+    ".json": """// mine
+{
+\t"mcpServers": {
+\t\t"other": {"command": "http://é/*"}, // why
+\t},
+\t"servers": { },
+\t"hooks": {"Stop": [], "UserPromptSubmit": [{"hooks": [{"command": "log; memoradb memory hook"}]}]} /* end */
+}""",
+    ".toml": 'text = """\n[mcp_servers.memoradb]\n"""\n\n[mcp_servers.other] # why\nargs = [\n  ["é"],\n]\n# end',
+    ".yaml": "# mine\nextensions: # why\n    # first\n    other:\n        text: |\n            é\n\nmodel: 'x'",
+}
+
+
+@pytest.fixture(autouse=True)
+def home(tmp_path, monkeypatch):
+    for name in "XDG_CONFIG_HOME APPDATA LOCALAPPDATA CLAUDE_CONFIG_DIR CODEX_HOME GEMINI_CLI_HOME".split():
+        monkeypatch.delenv(name, raising=False)
+    for name in ("HOME", "USERPROFILE", "PATH"):
+        monkeypatch.setenv(name, str(tmp_path / "Zoë's home"))
+    for name in ("MEMORADB_DATA", "GOOSE_MOIM_MESSAGE_FILE"):
+        monkeypatch.setenv(name, "")
+    monkeypatch.setattr(os, "fsync", Mock())
+    return Path.home()
+
+
+def install(*arguments, status=0):
+    ran = cli("install", *arguments)
+    assert ran.exit_code == status, ran.output
+    return ran.output
+
+
+def put(path, text):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(text.encode(errors="surrogateescape"))
+    return path
+
+
+def snapshot():
+    paths = (path for path in Path.home().rglob("*") if path.is_file() and path.parent != files.backups())
+    return {path: (path.read_bytes(), path.stat().st_mode, path.is_symlink()) for path in paths}
+
+
+def only_adds(before, after):
+    rest = iter(after)
+    return all(item in rest for item in before)
+
+
+@pytest.mark.parametrize("form", ["missing", "empty", "plain", "windows", "linked"])
+@pytest.mark.parametrize("options", [[], ["--capture", "--data", "a b"]])
+def test_all_clients_files_are_restored_byte_for_byte(form, options):
+    known = clients(LAUNCH)
+    for file in (file for client in known.values() for file in client.files):
+        if isinstance(file, files.SharedFile) and form != "missing":
+            text = THEIRS[file.path.suffix]
+            put(file.path, {"empty": "", "windows": files.BOM + text.replace("\n", "\r\n")}.get(form, text)).chmod(
+                0o640
+            )
+            if form == "linked":
+                file.path.symlink_to(file.path.rename(file.path.with_suffix(".real")))
+    before = snapshot()
+    install(*known, "--yes", "--capture")
+    install(*known, "--yes", *options)
+    after = snapshot()
+    assert any(b"--capture" in text for path, (text, *_) in after.items() if path.suffix != ".js") == bool(options)
+    for path, (text, *status) in before.items():
+        assert only_adds(text, after[path][0]) and list(after[path][1:]) == status
+        assert form != "windows" or b"\n" not in after[path][0].replace(b"\r\n", b"")
+    assert install(*options) == f"Up to date: {', '.join(known)}.\n" and snapshot() == after
+    install("--remove", "--yes")
+    assert snapshot() == before
+    assert {text for text, *_ in before.values()} <= {path.read_bytes() for path in files.backups().iterdir()}
+
+
+GAPS = st.sampled_from(["", " ", "\n", " \r\n\t", ' // ",} \n', "/* ]\n// */"])
+
+
+@st.composite
+def json_texts(draw, depth=0):
+    if depth == 3:
+        return draw(st.sampled_from(["1e3", "null", r'"\\\",]//"', '{"hooks": [{"command": "x"}]}']))
+    keys = draw(st.lists(st.sampled_from(['"a"', '"b"', '"é"']), unique=True))
+    labels = [f"{key}{draw(GAPS)}:" if depth < 2 else "" for key in keys]
+    body = ",".join(draw(GAPS) + label + draw(json_texts(depth + 1)) + draw(GAPS) for label in labels)
+    body += ("," if keys and draw(st.booleans()) else "") + draw(GAPS)
+    return f"{{{body}}}" if depth < 2 else f"[{body}]"
+
+
+@st.composite
+def line_texts(draw, sections, others):
+    lines = draw(
+        st.permutations([draw(st.sampled_from(sections)), *draw(st.lists(st.sampled_from(others), unique=True))])
+    )
+    return ("\n".join(lines) + draw(st.sampled_from(["", "\n"]))).replace("\n", draw(st.sampled_from(["\n", "\r\n"])))
+
+
+TEXTS = {
+    ".json": json_texts(),
+    ".toml": line_texts(
+        ["", "[a]", '[ "a".x ] # c', "a.x.y = 1"], ["", "# c", "n = nan", "[[t]]", "s = '''\n[a]\n'''"]
+    ),
+    ".yaml": line_texts(
+        ["", "a:", "a: # c", "a: {}", "a: { x: 1 }", "'a':\n   x:\n   - 1"],
+        ["", "# c", "s: |-\n a:", "t: &t [1]\nu: *t"],
+    ),
+}
+
+
+@pytest.mark.parametrize("suffix", TEXTS)
+@settings(max_examples=60, derandomize=True)
+@given(data=st.data(), word=st.text("a é😀\\\"'#:,", max_size=6))
+def test_installing_only_adds_and_removing_undoes_it(suffix, data, word):
+    text, value = data.draw(TEXTS[suffix]), {"command": word, "args": [word]}
+    hooks = [Hook(("b", "a"), {"command": "memoradb memory hook"})] if suffix == ".json" else []
+    file = files.SharedFile(Path(f"f{suffix}"), [Entry(("a", "memoradb"), value), *hooks])
+    installed = file.installed(text, None)
+    assert only_adds(text, installed) and Document(installed, suffix).get(("a", "memoradb")) == value
+    assert file.installed(installed, text) == installed
+    assert file.removed(installed, text) == text
+    comment = "//later\n" if hooks else "#later\n"
+    assert "".join(file.removed(comment + installed, text).split()) == "".join((comment + text).split())
+
+
+def test_later_edits_survive_an_update_and_a_removal(home):
+    install("gemini", "--yes")
+    path = home / ".gemini/settings.json"
+    edited = json.loads(path.read_bytes())
+    edited["mcpServers"]["memoradb"]["env"] = {"A": "1"}
+    edited["hooks"]["BeforeAgent"][0]["hooks"].append({"command": "mine"})
+    put(path, json.dumps(edited))
+    install("--yes", "--data", "elsewhere")
+    assert path.read_bytes().count(b"elsewhere") == 2 and b'"env": {"A": "1"}' in path.read_bytes()
+    install("--yes", "--remove")
+    assert json.loads(path.read_bytes()) == {"hooks": {"BeforeAgent": [{"hooks": [{"command": "mine"}]}]}}
+
+
+@pytest.mark.parametrize(
+    ("client", "text"),
+    [
+        *(("cursor", text) for text in ("{", "{,}", "[]", "null", "{} /*", "\udcff", '{"mcpServers": []}')),
+        pytest.param("cursor", "[" * 100_000, id="deep"),
+        ("cursor", '{"mcpServers": {"memoradb": {"url": "u"}}}'),
+        *(("codex", text) for text in ("a =", "mcp_servers = {a = {}}")),
+        *(("goose", text) for text in ("a: [", "\0", "extensions: [a]", "a: 1\n---\nb: 2")),
+        ("continue", "name: mine"),
+    ],
+)
+def test_a_file_that_cannot_be_edited_is_left_alone_with_text_to_paste(client, text):
+    path = put(clients(LAUNCH)[client].files[0].path, text)
+    before = snapshot()
+    output = install(client, "zed", "--yes", status=1)
+    assert f"Cannot edit {path}" in output and "add this by hand" in output and "zed: installed" in output
+    assert before.items() < snapshot().items() and len(snapshot()) == 2
+
+
+def test_nothing_is_written_without_consent_or_after_a_failure(home, monkeypatch):
+    assert '"mcpServers"' in install(status=1) and '"mcpServers"' in install("other", status=1)
+    path = put(home / ".cursor/mcp.json", "{}")
+    before = snapshot()
+    assert '+    "memoradb": {' in install("--dry-run") and "--yes" in install(status=1)
+    monkeypatch.setattr(command, "sys", Mock())  # a terminal
+    assert "[y/N]" in cli("install", stdin="n\n").output and not files.backups().exists()
+    monkeypatch.setattr(os, "fsync", Mock(side_effect=[None, None, OSError("disk full")]))
+    assert "disk full" in cli("install", stdin="y\n").output and snapshot() == before
+    path.chmod(0o444)
+    assert "read-only" in install("--yes", status=1)
+
+
+def test_what_a_client_writes_during_the_question_is_kept(home, monkeypatch):
+    monkeypatch.setattr(command, "_confirm", lambda _: put(home / ".claude.json", '{"new": 1}'))
+    install("claude-code")
+    assert list(json.loads((home / ".claude.json").read_bytes())) == ["new", "mcpServers"]
+
+
+def test_windows_has_its_own_paths_and_quoting(home, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "platform", "win32")
+        lines = [
+            shell_line([r"C:\O'B x\memoradb.exe", "memory", "hook"], shell) for shell in ("powershell", "cmd", "sh")
+        ]
+        known = clients(LAUNCH)
+    assert lines[:2] == ["& 'C:/O''B x/memoradb.exe' memory hook", '"C:/O\'B x/memoradb.exe" memory hook']
+    assert all(map(is_hook_line, lines)) and known["cline"].files[1].path.suffix == ".ps1"
+    assert known["zed"].files[0].path == home / "AppData/Roaming/Zed/settings.json"
+
+
+@pytest.fixture
+def installed(home):
+    install(*clients(LAUNCH), "--yes", "--data", str(home / "my $tore"))
+    with memoradb.open(home / "my $tore") as database:
+        database.memory.store(FACT)
+        database.execute("CALL memory.remind($prompt)", {"prompt": ASKED})  # the hook does not wait for a cold start
+        yield lambda path: json_text.load((home / path).read_text("utf-8"))
+
+
+def output_of(line, *events):
+    text = "".join(json.dumps(event) + "\n" for event in events)
+    return subprocess.check_output(line, shell=isinstance(line, str), input=text, text=True, timeout=60)
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs a POSIX shell")
+def test_the_installed_commands_remind(installed, home, monkeypatch):
+    for path in (".gemini/settings.json", ".cursor/hooks.json", ".copilot/hooks/memoradb.json"):
+        [(name, [item])] = installed(path)["hooks"].items()
+        event = {"hook_event_name": name, "session_id": path, "prompt": ASKED}
+        assert FACT in output_of(item.get("hooks", [item])[0]["command"], event)
+    event = {"hookName": "UserPromptSubmit", "taskId": "cline", "userPromptSubmit": {"prompt": ASKED}}
+    assert FACT in output_of([home / "Documents/Cline/Hooks/UserPromptSubmit"], event)
+    transcript = put(home / "t.jsonl", json.dumps({"type": "USER_INPUT", "content": ASKED}))
+    [item] = installed(".gemini/config/hooks.json")["memoradb"]["PreInvocation"]
+    assert FACT in output_of(item["command"], {"invocationNum": 1, "transcriptPath": str(transcript)})
+    monkeypatch.setenv("GOOSE_MOIM_MESSAGE_FILE", str(home / "goose.txt"))
+    [(name, [item])] = installed(".agents/plugins/memoradb/hooks/hooks.json")["hooks"].items()
+    output_of(item["hooks"][0]["command"], {"event": name, "session_id": "goose", "message": ASKED})
+    assert FACT in (home / "goose.txt").read_text("utf-8")
+
+
+def test_the_installed_server_answers_the_installed_tool_hooks(installed):
+    hello = {"protocolVersion": "2025-11-25", "capabilities": {}, "clientInfo": {"name": "test", "version": "1"}}
+    calls = [{"id": 0, "method": "initialize", "params": hello}, {"method": "notifications/initialized"}]
+    for path in (".claude/settings.json", ".codex/hooks.json"):
+        [hook] = installed(path)["hooks"]["UserPromptSubmit"][0]["hooks"]
+        event = {"${prompt}": ASKED, "${session_id}": path, "${turn_id}": "1"}
+        call = {"name": hook["tool"], "arguments": {key: event[field] for key, field in hook["input"].items()}}
+        calls.append({"id": path, "method": "tools/call", "params": call})
+    server = installed(".claude.json")["mcpServers"][hook["server"]]
+    replies = output_of([server["command"], *server["args"]], *({"jsonrpc": "2.0"} | call for call in calls))
+    assert sum(FACT in reply for reply in replies.splitlines()) == 2
+
+
+@pytest.mark.skipif(not NODE, reason="needs Node.js")
+def test_the_opencode_plugin_adds_a_part(installed, home):
+    script = (home / ".config/opencode/plugins/memoradb.js").read_text("utf-8")
+    script += f"""const parts = [{{id: "prt_1", type: "text", text: "{ASKED}"}}];
+        await (await MemoraDB())["chat.message"]({{sessionID: "s"}}, {{message: {{id: "m"}}, parts}});
+        console.log(parts[1].text);"""
+    assert FACT in output_of([NODE, put(home / "plugin.mjs", script)])
