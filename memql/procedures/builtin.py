@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from memoradb.core.semantics import type_name
 from memoradb.storage.view import Element
 
-from . import history, indexes, paths, statistics, transactions  # noqa: F401 - importing them declares their procedures
+from . import history, indexes, paths, statistics, transactions, vectors  # noqa: F401 - they declare procedures
 from .registry import BUILTINS, Procedure, Rows, procedure
 
 if TYPE_CHECKING:

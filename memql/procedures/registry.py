@@ -341,8 +341,9 @@ def procedure(
     *,
     optional: int = 0,
     notes: str = "",
+    mode: ProcedureMode = "READ",
 ) -> Callable[[_Function], _Function]:
-    """Declare a built-in, read-only procedure. The function takes the context, then the inputs.
+    """Declare a built-in procedure. The function takes the context, then the inputs.
 
     The last ``optional`` inputs may be omitted. Users see the function's docstring, followed by ``notes``, as the
     description.
@@ -351,7 +352,7 @@ def procedure(
     def declare(function: _Function) -> _Function:
         description = " ".join(f"{function.__doc__ or ''} {notes}".split())
         BUILTINS.append(
-            make_procedure(name, inputs, outputs, function, "READ", description, wants_context=True, optional=optional)
+            make_procedure(name, inputs, outputs, function, mode, description, wants_context=True, optional=optional)
         )
         return function
 

@@ -1,10 +1,10 @@
-"""Parser for full-text queries, in a syntax close to Lucene's.
+r"""Parser for full-text queries, in a syntax close to Lucene's.
 
     date parsing            either term                 +date +parse      both terms
     date AND parse          both terms                  date -time        exclusion
     "parse a date"          phrase                      pars*             prefix
     name:parse              in one property only        (a OR b) AND c    grouping
-    date^2                  double weight
+    date^2                  double weight               \(date\)          no operators
 
 The mode ``plain`` reads no operators. In ``syntax``, a malformed query is an error. ``auto`` reads the operators of a
 well-formed query that does not end in a question mark, and takes anything else as plain text.
@@ -54,9 +54,11 @@ _OPERATORS: Final = (*'"()+-*:^', "AND", "OR", "NOT")
 _BOOST: Final = r"\^\d{1,9}(?:\.\d+)?"
 _TOKEN: Final = re.compile(
     r'\s*+(?:(?P<phrase>"[^"]*+")|(?P<quote>")|(?P<bracket>[()])|(?<![")])(?P<sign>[+-])(?=\S)'
-    rf'|(?<=[")])(?P<boost>{_BOOST})|(?P<field>(?!\d)\w{{1,{PIECE}}}+:)(?=[^\s:\\])(?!//)|(?P<word>[^\s()"]++))'
+    rf'|(?<=[")])(?P<boost>{_BOOST})|(?P<field>(?!\d)\w{{1,{PIECE}}}+:)(?=[^\s:\\])(?!//)'
+    r'|(?P<word>(?:[^\s()"\\]++|\\\S?)++))'
 )
 _BOOSTED: Final = re.compile(f"(.{{1,{PIECE}}})({_BOOST})")
+_ESCAPED: Final = re.compile(r"\\(.)")
 
 
 class _Token(NamedTuple):
@@ -138,7 +140,7 @@ class _Parser:
         is_operand = self._last.kind in ("field", "sign")  # as in state:OR
         token = self._take()
         if token.kind == "word" and (is_operand or token.text not in ("AND", "OR", "NOT", "+")):
-            return _word(token.text, field)
+            return _word(token.text, field, depth > 0)
         if token.kind == "phrase":
             item = Term(token.text[1:-1], field, phrase=True)
         elif token.text == "(":
@@ -150,11 +152,14 @@ class _Parser:
         return _boosted(item, float(self._take().text[1:])) if self._next.kind == "boost" else item
 
 
-def _word(text: str, field: str | None) -> Term:
+def _word(text: str, field: str | None, grouped: bool) -> Term:
+    """Read a word's boost and wildcard. Outside groups its backslashes stay, since it may be a Windows path."""
     boost = 1.0
-    if boosted := _BOOSTED.fullmatch(text):
+    if (boosted := _BOOSTED.fullmatch(text)) and not boosted[1].endswith("\\"):
         text, boost = boosted[1], float(boosted[2][1:])
-    prefix = text.endswith("*") and "*" not in text[:-1] and 1 < len(text) <= PIECE
+    prefix = text.endswith("*") and "*" not in text[:-1] and 1 < len(text) <= PIECE and text[-2] != "\\"
+    if grouped and len(text) <= PIECE:
+        text = _ESCAPED.sub(r"\1", text)
     return Term(text[:-1] if prefix else text, field, prefix=prefix, boost=boost)
 
 

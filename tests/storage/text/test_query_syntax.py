@@ -10,7 +10,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.storage.text.query_syntax import Group, Term, parse
 
 
-@given(st.text('ab +-"()*:^1ANDORT', max_size=25))
+@given(st.text('ab +-"()*:^1ANDORT\\', max_size=25))
 def test_any_text_is_a_query_or_an_argument_error(text: str) -> None:
     with contextlib.suppress(ArgumentError):  # any other error fails the test
         assert isinstance(parse(text, "syntax"), Group)
@@ -40,3 +40,13 @@ def test_punctuation_in_words_is_no_operator(text: str) -> None:
 
 def test_a_field_and_a_boost_apply_to_a_whole_group() -> None:
     assert parse('x:(a "b c")^2').should == (parse('x:a^2 x:"b c"^2'),)
+
+
+@pytest.mark.parametrize("word", ["NASA", "NOT", "a:b", "(a", ":)", '5"', "-a", "a*", "a^2", "a\\", "why?"])
+def test_a_backslash_escapes_any_character_in_a_group(word: str) -> None:
+    escaped = "".join(c if c.islower() or c.isdigit() else "\\" + c for c in word)
+    assert parse(f"g:x AND ({escaped})").must == (Term("x", "g"), Group(should=(Term(word),)))
+
+
+def test_a_path_keeps_its_backslashes() -> None:
+    assert parse(r"C:\Users\ada\ x").should == (Term("C:\\Users\\ada\\"), Term("x"))
