@@ -52,6 +52,16 @@ types: $(VENV)/.test
 unit: $(VENV)/.test
 	OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --durations=25
 
+# CLONE is where github.com/getzep/graphiti is checked out. Graphiti gets an environment of its own.
+.PHONY: test-graphiti
+test-graphiti: RUN := $(VENV)/graphiti/bin/python
+test-graphiti: $(VENV)/.made
+	@test -d '$(CLONE)/graphiti_core' || { echo "Set CLONE to a clone of github.com/getzep/graphiti."; exit 1; }
+	$(PYTHON) -m venv $(VENV)/graphiti
+	$(RUN) -m pip install -q -e '.[graphiti,test]' pytest-asyncio
+	$(RUN) -m pytest -q -p no:asyncio tests/integrations/test_graphiti.py
+	$(RUN) tests/integrations/graphiti_kit/adapter.py '$(CLONE)'
+
 # CLONE is where github.com/langchain-ai/langgraph is checked out. LangGraph gets an environment of its own.
 .PHONY: test-langgraph
 test-langgraph: RUN := $(VENV)/langgraph/bin/python

@@ -1,0 +1,62 @@
+"""Runs Graphiti's database tests on ``MemoraDBDriver`` alone. The arguments are a clone's path, then pytest's.
+
+The tests come from the clone, and graphiti-core from the environment. Scripted models replace OpenAI's.
+"""
+
+import os
+import sys
+from pathlib import Path
+
+import pytest
+from scripted import scripted
+
+from memoradb.integrations.graphiti import MemoraDBDriver
+
+# The only other file that uses a database, test_entity_exclusion_int.py, tests what a real model extracts.
+FILES = ["test_node_int.py", "test_edge_int.py", "test_graphiti_int.py", "test_graphiti_mock.py", "test_add_triplet.py"]
+# These contradict Graphiti's own code. Its CI runs test_add_triplet.py on no database.
+OUTDATED = {
+    "test_episode_mentions_reranker": "Graphiti now scores an entity without mentions 0, not infinity",
+    "test_add_triplet_updates_labels": "Graphiti also returns the label Entity",
+    **{
+        f"test_add_triplet_invalid_{which}": "Graphiti creates unknown entities instead of raising an error"
+        for which in ("source_uuid", "target_uuid", "both_uuids")
+    },
+}
+
+
+@pytest.fixture(params=[None, 384], ids=["exact", "indexed"])
+async def graph_driver(request):
+    driver = MemoraDBDriver(dimensions=request.param)
+    yield driver
+    await driver.close()
+
+
+@pytest.fixture(autouse=True)
+def complete_mocks(request, mock_embedder):
+    """Give the mock models of older clones the answers that graphiti-core 0.31 asks for in ``add_triplet``."""
+
+    async def create_batch(texts):
+        return [await mock_embedder.create(text) for text in texts]
+
+    mock_embedder.create_batch.side_effect = create_batch
+    if request.path.name == "test_add_triplet.py":
+        request.getfixturevalue("mock_llm_client").generate_response.return_value.setdefault("entity_resolutions", [])
+
+
+def pytest_collection_modifyitems(items):
+    for item in items:
+        item.module.Graphiti = scripted
+        if reason := OUTDATED.get(item.originalname):
+            item.add_marker(pytest.mark.xfail(reason=reason, raises=(AssertionError, pytest.fail.Exception)))
+
+
+if __name__ == "__main__":
+    os.environ |= {f"DISABLE_{name}": "1" for name in ("NEO4J", "FALKORDB", "KUZU", "NEPTUNE")}
+    clone = Path(sys.argv[1]).resolve()
+    sys.path.insert(0, str(clone))
+    from tests import helpers_test
+
+    helpers_test.graph_driver = graph_driver
+    options = ["-q", "-ra", "-p", "no:cacheprovider", "--disable-warnings", *sys.argv[2:]]
+    sys.exit(pytest.main([*options, *(str(clone / "tests" / name) for name in FILES)], plugins=[sys.modules[__name__]]))
