@@ -11,6 +11,7 @@ import pytest
 import memoradb
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_runner import ROOT, PageRun
+from tests.end_to_end.processes import Ports, served
 
 pytest.importorskip("graphiti_core", reason="needs Graphiti: run `make test-graphiti CLONE=...`")
 
@@ -133,3 +134,16 @@ def test_the_documented_program_runs(tmp_path, monkeypatch):
     (example,) = page.examples
     with PageRun(page, tmp_path) as run:
         assert run.run(example).text.strip() == example.result.text.strip()
+
+
+def test_clients_of_a_server_work_too(tmp_path):
+    async def run(graphiti, scheme):
+        await asyncio.gather(*(say(graphiti, "Ada likes Tea", f"{scheme}{n}") for n in range(3)))
+        return await graphiti.search("Tea", group_ids=[f"{scheme}0"])
+
+    ports = Ports()
+    with served(tmp_path / "data", ports):
+        for scheme, url in {"wire": ports.wire_url, "http": f"http://127.0.0.1:{ports.http}"}.items():
+            with memoradb.connect(url) as client:
+                (edge,) = asyncio.run(run(scripted(MemoraDBDriver(client, dimensions=1024)), scheme))
+                assert (edge.fact, edge.valid_at) == ("Ada likes Tea", WHEN)
