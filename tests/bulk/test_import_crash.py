@@ -11,7 +11,8 @@ import pytest
 
 from memoradb.bulk import blocks
 from memoradb.bulk.bad_rows import BadRows
-from memoradb.bulk.csv import CsvGroup, CsvOptions, CsvSource
+from memoradb.bulk.csv import CsvGroup, CsvSource
+from memoradb.bulk.csv_options import CsvOptions
 from memoradb.bulk.graph_import import GraphImport, Report
 from memoradb.core.errors import StorageError
 from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs

@@ -105,7 +105,7 @@ def test_a_column_that_no_property_can_hold_is_said_before_anything_is_loaded(db
 
 
 def test_files_that_cannot_be(db, tmp_path):
-    with pytest.raises(ArgumentError, match="cannot be read: Is a directory"):
+    with pytest.raises(ArgumentError, match="holds no files"):
         db.import_tables(nodes=tmp_path)
     (tmp_path / "x.arrow").write_bytes(b"nothing of the kind")
     with pytest.raises(ArgumentError, match=r"x\.arrow cannot be read as Arrow IPC"):

@@ -156,3 +156,14 @@ def test_an_export_says_that_it_replaces_a_file_and_touches_no_other(tmp_path: P
     assert "Exported" in target.read_text()
     assert neighbour.read_text() == "mine"
     assert target.stat().st_mode == neighbour.stat().st_mode
+
+
+@pytest.mark.parametrize(
+    ("rows", "options", "status"), [("1\tx\n", (), 3), ("1\tx\n", ("--bad-tolerance", "2"), 0), ("", (), 1)]
+)
+def test_reasons_are_printed_and_the_status_tells(tmp_path, rows, options, status):
+    path = tmp_path / "a, b.txt"
+    path.write_text("age:int\tname\n34.0\tAna\n5.0\tBo\n" + rows)
+    found = memoradb("import", "--data", tmp_path / "db", "--nodes", path, "--delimiter", "tab", *options)
+    assert found.exit_code == status
+    assert "'34.0' is not an integer; declare the column as double (and 1 more like it)" in found.output

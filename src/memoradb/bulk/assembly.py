@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+import numpy as np
+
 from memoradb.core.columns import Column, IntArray, Kind, ListColumn, TypedColumn, lift
 
 from .bad_rows import BadRow
-from .header import Field, Role
-from .ids import Keys
+from .header import IGNORED, Header, Role
+from .ids import IdMap, Keys
 from .rows import Choice, Describe, NodeRows, RelationshipRows, without
 
 Choices = Mapping[int, tuple[Sequence[tuple[str, ...]], IntArray]]
@@ -18,31 +20,24 @@ INTEGER_IDS = frozenset(("integer", "int", "long"))
 
 
 class Assembly:
-    """Builds the parts for one group of files."""
+    """Builds the parts for one file."""
 
-    def __init__(
-        self,
-        fields: Sequence[Field],
-        names: tuple[str, ...],
-        relationships: bool,
-        id_type: str = "string",
-        id_property: str | None = None,
-    ) -> None:
-        """Prepare for files with the given header.
+    def __init__(self, header: Header, id_type: str = "string", id_property: str | None = None) -> None:
+        """Prepare for a file.
 
         Args:
-            fields: the parsed header.
-            names: the labels or the type common to all rows.
-            relationships: whether the rows are relationships rather than nodes.
+            header: the completed header.
             id_type: ``string`` or ``integer``, for ids stored as properties. The id column's own option overrides it.
             id_property: the property in which to store ids if their column is unnamed.
         """
-        self._fields = fields
-        self._names = names
-        self._relationships = relationships
+        self._fields = fields = header.fields
+        self._names = header.names
+        self._relationships = header.relationships
         self._id_type = id_type
         self._id_property = id_property
         self._place = {one.role: i for i, one in enumerate(fields) if one.role is not Role.PROPERTY}
+        self._key = next((i for i, one in enumerate(fields) if one.key_of is not None), None)
+        self._owners = IdMap()
 
     def rows(
         self,
@@ -59,21 +54,35 @@ class Assembly:
         for i, column in columns.items():
             name = self._fields[i].name
             properties[name] = merged(properties[name], column) if name in properties else column
+        rows: NodeRows | RelationshipRows
         if self._relationships:
-            types = self._types(choices)
-            start, end = (self._place[role] for role in (Role.START_ID, Role.END_ID))
-            starts, ends = ((self._fields[i].space, keys[i]) for i in (start, end))
-            return RelationshipRows(count, types, properties, starts, ends, describe, bytes, bad)
-        labels = self._labels(choices)
-        place = self._place.get(Role.ID)
-        if place is None:
-            return NodeRows(count, labels, properties, "", None, describe, bytes, bad)
-        one = self._fields[place]
-        rows = NodeRows(count, labels, properties, one.space, keys[place], describe, bytes, bad)
-        kept_as = one.name or self._id_property
-        if kept_as is None:
-            return rows
-        return with_ids(rows, kept_as, one.options.get("id-type", self._id_type) in INTEGER_IDS)
+            start, end = self._place[Role.START_ID] if self._key is None else self._key, self._place[Role.END_ID]
+            starts = self._fields[start].key_of or self._fields[start].space, keys[start]
+            ends = self._fields[end].space, keys[end]
+            rows = RelationshipRows(count, self._types(choices), properties, starts, ends, describe, bytes, bad)
+        else:
+            rows = NodeRows(count, self._labels(choices), properties, "", None, describe, bytes, bad)
+            if self._key is not None:
+                rows.space, rows.keys = self._fields[self._key].key_of or "", Keys.of_column(columns[self._key])
+            elif (place := self._place.get(Role.ID)) is not None:
+                rows.space, rows.keys = self._fields[place].space, keys[place]
+        if any(one.selects for one in self._fields):
+            rows = rows.take(self._selected(keys))
+        if isinstance(rows, NodeRows) and rows.keys is not None:
+            one = self._fields[self._place[Role.ID]] if self._key is None else IGNORED
+            if kept_as := one.name or self._id_property:
+                return with_ids(rows, kept_as, one.options.get("id-type", self._id_type).lower() in INTEGER_IDS)
+        return rows
+
+    def _selected(self, keys: Mapping[int, Keys]) -> IntArray:
+        """Return the rows that have a selecting id. A foreign key counts only in the first row of each node."""
+        given = [[key is not None for key in keys[i].listed()] for i in keys if self._fields[i].selects]
+        rows = np.flatnonzero(np.any(given, axis=0))
+        if self._key is not None:
+            owners = keys[self._key]
+            rows = np.setdiff1d(rows, self._owners.repeated(owners))
+            self._owners.add(owners, np.zeros(len(owners), np.int64))
+        return rows
 
     def _types(self, choices: Choices) -> Choice:
         if Role.TYPE not in self._place:

@@ -10,6 +10,8 @@ from typing import IO, Final
 
 from memoradb.core.errors import ConfigurationError, TooManyBadRows
 
+from .archives import split_archive
+
 _HEADER: Final = "file,line,reason,row\n"
 _REASON_MAX: Final = 500
 """Maximum characters of a reported reason."""
@@ -55,7 +57,7 @@ class BadRows:
             raise ConfigurationError(f"The number of bad rows to tolerate is not negative, as {tolerance} is.")
         self._path = None if path is None else os.fspath(path)
         if self._path is not None and os.path.exists(self._path):
-            if any(os.path.samefile(self._path, read) for read in inputs):
+            if any(os.path.samefile(self._path, (split_archive(read) or [read])[0]) for read in inputs):
                 raise ConfigurationError(f"The file for bad rows, {self._path}, is one of those that are imported.")
         self._tolerance = tolerance
         self._file: IO[bytes] | None = None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import codecs
 import gzip
 import os
+import zipfile
 import zlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -13,9 +14,12 @@ from typing import IO, Final
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError
 
+from .archives import open_archive, split_archive
+
 BLOCK_BYTES = 16 << 20
 """Bytes read per block. Each block is one transaction, so a resumed import must use the same size."""
 
+READ_ERRORS: Final = (OSError, EOFError, zlib.error, zipfile.BadZipFile)
 _GZIP_MAGIC: Final = b"\x1f\x8b"
 _BOM: Final = codecs.BOM_UTF8
 
@@ -41,25 +45,32 @@ def after_last_line(data: bytes) -> int:
     return data.rfind(b"\n") + 1
 
 
-def read_blocks(path: str, cut: Cut = after_last_line, encoding: str = "utf-8") -> Iterator[Block]:
-    """Yield the blocks of a file.
+def read_blocks(
+    path: str, cut: Cut = after_last_line, encoding: str = "utf-8", has_cr: bool = False, size: int | None = None
+) -> Iterator[Block]:
+    """Yield a file in blocks of about ``size`` bytes. With ``has_cr``, carriage returns become newlines.
 
     Raises:
         ArgumentError: the file is missing, unreadable, damaged or not in ``encoding``.
         LimitError: a record exceeds ``IMPORT_RECORD_BYTES_MAX``.
     """
     with open_file(path) as raw:
-        packed = raw.read(2) == _GZIP_MAGIC
+        try:
+            packed = raw.read(2) == _GZIP_MAGIC
+        except READ_ERRORS as error:
+            raise ArgumentError(f"{path} is damaged: {error}.") from error
         raw.seek(0)
         unpacked: IO[bytes] = gzip.GzipFile(fileobj=raw) if packed else raw  # pyright: ignore[reportAssignmentType]
         decode = _decoder(path, encoding)
         line, position, rest, first = 1, 0, b"", True
         while True:
             try:
-                more = unpacked.read(BLOCK_BYTES)
-            except (OSError, EOFError, zlib.error) as error:
+                more = unpacked.read(size or BLOCK_BYTES)
+            except READ_ERRORS as error:
                 raise ArgumentError(f"{path} is damaged near line {line}: {error}.") from error
             data = rest + decode(more, not more)
+            if has_cr:
+                data = data.replace(b"\r\n", b"\n").replace(b"\r", b"\n")
             if first:
                 data, first = data.removeprefix(_BOM), False
             end = len(data) if not more else cut(data)
@@ -95,13 +106,18 @@ def _decoder(path: str, encoding: str) -> Callable[[bytes, bool], bytes]:
         try:
             return decoder.decode(data, final).encode("utf-8")
         except UnicodeError as error:
-            raise ArgumentError(f"{path} is not in the encoding {encoding}: {error}.") from error
+            raise ArgumentError(
+                f"{path} is not in the encoding {encoding}: {error}.", hint="Pass --encoding."
+            ) from error
 
     return decode
 
 
 def open_file(path: str) -> IO[bytes]:
     """Open a file for binary reading, or raise ``ArgumentError``."""
+    if member := split_archive(path):
+        with open_archive(member[0]) as archive:
+            return archive.open(member[1])
     try:
         return open(path, "rb")
     except FileNotFoundError:
@@ -112,6 +128,9 @@ def open_file(path: str) -> IO[bytes]:
 
 def size_of(path: str) -> int:
     """Return a file's size in bytes, or raise ``ArgumentError``."""
+    if member := split_archive(path):
+        with open_archive(member[0]) as archive:
+            return archive.getinfo(member[1]).file_size
     try:
         return os.path.getsize(path)
     except OSError as error:

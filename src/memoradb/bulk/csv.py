@@ -8,141 +8,105 @@ column of each error.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
-from functools import cached_property
-from itertools import chain
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.columns import Column, IntArray, lift
-from memoradb.core.csv_records import Dialect, Record, after_last_record, is_plain, records
-from memoradb.core.errors import ArgumentError, ConfigurationError, MemoraDBError
+from memoradb.core.csv_records import Dialect, Record, is_plain, records
+from memoradb.core.errors import MemoraDBError
 from memoradb.core.values import Value
 
 from . import blocks
 from .assembly import Assembly
 from .bad_rows import BadRow
-from .blocks import Block, read_blocks, size_of
-from .header import Field, Role, parse_header, reader_of
+from .blocks import Block, size_of
+from .csv_layout import CsvFile, decoded, is_utf8
+from .csv_options import CsvOptions
+from .guessing import Guess
+from .header import IGNORED, Field, Header, Role, parse_headers, reader_of
 from .identity import file_identity
 from .ids import Keys
+from .links import NO_LINKS, LinkedSource, Links, link
 from .rows import NodeRows, RelationshipRows, choice_of
 
 if TYPE_CHECKING:
     from .csv_arrow import ArrowBlocks
 
 _IDS: Final = frozenset((Role.ID, Role.START_ID, Role.END_ID))
-ID_TYPES: Final = ("string", "integer")
-
-
-@dataclass(frozen=True, slots=True)
-class CsvOptions:
-    """The CSV dialect and the handling of ids.
-
-    ``id_type`` applies to ids stored as properties: ``string``, or ``integer``, which rejects rows with other ids.
-    """
-
-    delimiter: str = ","
-    quote: str | None = '"'
-    array_delimiter: str = ";"
-    multiline: bool = False
-    encoding: str = "utf-8"
-    id_type: str = "string"
-    id_property: str | None = None
-    """The property in which to store node ids if their column is unnamed."""
-
-    def __post_init__(self) -> None:
-        marks = {"delimiter": self.delimiter, "quote": self.quote, "array_delimiter": self.array_delimiter}
-        for name, mark in marks.items():
-            if mark is None and name == "quote":
-                continue
-            if not isinstance(mark, str) or len(mark) != 1 or not mark.isascii() or mark in "\r\n":
-                raise ConfigurationError(f"The {name.replace('_', ' ')} is one ASCII character, not {mark!r}.")
-        if len(set(marks.values())) < len(marks):
-            raise ConfigurationError("Delimiter, quote and array delimiter must be different characters.")
-        if self.id_type not in ID_TYPES:
-            raise ConfigurationError(f"The id type is one of {', '.join(ID_TYPES)}, not {self.id_type!r}.")
-
-    @property
-    def dialect(self) -> Dialect:
-        """The options that the record parser needs."""
-        return Dialect(self.delimiter, self.quote, self.multiline)
+_MULTILINE: Final = "some quoted fields span lines (--no-multiline-fields makes them bad rows)"
 
 
 @dataclass(frozen=True)
 class CsvGroup:
-    """Files that share one header, which is the first line of the first file.
-
-    ``names`` holds the labels or type common to all rows, in addition to those given in columns.
-    """
+    """The files of one table. ``names`` holds the labels or type common to all rows."""
 
     files: Sequence[str]
     names: tuple[str, ...]
     relationships: bool
     options: CsvOptions
 
-    @cached_property
-    def _header(self) -> tuple[list[str | None], str]:
-        """The column names and the raw header line."""
-        for block in read_blocks(self.files[0], self._cut, self.options.encoding):
-            text = _decoded(block)
-            for record in records(text, self.options.dialect):
-                if record.error:
-                    raise ArgumentError(f"{block.file}:{record.line}: {record.error}.")
-                return record.fields, record.text
-        raise ArgumentError(f"{self.files[0]} is empty: its first line names the columns.")
-
-    @cached_property
-    def fields(self) -> list[Field]:
-        """The parsed header."""
-        fields = parse_header(self._header[0], f"{self.files[0]}:1", self.relationships)
-        if self.relationships and not self.names and not any(f.role is Role.TYPE for f in fields):
-            raise ArgumentError(
-                f"{self.files[0]}: nothing says the type of the relationships.",
-                hint="Give one with the files, as TYPE=FILE, or a column :TYPE.",
-            )
-        return fields
-
-    def _cut(self, data: bytes) -> int:
-        return after_last_record(data, self.options.dialect)
-
-    def blocks(self) -> Iterator[Block]:
-        """Yield the blocks of all files, skipping the header and any copy of it at the start of a later file."""
-        header = self._header[1]
-        for number, path in enumerate(self.files):
-            for block in read_blocks(path, self._cut, self.options.encoding):
-                if block.line == 1:
-                    block = _without_header(block, header, self.options.dialect, always=not number)
-                yield block
-
-    def parts(self) -> Iterator[NodeRows | RelationshipRows]:
-        """Yield one part per block."""
-        reader = _BlockReader(self)
-        for block in self.blocks():
-            yield reader.part(block)
+    def headers(self, note: Callable[[str], None]) -> Iterator[Header]:
+        """Examine each file and yield its headers."""
+        first = CsvFile(self.files[0], self.options, note, None)
+        for file in (first, *(CsvFile(path, self.options, note, first) for path in self.files[1:])):
+            columns = [name or f"column_{i}" for i, name in enumerate(file.columns, 1)]
+            for header in parse_headers(
+                file, first.path, columns, self.names, self.relationships, note, file.header_at
+            ):
+                for i, name in enumerate(file.columns):
+                    if not name and not i and first.has_row_numbers:
+                        header.fields[0] = IGNORED
+                        first.note("column 1 has no name and holds row numbers, so it is left out")
+                    elif not name:
+                        first.note(f"column {i + 1} has no name; any values in it are stored as `{columns[i]}`")
+                yield header
 
 
-def _decoded(block: Block) -> str:
-    return block.data.decode("utf-8", "surrogateescape")
+def _guess_types(headers: Sequence[Header]) -> None:
+    """Read the files of one table, and give its untyped columns the types that fit all their values."""
+    guesses: dict[str, Guess] = {}
+    places = {header: _guessed_columns(header) for header in headers}
+    for header, columns in places.items():
+        undecided = {i: guesses.setdefault(header.fields[i].name, Guess()) for i in columns}
+        unread = header.origin.blocks()
+        while undecided and (block := next(unread, None)):
+            fields = [Field(str(i)) if i in undecided else IGNORED for i in range(len(header.fields))]
+            texts = _BlockReader(replace(header, fields=fields, relationships=False)).part(block).columns
+            for i, guess in undecided.items():
+                guess.see(texts.pop(str(i)).values())
+            undecided = {i: guess for i, guess in undecided.items() if guess.type != "string"}
+    types: dict[str, str] = {}
+    for header, columns in places.items():
+        for i in columns:
+            one = header.fields[i]
+            type = guesses[one.name].type or "string"
+            # Ids are compared as text, and only these types keep their spelling.
+            types[one.name] = type if one.key_of is None or type in ("long", "date") else "string"
+            header.fields[i] = replace(one, type=types[one.name])
+    note = headers[0].origin.note
+    if types:
+        note(f"guessed {', '.join(map(':'.join, types.items()))} (--no-guess-types keeps text)")
+    for name, guess in guesses.items():
+        if guess.obstacle:
+            way = "write 1234.5 or 2024-01-31" if any(map(str.isdigit, guess.obstacle)) else "see --null"
+            note(f"`{name}` stays text because of {guess.obstacle[:40]!r}; if it holds numbers or dates, {way}")
 
 
-def _without_header(block: Block, header: str, dialect: Dialect, always: bool) -> Block:
-    text = _decoded(block)
-    first = next(records(text, dialect), None)
-    if first is None or not (always or first.text == header):
-        return block
-    head = text[: first.end].encode("utf-8", "surrogateescape")
-    return Block(block.file, block.data[len(head) :], block.line + head.count(b"\n"), block.bytes)
+def _guessed_columns(header: Header) -> list[int]:
+    wanted = header.origin.options.guess_types
+    untyped = [i for i, one in enumerate(header.fields) if one.role is Role.PROPERTY and one.type is None]
+    return [i for i in untyped if (header.fields[i].is_guessed if wanted is None else wanted)]
 
 
 class _BlockReader:
-    """Parses the blocks of a group into parts."""
+    """Parses the blocks of a file into parts."""
 
-    def __init__(self, group: CsvGroup) -> None:
-        self._group = group
-        self._fields = group.fields
-        self._options = options = group.options
-        self._dialect = options.dialect
-        self._assembly = Assembly(self._fields, group.names, group.relationships, options.id_type, options.id_property)
+    def __init__(self, header: Header) -> None:
+        self._file: CsvFile = header.origin
+        self._fields, self._is_reread = header.fields, header.is_reread
+        self._options = options = self._file.options
+        self._dialect = self._file.dialect
+        self._assembly = Assembly(header, options.id_type, options.id_property)
         self._ids = [i for i, f in enumerate(self._fields) if f.role in _IDS]
         self._parsers: dict[int, Callable[[str], Value]] = {}
         for i, one in enumerate(self._fields):
@@ -152,7 +116,10 @@ class _BlockReader:
 
     def part(self, block: Block) -> NodeRows | RelationshipRows:
         """Parse one block, with pyarrow if possible."""
-        if self._arrow is not None and is_plain(block.data, self._dialect):
+        is_regular = is_plain(block.data, replace(self._dialect, multiline=False))
+        if not is_regular and (is_regular := is_plain(block.data, self._dialect)):
+            self._file.note(_MULTILINE)
+        if self._arrow is not None and is_regular:
             found = self._arrow.columns(block.data)
             if found is not None:
                 columns, keys, texts, count = found
@@ -164,7 +131,7 @@ class _BlockReader:
         """Parse each distinct value of a ``:LABEL`` or ``:TYPE`` column into a tuple of names."""
         if self._fields[column].role is Role.TYPE:
             return [(option,) if option else () for option in options]
-        split = self._options.array_delimiter
+        split = self._fields[column].options.get("separator", self._options.array_delimiter)
         return [tuple(filter(None, option.split(split))) if option else () for option in options]
 
     def _exactly(self, block: Block) -> NodeRows | RelationshipRows:
@@ -173,13 +140,19 @@ class _BlockReader:
         table: list[list[Value]] = [[] for _ in fields]
         kept: list[Record] = []
         bad: list[BadRow] = []
-        whole = block.data.isascii() or _is_utf8(block.data)
-        for record in records(_decoded(block), self._dialect, block.line):
+        whole = is_utf8(block.data)
+        for record in records(decoded(block.data), self._dialect, block.line):
             error = record.error
-            if error is None and not whole and not _is_utf8(record.text.encode("utf-8", "surrogateescape")):
-                error = "the row is not UTF-8"
+            if error is None and not whole and not is_utf8(record.text.encode("utf-8", "surrogateescape")):
+                error = "the row is not UTF-8; --encoding names another encoding"
             if error is None and len(record.fields) != width:
                 error = f"{len(record.fields)} fields where the header has {width}"
+            if error is not None and self._is_reread:
+                continue  # reported with the nodes
+            if "\n" in record.text:
+                self._file.note(_MULTILINE)
+            if record.error and '\\"' in record.text:
+                error = f'{error}; write a quote inside a field as "", not with a backslash'
             if error is None:
                 row: list[Value] = []
                 for i, text in enumerate(record.fields):
@@ -228,14 +201,6 @@ def _choice_of_texts(texts: Sequence[str | None]) -> tuple[list[str | None], Int
     return [option[0] for option in choice.options], choice.codes
 
 
-def _is_utf8(data: bytes) -> bool:
-    try:
-        data.decode("utf-8")
-    except UnicodeDecodeError:
-        return False
-    return True
-
-
 class _Lines:
     """Maps a block's rows to their lines. It re-parses the block lazily, when the first bad row is reported."""
 
@@ -246,32 +211,35 @@ class _Lines:
 
     def __call__(self, row: int, reason: str) -> BadRow:
         if self._records is None:
-            self._records = list(records(_decoded(self._block), self._dialect, self._block.line))
+            self._records = list(records(decoded(self._block.data), self._dialect, self._block.line))
         record = self._records[row]
         return BadRow(self._block.file, record.line, reason, record.text)
 
 
-class CsvSource:
-    """The import ``Source`` for groups of CSV files."""
+class CsvSource(LinkedSource):
+    """The import ``Source`` for groups of CSV files. All headers are validated before anything is loaded."""
 
-    def __init__(self, nodes: Sequence[CsvGroup], relationships: Sequence[CsvGroup]) -> None:
-        self._nodes = nodes
-        self._relationships = relationships
-        self.files = [file for group in (*nodes, *relationships) for file in group.files]
-        self.bytes = sum(map(size_of, self.files))
-        for group in (*nodes, *relationships):
-            _ = group.fields  # validate all headers before loading anything
+    def __init__(self, nodes: Sequence[CsvGroup], relationships: Sequence[CsvGroup], links: Links = NO_LINKS) -> None:
+        self._groups, self._links = (*nodes, *relationships), links
+        self._notes: dict[str, None] = {}
+        self.files = [file for group in self._groups for file in group.files]
+        note = self._notes.setdefault
+        self._headers = link([header for group in self._groups for header in group.headers(note)], links, note)
+        self.bytes = sum(size_of(header.origin.path) for header in self._headers)
+        tables: dict[object, list[Header]] = {}
+        for header in self._headers:
+            tables.setdefault((header.names or header.where, header.relationships), []).append(header)
+        for headers in tables.values():
+            _guess_types(headers)
+
+    @property
+    def notes(self) -> list[str]:
+        return list(self._notes)
 
     def identity(self) -> list[object]:
-        parts = [
-            [g.relationships, list(g.names), [file_identity(f) for f in g.files]]
-            for g in (*self._nodes, *self._relationships)
-        ]
-        options = [repr(g.options) for g in (*self._nodes, *self._relationships)][:1]
-        return ["csv", blocks.BLOCK_BYTES, *options, *parts]
+        parts = [[g.relationships, list(g.names), [file_identity(f) for f in g.files]] for g in self._groups]
+        options = [group.options.identity() for group in self._groups[:1]]
+        return ["csv", blocks.BLOCK_BYTES, *options, *parts, *self._links.identity()]
 
-    def nodes(self) -> Iterator[NodeRows]:
-        return chain.from_iterable(group.parts() for group in self._nodes)  # pyright: ignore[reportReturnType]
-
-    def relationships(self) -> Iterator[RelationshipRows]:
-        return chain.from_iterable(group.parts() for group in self._relationships)  # pyright: ignore[reportReturnType]
+    def _parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
+        return map(_BlockReader(header).part, header.origin.blocks())

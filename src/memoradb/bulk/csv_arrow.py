@@ -52,6 +52,7 @@ class ArrowBlocks:
             if field.role is Role.PROPERTY and not field.array and field.type in _TYPES:
                 types[str(i)] = _TYPES[field.type]
         self._used = [str(i) for i, field in enumerate(fields) if field.role is not Role.IGNORE]
+        self._texts = [name for name in self._used if types[name] == pyarrow.string()]
         self._skipped = False
         self._names = names
         self._parse = arrow_csv.ParseOptions(
@@ -64,18 +65,21 @@ class ArrowBlocks:
         )
         self._convert = arrow_csv.ConvertOptions(
             column_types=types,
-            include_columns=self._used,
             null_values=[""],
             strings_can_be_null=True,
-            quoted_strings_can_be_null=False,
-            true_values=["true"],
-            false_values=["false"],
+            true_values=["true", "True", "TRUE"],
+            false_values=["false", "False", "FALSE"],
             check_utf8=True,
         )
 
     def _skip(self, row: Any) -> str:
         self._skipped = True
         return "skip"
+
+    def _read(self, data: bytes, names: list[str], quoted_nulls: bool) -> pyarrow.Table:
+        self._convert.include_columns, self._convert.quoted_strings_can_be_null = names, quoted_nulls
+        read = arrow_csv.ReadOptions(column_names=self._names, block_size=max(len(data) + 1, 1 << 12))
+        return arrow_csv.read_csv(pyarrow.BufferReader(data), read, self._parse, self._convert)
 
     def columns(self, data: bytes) -> Found | None:
         """Return properties, ids and encoded labels or types by column number, and the row count; None to fall back."""
@@ -84,11 +88,13 @@ class ArrowBlocks:
         if not data.endswith(b"\n"):
             data += b"\n"  # otherwise pyarrow treats an empty last field after a quoted one as quoted
         self._skipped = False
-        read = arrow_csv.ReadOptions(column_names=self._names, block_size=max(len(data) + 1, 1 << 12))
         try:
-            table = arrow_csv.read_csv(
-                pyarrow.BufferReader(data), read_options=read, parse_options=self._parse, convert_options=self._convert
-            )
+            # `""` is null in a typed column but a value in a text column, and Arrow has one setting for both.
+            table = self._read(data, self._used, quoted_nulls=True)
+            unsure = [name for name in self._texts if table.column(name).null_count]
+            if unsure and (quote := self._parse.quote_char) and f"{quote}{quote}".encode() in data:
+                for name, texts in zip(unsure, self._read(data, unsure, quoted_nulls=False).columns, strict=True):
+                    table = table.set_column(self._used.index(name), name, texts)
         except pyarrow.ArrowException:
             return None
         if self._skipped:

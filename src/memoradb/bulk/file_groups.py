@@ -2,11 +2,20 @@
 
 from __future__ import annotations
 
+import fnmatch
+import glob
 import os
+import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError, ConfigurationError
+
+from .archives import open_archive, split_archive
+from .blocks import size_of
+from .foreign import refuse_ending
+from .frames import is_frame
 
 FileGroups = Mapping[str, Any] | Sequence[Any] | str | os.PathLike[str] | None
 """One path, a sequence of groups, or a mapping from labels or type to the files of a group."""
@@ -14,10 +23,19 @@ FileGroups = Mapping[str, Any] | Sequence[Any] | str | os.PathLike[str] | None
 NODES: Final = "nodes-"
 RELATIONSHIPS: Final = "relationships-"
 """File name prefixes in an exported directory."""
+FORMATS: Final = {
+    **dict.fromkeys((".csv", ".tsv", ".tab", ".psv"), "csv"),
+    ".parquet": "parquet",
+    **dict.fromkeys((".arrow", ".feather"), "arrow"),
+    **dict.fromkeys((".jsonl", ".ndjson", ".json"), "jsonl"),
+    **dict.fromkeys((".graphml", ".xml"), "graphml"),
+}
+"""The format of each file ending."""
+_BY_NAME: Final = "Pass anything but an export as --nodes LABEL=PATH and --relationships TYPE=PATH."
 
 
-def file_groups(given: FileGroups) -> list[tuple[tuple[str, ...], list[str]]]:
-    """Return (labels or type, files) for each group.
+def file_groups(given: FileGroups, frames: bool = False) -> list[tuple[tuple[str, ...], list[str]]]:
+    """Return (labels or type, files) for each group. With ``frames``, a data frame may replace a file.
 
     Raises:
         ConfigurationError: a group is neither a path nor a list of paths.
@@ -27,26 +45,88 @@ def file_groups(given: FileGroups) -> list[tuple[tuple[str, ...], list[str]]]:
     """
     if given is None:
         return []
-    if isinstance(given, (str, os.PathLike)):
-        return [((), [os.fspath(given)])]
+    if isinstance(given, (str, os.PathLike)) or is_frame(given):
+        return [((), paths_of(given, frames))]
     if isinstance(given, Mapping):
-        return [(tuple(part for part in names.split(":") if part), paths_of(files)) for names, files in given.items()]
+        return [
+            (tuple(part for part in names.split(":") if part), paths_of(files, frames))
+            for names, files in given.items()
+        ]
     groups: list[tuple[tuple[str, ...], list[str]]] = []
     for item in given:
         if isinstance(item, (str, os.PathLike, Mapping)):
-            groups.extend(file_groups(item))
+            groups.extend(file_groups(item, frames))
         else:
-            groups.append(((), paths_of(item)))
+            groups.append(((), paths_of(item, frames)))
     return groups
 
 
-def paths_of(given: object) -> list[str]:
-    """Convert a path or a non-empty sequence of paths to a list of strings, or raise ``ConfigurationError``."""
-    if isinstance(given, (str, os.PathLike)):
-        return [os.fspath(given)]
-    if isinstance(given, Sequence) and given and all(isinstance(p, (str, os.PathLike)) for p in given):
-        return [os.fspath(path) for path in given]
-    raise ConfigurationError(f"Files are given as a path or a list of paths, not as {given!r}.")
+def paths_of(given: object, frames: bool = False) -> list[Any]:
+    """Expand a path or a non-empty sequence of paths to files, or raise ``ConfigurationError``."""
+    found: list[Any] = []
+    for item in given if isinstance(given, Sequence) and not isinstance(given, str) and given else [given]:
+        if isinstance(item, (str, os.PathLike)):
+            found += files_at(os.fspath(item))
+        elif frames and is_frame(item):
+            found.append(item)
+        else:
+            hint = "import_tables takes data frames." if is_frame(item) else None
+            raise ConfigurationError(f"Files are given as a path or a list of paths, not as {given!r}.", hint=hint)
+    return found
+
+
+def ending_of(path: str) -> str:
+    """Return a file's ending in lower case, ignoring ``.gz``."""
+    return os.path.splitext(path.lower().removesuffix(".gz"))[1]
+
+
+def files_at(path: str) -> list[str]:
+    """Expand a folder, zip archive or pattern to its files: headers first, then in the order of their numbers.
+
+    Raises:
+        ArgumentError: a folder or archive has no data, or the file needs another tool.
+    """
+    if member := split_archive(path):
+        with open_archive(member[0]) as archive:
+            names = [name for name in archive.namelist() if not name.endswith("/")]
+        if member[1] in names:
+            return [path]
+        inner = member[1].rstrip("/") or "*"
+        found = _data_files(member[0], [*fnmatch.filter(names, inner), *fnmatch.filter(names, f"{inner}/*")])
+    elif os.path.isdir(path):
+        names = glob.glob("**", root_dir=path, recursive=True)
+        found = _data_files(path, [name for name in names if os.path.isfile(os.path.join(path, name))])
+    elif not os.path.lexists(path) and (matches := _matches(path)):
+        found = {file for match in matches for file in files_at(match)}
+    else:
+        refuse_ending(path, ending_of(path))
+        return [path]
+    if not found:
+        raise ArgumentError(f"{path} holds no files to import.")
+    if len(endings := set(map(ending_of, found))) == 1:
+        refuse_ending(path, endings.pop())
+    return sorted(found, key=_order)
+
+
+def _data_files(folder: str, names: Sequence[str]) -> set[str]:
+    """Drop markers such as ``_SUCCESS``, and files of no known format if there are others."""
+    visible = [name for name in names if not re.search(r"(^|[/\\])[._][^=/\\]*([/\\]|$)", name)]
+    return {os.path.join(folder, name) for name in [n for n in visible if ending_of(n) in FORMATS] or visible}
+
+
+def _matches(pattern: str) -> list[str]:
+    """Match a shell pattern, or else a regular expression for the file name, as Neo4j's tool does."""
+    found = glob.glob(pattern, recursive=True)
+    folder, name = os.path.split(pattern)
+    if not found and re.search(r"[*+\[\\]", name):
+        with suppress(re.error, OSError):
+            return [os.path.join(folder, file) for file in os.listdir(folder or ".") if re.fullmatch(name, file)]
+    return found
+
+
+def _order(path: str) -> tuple[bool, bool, str, str]:
+    numbered = re.sub(r"\d+", lambda digits: digits[0].zfill(20), path)
+    return not size_of(path), "header" not in os.path.basename(path).lower(), numbered, path
 
 
 def groups_in(
@@ -62,13 +142,14 @@ def groups_in(
         raise ConfigurationError("Give a directory, or files of nodes and relationships, not both.")
     place = os.fspath(directory)
     try:
-        names = sorted(name for name in os.listdir(place) if name.endswith(tuple(endings)))
+        files = files_at(place) if split_archive(place) else [os.path.join(place, n) for n in os.listdir(place)]
     except OSError as error:
-        raise ArgumentError(f"{place} is not a directory that can be read: {error}.") from error
-    found = [[os.path.join(place, n) for n in names if n.startswith(kind)] for kind in (NODES, RELATIONSHIPS)]
+        raise ArgumentError(f"{place} is not a directory that can be read: {error}.", hint=_BY_NAME) from error
+    files = sorted(file for file in files if file.endswith(tuple(endings)))
+    found = [[f for f in files if os.path.basename(f).startswith(kind)] for kind in (NODES, RELATIONSHIPS)]
     if not any(found):
         raise ArgumentError(
             f"{place} holds no files {NODES}* or {RELATIONSHIPS}* that end in {' or '.join(endings)}.",
-            hint="That is how an export calls them; give files of other names as `nodes` and `relationships`.",
+            hint=_BY_NAME,
         )
     return found[0], found[1]

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import reduce
 from itertools import chain
 from typing import Any, Final
 
@@ -24,7 +25,7 @@ from memoradb.storage.view import Element
 
 from .bad_rows import BadRow, BadRows
 from .identity import file_identity
-from .ids import IdMap, Keys
+from .ids import ANY_SPACE, IdMap, Keys
 from .rows import NodeRows, RelationshipRows, Source, without
 from .storable import storable
 
@@ -93,7 +94,7 @@ class GraphImport:
         *,
         bad_rows: BadRows,
         resume: bool | None = None,
-        match: Mapping[str, tuple[str, str]] | None = None,
+        match: Mapping[str, tuple[str, str] | str] | None = None,
         report: Report = None,
     ) -> None:
         """Prepare an import, and look up the progress of any earlier attempt.
@@ -110,11 +111,12 @@ class GraphImport:
         self._source = source
         self._bad = bad_rows
         self._report = report
-        self._match = dict(match or {})
+        self._match = {space: _label_and_key(place) for space, place in (match or {}).items()}
         self._spaces: dict[str, IdMap] = {}
         self._name = NOTE + digest(encode(_plain([source.identity(), sorted(self._match.items())]))).hex()[:32]
         self._done = _Done()
         self._bytes = 0
+        self._notes: list[str] = []
         self._begin(resume)
 
     def _begin(self, resume: bool | None) -> None:
@@ -171,7 +173,7 @@ class GraphImport:
         finally:
             self._bad.close()
         self._engine.settle()
-        notes = tuple(dict.fromkeys((*getattr(self._source, "notes", ()), *again)))
+        notes = tuple(dict.fromkeys((*self._source.notes, *self._notes, *again)))
         return Imported(done.nodes, done.relationships, done.bad, resumed, notes, self._bad.reasons())
 
     def _tell(self, what: str, bytes: int) -> None:
@@ -226,7 +228,7 @@ class GraphImport:
 
     def _relationships(self, rows: RelationshipRows) -> None:
         rows = storable(rows)
-        sources, targets = (self._space(space).find(keys) for space, keys in (rows.starts, rows.ends))
+        sources, targets = (self._ends(space, keys) for space, keys in (rows.starts, rows.ends))
         wrong = (sources < 0) | (targets < 0)
         untyped = [code for code, option in enumerate(rows.types.options) if not option or not option[0]]
         typeless = np.zeros(rows.count, np.bool_)
@@ -253,12 +255,26 @@ class GraphImport:
             view.put_note(self._name, done.note())
             transaction.commit()
 
+    def _ends(self, space: str, keys: Keys) -> IntArray:
+        """Return the node id for each key, or -1."""
+        spaces = [IdMap(), *self._spaces.values()] if space == ANY_SPACE else [self._space(space)]
+
+        def find(keys: Keys) -> IntArray:
+            return reduce(np.maximum, (ids.find(keys) for ids in spaces))
+
+        found = find(keys)
+        if len(missing := np.flatnonzero(found < 0)):
+            found[missing] = find(keys.take(missing).respelled())
+            if (found[missing] >= 0).any():
+                self._notes.append("Ids such as 7.0 and 7 are read as the same node")
+        return found
+
     def _why(self, rows: RelationshipRows, row: int, sources: IntArray, targets: IntArray) -> str:
         for (space, keys), found, what in ((rows.starts, sources, "start"), (rows.ends, targets, "end")):
             if found[row] < 0:
                 if keys.key(row) is None:
                     return f"the {what} is missing"
-                where = f" in `{space}`" if space else ""
+                where = f" in `{space}`" if space not in ("", ANY_SPACE) else ""
                 return f"there is no node {_shown(keys, row)}{where} for the {what}"
         return "the type is missing"
 
@@ -297,6 +313,14 @@ class GraphImport:
     def _take_bad(self, bad: list[BadRow]) -> None:
         self._bad.take(sorted(bad, key=lambda row: row.line))
         self._done.bad, self._done.bad_size = self._bad.count, self._bad.size
+
+
+def _label_and_key(place: tuple[str, str] | str) -> tuple[str, str]:
+    match place.split(".", 1) if isinstance(place, str) else place:
+        case [str(label), str(key)] if label and key:
+            return label, key
+        case _:
+            raise ConfigurationError(f'A match is "LABEL.PROPERTY" or (label, property), not {place!r}.')
 
 
 def _of_rows(columns: Mapping[str, Column], at: IntArray | None) -> Mapping[str, Column]:

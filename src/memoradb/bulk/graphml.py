@@ -17,7 +17,6 @@ Files that declare XML entities are rejected, so nothing is ever expanded. Each 
 from __future__ import annotations
 
 import gzip
-import os
 import re
 import zlib
 from collections.abc import Iterator, Sequence
@@ -199,7 +198,7 @@ def _parts(path: str, kind: str, notes: dict[str, None]) -> Iterator[tuple[list[
                 position = raw.tell()
             if not chunk:
                 break
-        yield reader.found, os.fstat(raw.fileno()).st_size - position
+        yield reader.found, size_of(path) - position
 
 
 class _Reader:

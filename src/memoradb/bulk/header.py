@@ -1,5 +1,7 @@
 """The header conventions of Neo4j's import tool, applied to CSV files and tables.
 
+The names of Neptune (``~id``) and APOC (``_labels``) are translated to these. ``links`` completes plain headers.
+
 =====================================  ==============================================================================
 Column name                            Meaning
 =====================================  ==============================================================================
@@ -11,7 +13,8 @@ Column name                            Meaning
 ``:START_ID(Space)``, ``:END_ID(..)``  the endpoints of a relationship
 ``:TYPE``                              the type of a relationship
 ``:IGNORE``, ``name:IGNORE``           a column to skip
-``name:type{key:value, ...}``          options: ``timezone`` for times, ``crs`` for points, ``id-type`` for ids
+``name:type{key:value, ...}``          options: ``timezone`` for times, ``crs`` for points, ``id-type`` and
+                                       ``label`` for ids
 =====================================  ==============================================================================
 
 Several columns may share a property name if their types differ. Each row then fills one of them.
@@ -20,10 +23,10 @@ Several columns may share a property name if their types differ. Each row then f
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from enum import Enum
-from typing import Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from memoradb.core.columns import Kind
 from memoradb.core.errors import ArgumentError
@@ -53,7 +56,7 @@ _KEPT: Final = frozenset((Role.PROPERTY, Role.ID))
 _OF_NODES: Final = frozenset((Role.ID, Role.LABEL))
 _OF_RELATIONSHIPS: Final = frozenset((Role.START_ID, Role.END_ID, Role.TYPE))
 _FIELD: Final = re.compile(
-    r"(?P<name>.*?)(?::(?P<type>[A-Za-z_]+)(?P<array>\[\])?(?:\((?P<space>[^()]*)\))?(?:\{(?P<options>[^{}]*)\})?)?",
+    r"(?P<name>.*?)(?::(?P<type>[A-Za-z_]+)(?P<array>\[\])?(?:\((?P<space>[^()]*)\))?(?:\{(?P<options>[^{}]*)\})?\s*)?",
     re.DOTALL,
 )
 
@@ -69,6 +72,67 @@ class Field:
     array: bool = False
     space: str = ""
     options: Mapping[str, str] = field(default_factory=dict)
+    is_guessed: bool = False
+    """Whether a CSV reader takes the type from the values."""
+    key_of: str | None = None
+    """The id space in which this column, besides its role, identifies the row's node."""
+    selects: bool = False
+    """Whether rows without this id belong to something else, rather than being bad."""
+
+
+IGNORED: Final = Field("", Role.IGNORE)
+
+
+@dataclass(slots=True, eq=False)
+class Header:
+    """How to read one file as nodes or as relationships."""
+
+    origin: Any
+    """The reader's own object for the file."""
+    where: str
+    """The first file of the group, for notes."""
+    columns: Sequence[str]
+    fields: list[Field]
+    names: tuple[str, ...]
+    """The labels or the type common to all rows."""
+    relationships: bool
+    at: str
+    """The file and line of the header, for errors."""
+    is_reread: bool = False
+    """Whether the same rows are also read as nodes."""
+
+    def place(self, role: Role) -> int | None:
+        """Return the position of the column with a role."""
+        return next((i for i, one in enumerate(self.fields) if one.role is role), None)
+
+    @property
+    def shown(self) -> str:
+        """The column names, for messages."""
+        return ", ".join(f"`{name}`" for name in self.columns)[:500]
+
+
+_NEPTUNE: Final = {"~id": ":ID", "~label": ":LABEL", "~from": ":START_ID", "~to": ":END_ID"}
+_NEPTUNE_EDGES: Final = _NEPTUNE | {"~id": ":IGNORE", "~label": ":TYPE"}
+_APOC: Final = {
+    "_id": Field("", Role.ID, selects=True),
+    "_labels": Field("", Role.LABEL, options={"separator": ":"}),
+    "_start": Field("", Role.START_ID, selects=True),
+    "_end": Field("", Role.END_ID, selects=True),
+    "_type": Field("", Role.TYPE),
+}
+_ALIASES: Final = {"bool": "boolean", "integer": "long"}
+
+
+def is_annotated(columns: Sequence[str]) -> bool:
+    """Return whether any column declares a role or a type."""
+    types = {(found["type"] or "").lower() for name in columns if (found := _FIELD.fullmatch(name.strip()))}
+    return any(t in TYPES or t in _ALIASES or t.upper() in _ROLES for t in types) or any(c in _NEPTUNE for c in columns)
+
+
+def is_apoc(columns: Sequence[str]) -> bool:
+    """Return whether ``apoc.export.csv`` wrote the header. Exports may have properties with the same names."""
+    names = {name.partition(":")[0] for name in columns}
+    return "" not in names and (names >= {"_id", "_labels"} or names >= {"_start", "_end", "_type"})
 
 
 def parse_field(text: str, where: str) -> Field:
@@ -92,17 +156,20 @@ def parse_field(text: str, where: str) -> Field:
     if role is not None:
         if array or (space and role in (Role.LABEL, Role.TYPE, Role.IGNORE)):
             raise ArgumentError(f"{where}: `{text}` is no column that there can be.")
-        return Field(name, role, None, space=space or "", options=parsed)
-    kind = type.lower()
-    if kind not in TYPES or space is not None:
-        raise ArgumentError(f"{where}: `{text}` has an unknown type `{type}`.", hint=f"Types are {', '.join(TYPES)}.")
+        return Field(name.strip(), role, None, space=space or "", options=parsed)
+    kind = _ALIASES.get(type.lower(), type.lower())
+    if kind not in TYPES or space not in (None, "single", "set"):
+        raise ArgumentError(
+            f"{where}: `{text}` has an unknown type `{type}`.",
+            hint=f"Types are {', '.join(TYPES)}. If the colon is part of the name, write `{text}:string`.",
+        )
     if not name:
         raise ArgumentError(f"{where}: a column of type `{type}` has no name.")
     return Field(name, Role.PROPERTY, kind, bool(array), options=parsed)
 
 
 _OPTIONS: Final = {"time": ("timezone",), "datetime": ("timezone",), "point": ("crs",)}
-_OPTIONS_OF_IDS: Final = ("id-type",)
+_OPTIONS_OF_IDS: Final = ("id-type", "label")
 
 
 def _options(text: str, where: str, known: Sequence[str]) -> dict[str, str]:
@@ -120,18 +187,63 @@ def _options(text: str, where: str, known: Sequence[str]) -> dict[str, str]:
     return found
 
 
-def parse_header(names: Sequence[str | None], where: str, relationships: bool) -> list[Field]:
-    """Parse and validate the header of a node or relationship file.
+def parse_headers(
+    origin: object,
+    where: str,
+    columns: Sequence[str],
+    names: tuple[str, ...],
+    relationships: bool,
+    note: Callable[[str], None],
+    at: str,
+) -> list[Header]:
+    """Parse a file's column names. A file of APOC has two headers, one for nodes and one for relationships.
 
     Raises:
-        ArgumentError: a column has an unknown type, or is missing, duplicated or not allowed in this kind of file.
+        ArgumentError: a column has an unknown type or is malformed.
     """
-    fields = [parse_field(name or "", f"{where}, column {i}") for i, name in enumerate(names, 1)]
+    is_plain, from_apoc = not is_annotated(columns), is_apoc(columns)
+    from_neptune = any(c in _NEPTUNE for c in columns) and not any(c.startswith(":") for c in columns)
+    fields: list[Field] = []
+    for number, name in enumerate(columns, 1):
+        place = f"{at}, column {number}"
+        if from_apoc and name.partition(":")[0] in _APOC:
+            one = _APOC[name.partition(":")[0]]
+        elif from_neptune:
+            name = (_NEPTUNE_EDGES if relationships else _NEPTUNE).get(name, name)
+            one = parse_field(name.replace("(set)[]", "[]").replace("\\:", ":"), place)
+            if one.type == "date" and not one.array:  # Neptune's Date may have a time
+                one = Field(one.name, is_guessed=True)
+        else:
+            one = replace(parse_field(name, place), is_guessed=is_plain)
+        if relationships and name == ":ID" and any(c.startswith(":START_ID") for c in columns):
+            one = IGNORED  # Neptune's openCypher form
+            note(f"{where}: the ids of relationships are not stored")
+        if label := one.options.get("label"):
+            names = tuple(dict.fromkeys((*names, label)))
+        fields.append(one)
+    header = Header(origin, where, columns, fields, names, relationships, at)
+    if from_apoc or from_neptune:
+        ids = "" if relationships else " unless you pass --id-property NAME"
+        note(f"{where}: the header is {'APOC' if from_apoc else 'Neptune'}'s; its ids are not stored{ids}")
+    start = header.place(Role.START_ID)
+    if not from_apoc or start is None or header.place(Role.ID) is None:
+        return [header]
+    edges = replace(header, fields=[IGNORED] * start + fields[start:], relationships=True)
+    header.fields[start:] = [IGNORED] * (len(fields) - start)
+    return [edges] if relationships else [header, replace(edges, names=(), is_reread=True)]
+
+
+def check_header(header: Header) -> None:
+    """Raise ``ArgumentError`` if a column is missing, duplicated or not allowed in this kind of file."""
+    fields, where, relationships = header.fields, header.at, header.relationships
     wrong = _OF_NODES if relationships else _OF_RELATIONSHIPS
     for number, one in enumerate(fields, 1):
         if one.role in wrong:
             kind = "relationships" if relationships else "nodes"
-            raise ArgumentError(f"{where}, column {number}: a file of {kind} has no column :{one.role.value}.")
+            raise ArgumentError(
+                f"{where}, column {number}: a file of {kind} has no column :{one.role.value}.",
+                hint=f"Pass the file as {'--nodes' if relationships else '--relationships'}.",
+            )
         fault = key_fault(one.name) if one.name and one.role in _KEPT else None
         if fault is not None:
             raise ArgumentError(f"{where}, column {number}: {fault}.")
@@ -140,17 +252,24 @@ def parse_header(names: Sequence[str | None], where: str, relationships: bool) -
         if count > 1:
             raise ArgumentError(f"{where}: there are {count} columns :{role.value}; there can be one.")
         if not count and role in (Role.START_ID, Role.END_ID) and relationships:
+            start, end, *_ = *(one.name for one in fields if one.name), "COLUMN", "COLUMN"
             raise ArgumentError(
-                f"{where}: a file of relationships has a column :{role.value}.",
-                hint="The first line of the first file names its columns.",
+                f"{where}: a file of relationships needs a column :{role.value}; found {header.shown}.",
+                hint=f'Name the columns of both ends, as in --from "{start}" --to "{end}" (source= and target=).',
             )
+    if relationships and not header.names and header.place(Role.TYPE) is None:
+        raise ArgumentError(
+            f"{where}: nothing says the type of the relationships.",
+            hint="Give one with the files, as TYPE=FILE, or a column :TYPE.",
+        )
     seen: set[tuple[str, str | None, bool]] = set()
     for one in fields:
         if one.role is Role.PROPERTY:
             if (one.name, one.type, one.array) in seen:
-                raise ArgumentError(f"{where}: the column `{one.name}` is there twice.")
+                raise ArgumentError(
+                    f"{where}: the column `{one.name}` is there twice.", hint="Rename one, or add :IGNORE to it."
+                )
             seen.add((one.name, one.type, one.array))
-    return fields
 
 
 def reader_of(field: Field, array_delimiter: str) -> Parser:

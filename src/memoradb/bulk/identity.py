@@ -8,7 +8,7 @@ from typing import Final
 from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError
 
-from .blocks import open_file
+from .blocks import READ_ERRORS, open_file, size_of
 from .tables import PART_ROWS, TableParts
 
 _SAMPLES: Final = 64
@@ -26,12 +26,12 @@ def file_identity(path: str) -> list[object]:
     samples: list[bytes] = []
     try:
         with open_file(path) as file:
-            size = os.fstat(file.fileno()).st_size
+            size = size_of(path)
             last = max(0, size - _SAMPLE_BYTES)
             for place in sorted({last * i // (_SAMPLES - 1) for i in range(_SAMPLES)}):
                 file.seek(place)
                 samples.append(file.read(_SAMPLE_BYTES))
-    except OSError as error:
+    except READ_ERRORS as error:
         raise ArgumentError(f"{path} cannot be read: {error}.") from error
     return [os.path.basename(path), size, digest(*samples).hex()]
 

@@ -8,6 +8,7 @@ numbers. Dense integer ids are looked up in an array; otherwise all ids go into 
 from __future__ import annotations
 
 import itertools
+import re
 from collections.abc import Sequence
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
 
 Key: TypeAlias = int | str
 
+ANY_SPACE: Final = "(any)"
+"""Stands for all id spaces. No header can name it."""
 TABLE_SPREAD: Final = 8
 """Maximum array entries per key before switching to a dictionary."""
 TABLE_PLACES_MIN: Final = 1 << 16
@@ -67,6 +70,11 @@ class Keys:
     def texts(self) -> list[str | None]:
         """Return all ids as strings."""
         return [None if key is None else str(key) for key in self.listed()]
+
+    def respelled(self) -> Keys:
+        """Return the ids with ``7.0`` as ``7`` and the reverse. pandas writes the former beside missing values."""
+        texts = [f"{k}.0" if type(k) is int else k and re.sub(r"^(-?\d+)\.0+$", r"\1", str(k)) for k in self.listed()]
+        return Keys.of_texts([text or None for text in texts])
 
     @staticmethod
     def of_texts(texts: Sequence[str | None]) -> Keys:

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 PathLike: TypeAlias = "str | os.PathLike[str]"
 Frame: TypeAlias = Any
 """A data frame of pandas, Polars or another library with the Arrow C stream interface."""
-Match: TypeAlias = "Mapping[str, tuple[str, str]] | None"
+Match: TypeAlias = "Mapping[str, tuple[str, str] | str] | None"
+Texts: TypeAlias = "str | Sequence[str]"
 Report: TypeAlias = "Callable[[str, float], None] | None"
 
 
@@ -165,11 +166,19 @@ class Imports:
         *,
         nodes: FileGroups = None,
         relationships: FileGroups = None,
-        delimiter: str = ",",
-        quote: str | None = '"',
+        key: Texts = (),
+        source: Texts = (),
+        target: Texts = (),
+        foreign_keys: Texts = (),
+        delimiter: str | None = None,
+        quote: str | None = "auto",
         array_delimiter: str = ";",
-        multiline_fields: bool = False,
-        encoding: str = "utf-8",
+        multiline_fields: bool | None = None,
+        encoding: str | None = None,
+        guess_types: bool | None = None,
+        trim: bool | None = None,
+        skip_lines: int | None = None,
+        null: Texts = (),
         id_type: str = "string",
         id_property: str | None = None,
         match: Match = None,
@@ -178,18 +187,29 @@ class Imports:
         resume: bool | None = None,
         progress: Report = None,
     ) -> Imported:
-        """Load a graph from CSV files with the headers of Neo4j's import tool (``memoradb.bulk.header``).
+        """Load a graph from CSV files with plain headers, or those of Neo4j's import tool, APOC or Neptune.
+
+        How the files are written is detected unless an argument says it. The result's ``notes`` tell what was found.
 
         Args:
             directory: a directory written by ``export_csv``, instead of ``nodes`` and ``relationships``.
             nodes: a path, a list of paths, or a mapping from labels (``"Person:Actor"``) to paths. Paths under one
                 label form one table. Its header is the first line of the first file, which may contain nothing else.
+                A path may be a folder, a zip archive or a pattern.
             relationships: files in the same forms, keyed by type.
+            key: ``[LABEL=]COLUMN``, the column that identifies the nodes of a plain table; one or a list.
+            source: ``[TYPE=]COLUMN[:LABEL]``, the column with each relationship's start; one or a list.
+            target: the column with each relationship's end, in the same form.
+            foreign_keys: ``TYPE=LABEL.COLUMN:LABEL``, a column of a node table that makes relationships; one or a list.
             delimiter: the field separator.
             quote: the quote character, or None to disable quoting.
             array_delimiter: the separator of list items and labels.
             multiline_fields: whether quoted fields may contain line breaks.
             encoding: the character encoding. Gzip compression is detected automatically.
+            guess_types: whether untyped columns take the type of their values. By default, those of plain headers do.
+            trim: whether to remove spaces around unquoted values. By default, only if the header has such spaces.
+            skip_lines: the number of lines above the header.
+            null: texts that stand for a missing value, such as ``NULL``.
             id_type: the type of ids stored as properties: ``string`` or ``integer``.
             id_property: the property in which to store node ids. By default only named id columns are stored.
             match: for each id space, the ``(label, property)`` by which relationships refer to existing nodes.
@@ -208,22 +228,37 @@ class Imports:
             LimitError: a record exceeds 64 MiB.
         """
         self._check_import()
-        from .csv import CsvGroup, CsvOptions, CsvSource
+        from .csv import CsvGroup, CsvSource
+        from .csv_options import CsvOptions
         from .file_groups import file_groups, groups_in
         from .kuzu import kuzu_source
         from .kuzu_schema import is_export
+        from .links import Links
 
         if directory is not None:
             if is_export(directory) and nodes is relationships is None:
                 return self._import(kuzu_source(os.fspath(directory)), bad_rows, bad_tolerance, resume, progress, match)
             nodes, relationships = groups_in(directory, (".csv", ".csv.gz"), nodes, relationships)
             multiline_fields = True
-        options = CsvOptions(delimiter, quote, array_delimiter, multiline_fields, encoding, id_type, id_property)
-        source = CsvSource(
+        options = CsvOptions(
+            delimiter,
+            quote,
+            array_delimiter,
+            multiline_fields,
+            encoding,
+            id_type,
+            id_property,
+            guess_types,
+            trim,
+            skip_lines,
+            _texts(null),
+        )
+        tables = CsvSource(
             [CsvGroup(files, names, False, options) for names, files in file_groups(nodes)],
             [CsvGroup(files, names, True, options) for names, files in file_groups(relationships)],
+            Links(*map(_texts, (key, source, target, foreign_keys, list(match or ())))),
         )
-        return self._import(source, bad_rows, bad_tolerance, resume, progress, match)
+        return self._import(tables, bad_rows, bad_tolerance, resume, progress, match)
 
     def import_tables(
         self,
@@ -231,6 +266,10 @@ class Imports:
         *,
         nodes: FileGroups = None,
         relationships: FileGroups = None,
+        key: Texts = (),
+        source: Texts = (),
+        target: Texts = (),
+        foreign_keys: Texts = (),
         id_property: str | None = None,
         match: Match = None,
         bad_rows: PathLike | None = None,
@@ -251,23 +290,26 @@ class Imports:
         from .file_groups import file_groups, groups_in
         from .kuzu import kuzu_source
         from .kuzu_schema import is_export
+        from .links import Links
         from .table_source import TableGroup, TableSource
 
         if directory is not None:
             if is_export(directory) and nodes is relationships is None:
                 return self._import(kuzu_source(os.fspath(directory)), bad_rows, bad_tolerance, resume, progress, match)
             nodes, relationships = groups_in(directory, (".parquet", ".arrow", ".feather"), nodes, relationships)
-        source = TableSource(
-            [TableGroup(files, names, False, id_property) for names, files in file_groups(nodes)],
-            [TableGroup(files, names, True, None) for names, files in file_groups(relationships)],
+        tables = TableSource(
+            [TableGroup(files, names, False, id_property) for names, files in file_groups(nodes, frames=True)],
+            [TableGroup(files, names, True, None) for names, files in file_groups(relationships, frames=True)],
+            Links(*map(_texts, (key, source, target, foreign_keys, list(match or ())))),
         )
-        return self._import(source, bad_rows, bad_tolerance, resume, progress, match)
+        return self._import(tables, bad_rows, bad_tolerance, resume, progress, match)
 
     def import_jsonl(
         self,
         path: PathLike | Sequence[PathLike],
         *,
         label: str | Sequence[str] | None = None,
+        encoding: str | None = None,
         id_property: str | None = None,
         bad_rows: PathLike | None = None,
         bad_tolerance: int = 0,
@@ -286,8 +328,8 @@ class Imports:
         from .file_groups import paths_of
         from .jsonl import JsonLines
 
-        labels = () if label is None else (label,) if isinstance(label, str) else tuple(label)
-        source = JsonLines(paths_of(path), labels, id_property)
+        labels = () if label is None else _texts(label)
+        source = JsonLines(paths_of(path), labels, id_property, encoding)
         return self._import(source, bad_rows, bad_tolerance, resume, progress)
 
     def import_graphml(
@@ -338,3 +380,9 @@ class Imports:
             match=match,
             report=progress,
         ).run()
+
+
+def _texts(given: Texts) -> tuple[str, ...]:
+    if isinstance(given, Sequence) and all(isinstance(item, str) for item in given):
+        return (given,) if isinstance(given, str) else tuple(given)
+    raise ConfigurationError(f"Expected a string or a list of strings, not {given!r}.")

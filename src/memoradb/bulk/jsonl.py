@@ -23,6 +23,7 @@ from . import blocks
 from .assembly import with_ids
 from .bad_rows import BadRow
 from .blocks import size_of
+from .charsets import detect_encoding
 from .columns import check_name
 from .flattening import flat_object
 from .foreign import check_record
@@ -102,7 +103,8 @@ class JsonLines:
                 yield from self._relationships(path, records, part.bytes)
 
     def _parts(self, path: str) -> Iterator[Records]:
-        return read_records(path, self._encoding or "utf-8", not self._labels, partial(self._note, path))
+        note = partial(self._note, path)
+        return read_records(path, self._encoding or detect_encoding(path, note), not self._labels, note)
 
     def _note(self, path: str, text: str) -> None:
         if len(self.notes) < _NOTES_MAX and (note := f"{path}: {text}") not in self.notes:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import chain
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import numpy as np
@@ -18,15 +17,17 @@ from memoradb.core.vectors import Vector, as_floats
 from memoradb.storage.arrow import column_of
 
 from . import tables
+from .archives import split_archive
 from .arrow import ArrowParts
 from .assembly import Assembly
 from .bad_rows import BadRow
 from .blocks import open_file
 from .flattening import Note, flat_arrays, flat_lists
 from .frames import table_of
-from .header import ARRAY_DELIMITER, Field, Role, parse_header, reader_of
+from .header import ARRAY_DELIMITER, Field, Header, Role, parse_headers, reader_of
 from .identity import file_identity, table_identity
 from .ids import Keys
+from .links import NO_LINKS, LinkedSource, Links, link
 from .parquet import MAGIC, ParquetParts
 from .partitions import with_partitions
 from .rows import NodeRows, RelationshipRows, choice_of
@@ -44,6 +45,8 @@ def table_at(path: Any) -> TableParts:
     """Open a data frame, or a file as Parquet or Arrow according to its magic number."""
     if not isinstance(path, str):
         return ArrowParts(table_of(path))
+    if member := split_archive(path):
+        raise ArgumentError(f"Parquet and Arrow files are not read from an archive; unpack {member[0]} first.")
     with open_file(path) as file:
         magic = file.read(len(MAGIC))
     return ParquetParts(path) if magic == MAGIC else ArrowParts(path)
@@ -90,33 +93,24 @@ class TableGroup:
         pairs = zip(self.files, self._tables, strict=True)
         return [file_identity(file) if isinstance(file, str) else table_identity(table) for file, table in pairs]
 
-    def tables(self) -> Iterator[tuple[TableParts, list[Field]]]:
-        """Yield each file's table with its validated header."""
+    def headers(self) -> Iterator[Header]:
+        """Yield the headers of each file."""
+        where, note = self._tables[0].where, self.notes.append
         for table in self._tables:
-            path = table.where
-            fields = parse_header(table.names, path, self.relationships)
-            if self.relationships and not self.names and not any(f.role is Role.TYPE for f in fields):
-                raise ArgumentError(
-                    f"{path}: nothing says the type of the relationships.",
-                    hint="Give one with the files, as TYPE=FILE, or a column :TYPE.",
-                )
-            for field, column in zip(fields, table.schema, strict=True):
-                if field.role not in (Role.IGNORE, Role.LABEL, Role.TYPE):
-                    _check_type(column, path)
-            yield table, fields
+            yield from parse_headers(
+                (self, table), where, table.names, self.names, self.relationships, note, table.where
+            )
 
-    def parts(self) -> Iterator[NodeRows | RelationshipRows]:
-        """Yield the parts of all files."""
-        for table, fields in self.tables():
-            assembly = Assembly(fields, self.names, self.relationships, "string", self.id_property)
-            done, sent = 0, 0
-            rows = tables.RELATIONSHIP_PART_ROWS if self.relationships else tables.PART_ROWS
-            for batch in table.batches(rows):
-                last = done + batch.num_rows >= table.rows
-                share = table.bytes - sent if last else table.bytes * batch.num_rows // max(1, table.rows)
-                yield _part(table.where, fields, batch, done, assembly, share, self._note)
-                done += batch.num_rows
-                sent += share
+    def parts(self, table: TableParts, header: Header) -> Iterator[NodeRows | RelationshipRows]:
+        """Yield the parts of one file."""
+        assembly = Assembly(header, "string", self.id_property)
+        done, sent = 0, 0
+        for batch in table.batches(tables.RELATIONSHIP_PART_ROWS if self.relationships else tables.PART_ROWS):
+            last = done + batch.num_rows >= table.rows
+            share = table.bytes - sent if last else table.bytes * batch.num_rows // max(1, table.rows)
+            yield _part(table.where, header.fields, batch, done, assembly, share, self._note)
+            done += batch.num_rows
+            sent += share
 
 
 def _check_type(column: pyarrow.Field, path: str) -> None:
@@ -251,30 +245,38 @@ def _names(value: Any, role: Role) -> tuple[str, ...]:
     return (str(value),) if role is Role.TYPE else tuple(filter(None, str(value).split(ARRAY_DELIMITER)))
 
 
-class TableSource:
+class TableSource(LinkedSource):
     """The import ``Source`` for groups of Parquet and Arrow files."""
 
-    def __init__(self, nodes: Sequence[TableGroup], relationships: Sequence[TableGroup]) -> None:
+    def __init__(
+        self, nodes: Sequence[TableGroup], relationships: Sequence[TableGroup], links: Links = NO_LINKS
+    ) -> None:
         require_pyarrow("Reading Parquet and Arrow")
         self._nodes = nodes
         self._relationships = relationships
-        # Summing the sizes also validates every header before anything is loaded.
+        self._links = links
+        self._notes: list[str] = []
         self.files = [file for group in (*nodes, *relationships) for file in group.files if isinstance(file, str)]
-        self.bytes = sum(t.bytes for g in (*nodes, *relationships) for t, _ in g.tables())
+        self._headers = link([h for g in (*nodes, *relationships) for h in g.headers()], links, self._notes.append)
+        self.bytes = 0
+        for header in self._headers:
+            _, table = header.origin
+            self.bytes += table.bytes
+            for field, column in zip(header.fields, table.schema, strict=True):
+                if field.role not in (Role.IGNORE, Role.LABEL, Role.TYPE):
+                    _check_type(column, table.where)
 
     @property
     def notes(self) -> list[str]:
-        return [note for group in (*self._nodes, *self._relationships) for note in group.notes]
+        return [note for group in (*self._nodes, *self._relationships) for note in group.notes] + self._notes
 
     def identity(self) -> list[object]:
         groups = [
             [g.relationships, list(g.names), g.id_property or "", g.fingerprints()]
             for g in (*self._nodes, *self._relationships)
         ]
-        return ["tables", tables.PART_ROWS, tables.RELATIONSHIP_PART_ROWS, *groups]
+        return ["tables", tables.PART_ROWS, tables.RELATIONSHIP_PART_ROWS, *groups, *self._links.identity()]
 
-    def nodes(self) -> Iterator[NodeRows]:
-        return chain.from_iterable(group.parts() for group in self._nodes)  # pyright: ignore[reportReturnType]
-
-    def relationships(self) -> Iterator[RelationshipRows]:
-        return chain.from_iterable(group.parts() for group in self._relationships)  # pyright: ignore[reportReturnType]
+    def _parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
+        group, table = header.origin
+        return group.parts(table, header)

@@ -120,7 +120,8 @@ def parse_integer(text: str, bits: int) -> int:
     else:
         stripped = text.strip(" \t")
         if not _INTEGER.fullmatch(stripped):
-            raise ValueError(f"{text!r} is not an integer")
+            way = "; declare the column as double" if re.fullmatch(r"-?\d+\.\d+", stripped) else ""
+            raise ValueError(f"{text!r} is not an integer{way}")
         value = int(stripped, 16 if "x" in stripped.lower() else 10)
     if not -(1 << bits - 1) <= value < 1 << bits - 1:
         raise ValueError(f"{stripped} does not fit {bits} bits")

@@ -12,40 +12,47 @@ from click.core import ParameterSource
 from memoradb.core.printable import printable
 
 FORMATS = ("csv", "parquet", "arrow", "jsonl", "graphml")
-_ENDINGS = {
-    ".csv": "csv",
-    ".parquet": "parquet",
-    ".arrow": "arrow",
-    ".feather": "arrow",
-    ".jsonl": "jsonl",
-    ".ndjson": "jsonl",
-    ".json": "jsonl",
-    ".graphml": "graphml",
-    ".xml": "graphml",
-}
 _TABLES = ("parquet", "arrow")
 
 
 @click.command(name="import")
-@click.argument("sources", nargs=-1, type=click.Path(exists=True))
+@click.argument("sources", nargs=-1, type=click.Path())
 @click.option("--data", required=True, type=click.Path(file_okay=False), help="Database directory; created if missing.")
 @click.option(
     "--nodes",
     multiple=True,
     metavar="[LABELS=]FILE[,FILE...]",
-    help="Node files (CSV, Parquet, Arrow) with Neo4j's import headers. For CSV, the first file has the header. "
+    help="Node files (CSV, Parquet, Arrow) or folders, zip archives or patterns. The first file has the header. "
     "Write LABELS as Person:Actor. May be repeated.",
 )
 @click.option(
     "--relationships", multiple=True, metavar="[TYPE=]FILE[,FILE...]", help="Relationship files. May be repeated."
 )
+@click.option(
+    "--key", multiple=True, metavar="[LABEL=]COLUMN", help="The column that identifies a plain table's nodes."
+)
+@click.option("--from", "source", multiple=True, metavar="[TYPE=]COLUMN[:LABEL]", help="The column of the start nodes.")
+@click.option("--to", "target", multiple=True, metavar="[TYPE=]COLUMN[:LABEL]", help="The column of the end nodes.")
+@click.option(
+    "--foreign-key",
+    "foreign_keys",
+    multiple=True,
+    metavar="TYPE=LABEL.COLUMN:LABEL",
+    help="Make relationships from a column of a node table. May be repeated, like --key, --from and --to.",
+)
 @click.option("--format", "form", type=click.Choice(FORMATS), help="File format; inferred from the names by default.")
 @click.option("--label", multiple=True, help="JSONL: every object is a node with this label. May be repeated.")
-@click.option("--delimiter", default=",", show_default=True, help="CSV: field separator; TAB means a tab.")
-@click.option("--quote", default='"', show_default=True, help="CSV: quote character; NONE disables quoting.")
+@click.option("--delimiter", help="CSV: field separator, detected by default; TAB means a tab.")
+@click.option("--quote", default="auto", show_default=True, help="CSV: quote character; NONE disables quoting.")
 @click.option("--array-delimiter", default=";", show_default=True, help="CSV: separator of list items and labels.")
-@click.option("--multiline-fields", is_flag=True, help="CSV: allow line breaks in quoted fields.")
-@click.option("--encoding", default="utf-8", show_default=True, help="CSV: character encoding.")
+@click.option(
+    "--multiline-fields/--no-multiline-fields", default=None, help="CSV: allow line breaks in quotes (default)."
+)
+@click.option("--encoding", help="CSV and JSON: character encoding, detected by default.")
+@click.option("--guess-types/--no-guess-types", default=None, help="CSV: guess types; the default for plain headers.")
+@click.option("--trim/--no-trim", default=None, help="CSV: remove spaces around values; default if the header has any.")
+@click.option("--skip-lines", type=click.IntRange(min=0), help="CSV: lines above the header, detected by default.")
+@click.option("--null", multiple=True, metavar="TEXT", help="CSV: text that means a missing value. May be repeated.")
 @click.option(
     "--id-type",
     type=click.Choice(["string", "integer"]),
@@ -80,17 +87,14 @@ def import_command(
     relationships: tuple[str, ...],
     form: str | None,
     label: tuple[str, ...],
-    delimiter: str,
+    delimiter: str | None,
     quote: str,
-    array_delimiter: str,
-    multiline_fields: bool,
-    encoding: str,
-    id_type: str,
     id_property: str | None,
     match: tuple[str, ...],
     bad_rows: str | None,
     bad_tolerance: int,
     resume: bool | None,
+    **options: Any,
 ) -> None:
     """Load a graph from files.
 
@@ -104,17 +108,27 @@ def import_command(
 
     \b
     Examples:
-      memoradb import --data d --nodes Person=people.csv --relationships KNOWS=knows.csv
+      memoradb import --data d --nodes Person=people.csv --relationships KNOWS=knows.csv --from a --to b
+      memoradb import --data d --nodes Person=people.csv --foreign-key REPORTS_TO=Person.manager:Person
       memoradb import --data d --nodes "Person=header.csv,part-1.csv.gz,part-2.csv.gz" --bad-rows bad.csv
       memoradb import --data d graph.jsonl
     """  # noqa: D301
+    from memoradb.bulk.archives import split_archive
+    from memoradb.bulk.file_groups import files_at
     from memoradb.sharing import bulk
 
     from .progress import finished, progress
 
     if bool(sources) == bool(nodes or relationships):
         raise click.UsageError("Give files or a directory, or else --nodes and --relationships.")
-    found = form or _format_of(list(sources) or [f for group in (*nodes, *relationships) for f in _split(group)[1]])
+    paths = sources or [path for group in (*nodes, *relationships) for path in _split(group)[1]]
+    files = [file for path in paths for file in files_at(path)]
+    if sources and (missing := [file for file in files if not (os.path.exists(file) or split_archive(file))]):
+        raise click.UsageError(f"{missing[0]} does not exist.")
+    found = form or _format_of(files, None if sources else "csv")
+    links = {name: given for name in ("key", "source", "target", "foreign_keys") if (given := options.pop(name))}
+    if found not in ("csv", *_TABLES) and (links or not sources):
+        raise click.UsageError("Pass JSON and GraphML files as arguments; --nodes, --from and the like are for tables.")
     if label and found != "jsonl":
         raise click.UsageError("--label is for JSON lines; for tables write --nodes LABEL=FILE.")
     common: dict[str, Any] = {"bad_rows": bad_rows and Path(bad_rows), "bad_tolerance": bad_tolerance, "resume": resume}
@@ -122,26 +136,25 @@ def import_command(
         common["id_property"] = id_property
     if found in ("csv", *_TABLES):
         if sources:
-            directories = [source for source in sources if os.path.isdir(source)]
+            directories = [source for source in sources if os.path.isdir(source) or split_archive(source)]
             if len(sources) != 1 or not directories:
                 raise click.UsageError("Files of tables are given by --nodes and --relationships.")
             common["directory"] = Path(directories[0])
         else:
             common |= {"nodes": _groups(nodes), "relationships": _groups(relationships)}
-        common["match"] = dict(map(_match, match))
+        common |= {"match": dict(map(_match, match)), **links}
     else:
         common["path"] = [Path(source) for source in sources]
     if label:
         common["label"] = label
     if found == "csv":
         common |= {
-            "delimiter": {"TAB": "\t", "\\t": "\t"}.get(delimiter, delimiter),
+            "delimiter": "\t" if delimiter and delimiter.lower() in ("tab", "\\t") else delimiter,
             "quote": None if quote.upper() == "NONE" else quote,
-            "array_delimiter": array_delimiter,
-            "multiline_fields": multiline_fields,
-            "encoding": encoding,
-            "id_type": id_type,
+            **options,
         }
+    elif found == "jsonl":
+        common["encoding"] = options["encoding"]
     with finished() as done:
         with progress("Importing") as report:
             loaded = bulk.run(data, "import_tables" if found in _TABLES else f"import_{found}", common, report)
@@ -216,10 +229,13 @@ def _elements(done: dict[str, Any]) -> str:
     return f"{_counted(done['nodes'], 'node')} and {_counted(done['relationships'], 'relationship')}"
 
 
-def _format_of(paths: list[str]) -> str:
+def _format_of(paths: list[str], default: str | None = None) -> str:
     """Infer the format from file extensions. Raise ``UsageError`` if it is unknown or ambiguous."""
-    names = [name for path in paths for name in (os.listdir(path) if os.path.isdir(path) else [path])]
-    found = {form for name in names if (form := _ENDINGS.get(os.path.splitext(name.lower().removesuffix(".gz"))[1]))}
+    from memoradb.bulk import file_groups
+
+    found = {form for path in paths if (form := file_groups.FORMATS.get(file_groups.ending_of(path)))}
+    if default and set(map(file_groups.ending_of, paths)) <= {".txt", ".dat", ""}:
+        return default
     if found == set(_TABLES):
         return "parquet"
     if len(found) != 1:
@@ -230,9 +246,9 @@ def _format_of(paths: list[str]) -> str:
 
 def _split(group: str) -> tuple[str, list[str]]:
     names, mark, files = group.partition("=")
-    if not mark:
+    if not mark or os.path.exists(group):
         names, files = "", group
-    return names, [file for file in files.split(",") if file]
+    return names, [files] if os.path.exists(files) else [file for file in files.split(",") if file]
 
 
 def _groups(options: tuple[str, ...]) -> list[Any]:

@@ -1,0 +1,127 @@
+"""Files as people save them give the graph of a clean file, and say what was found out."""
+
+import gzip
+import zipfile
+from datetime import date, datetime
+from pathlib import Path
+
+import pytest
+
+from memoradb.bulk import blocks
+from memoradb.core.errors import ArgumentError, TooManyBadRows
+
+CLEAN = "id,prénom,age\n1,Zoë,34\n2,René,\n"
+PEOPLE = [{"id": 1, "prénom": "Zoë", "age": 34}, {"id": 2, "prénom": "René"}]
+
+
+@pytest.fixture(autouse=True)
+def in_tmp_path(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def properties(db):
+    return db.execute("MATCH (n) RETURN properties(n) AS p ORDER BY id(n)").column("p")
+
+
+def load(db, content, **options):
+    Path("n.csv").write_bytes(content if isinstance(content, bytes) else content.encode())
+    return "\n".join(db.import_csv(nodes={"P": "n.csv"}, **options).notes)
+
+
+@pytest.mark.parametrize(
+    ("content", "said"),
+    [
+        (CLEAN.encode("utf-8-sig"), "id:long, prénom:string, age:long"),
+        *((CLEAN.replace(",", mark), f"delimiter is {mark!r}") for mark in ";\t|"),
+        *((CLEAN.encode(name), name.upper()) for name in ("utf-16", "utf-16-le", "utf-16-be", "utf-32")),
+        (gzip.compress(CLEAN.encode("cp1252"), mtime=0), "Windows-1252"),
+        *((CLEAN.replace("\n", end), "(CR)") for end in ("\r", "\r\r\n")),
+        (CLEAN.replace("34\n", "34\r"), "(CR)"),
+        (CLEAN.replace(",", " , ").replace("Zoë", '"Zoë"'), "spaces"),
+        ('"id"; "prénom "; "age"\n"1"; "Zoë"; "34"\n"2"; "René"; ""\n""; ""; ""\n', "empty rows"),
+        ("'id','prénom','age'\n1,'Zoë',34\n2,'René',\n", "single quotes"),
+        (CLEAN + ",,\r\n  \n,,", "empty rows"),
+        (CLEAN.replace("\n2", '\n\ufeff"id","prénom","age"\n2'), "repeat the header"),
+        (CLEAN.replace("\n", ",,\n"), "column 4 has no name"),
+        (",id,prénom,age\n0,1,Zoë,34\n1,2,René,\n", "row numbers"),
+        *((above + CLEAN, "header is line") for above in ("sep=,\n", "Staff,,\n,,\n", "# From HR\n", "Staff\n\n")),
+    ],
+)
+def test_a_variant_gives_the_same_graph_and_is_named(db, reader, content, said):
+    assert said in load(db, content)
+    assert properties(db) == PEOPLE
+
+
+@pytest.mark.parametrize(
+    ("content", "way"),
+    [
+        ("name\nМосква\n".encode("cp1251"), "cp1251 gives 'Москва'"),  # noqa: RUF001
+        ("name\nWałęsa\n".encode("cp1250"), "cp1250 gives 'Wałęsa'"),
+        (CLEAN.encode("mac-roman"), "mac-roman gives 'prénom'"),
+        (CLEAN.encode() + b"3,Zo\xeb,\n", "not UTF-8; --encoding"),
+        (b"PK\x03\x04", "spreadsheet"),
+        ("Staff,,\n" + CLEAN, "--skip-lines 1"),
+        ("Staff\n" + CLEAN.replace(",", ";"), "--skip-lines 1"),
+        ('a,b\n1,"x \\"y\\""\n', "backslash"),
+    ],
+)
+def test_an_unclear_file_is_refused_with_the_way_out(db, content, way):
+    with pytest.raises(ArgumentError, match=way):
+        load(db, content)
+
+
+@pytest.mark.parametrize("header", ["id:ID, name, :LABEL", "id:ID ,name ,:LABEL ", "id : ID, name, : LABEL"])
+def test_spaces_do_not_change_what_a_header_means(db, header):
+    load(db, header + "\n1, Ana, Guest\n")
+    assert db.execute("MATCH (n:Guest) RETURN properties(n)").value() == {"id": "1", "name": "Ana"}
+
+
+def test_quoted_text_is_never_tidied_and_lines_keep_their_numbers(db, reader):
+    text = ' x\n,\nid,text\n,NULL, "" '
+    assert "span lines" in load(db, f'id, text\n,\n1, "{text}"\n2, NULL\n', null="NULL")
+    assert properties(db) == [{"id": 1, "text": text.replace('""', '"')}, {"id": 2}]
+    with pytest.raises(TooManyBadRows, match=r"n\.csv:5: "):
+        load(db, "# title\nid,text\n,\nid,text\n1\n")
+
+
+def test_options_win_over_detection(db):
+    assert "--delimiter" in load(db, "a;b\n1;2\n", delimiter=",")
+    load(db, 'a:int[];b\n"1;2";3\n', delimiter=";", guess_types=True)
+    load(db, "x,y\na, b\n1, 2\n", guess_types=False, trim=False, skip_lines=1)
+    assert properties(db) == [{"a;b": "1;2"}, {"a": [1, 2], "b": 3}, {"a": "1", "b": " 2"}]
+
+
+@pytest.mark.parametrize("block_bytes", [4, 1000])
+def test_guessed_types_lose_nothing(db, reader, monkeypatch, block_bytes):
+    monkeypatch.setattr(blocks, "BLOCK_BYTES", block_bytes)
+    typed = [(1, -(10**17)), (1.5, 0.1 + 0.2), (True, False), (date.min, date.max), (datetime.min, datetime.max)]
+    texts = [("1", late) for late in ("007", "+46", "9" * 20, "n/a", "12E3", "0x1F", "1.0e999", "0." + "1" * 20)]
+    texts += [("9007199254740993", "0.5"), ("2023-02-28", "2023-02-29")]
+    rows = list(zip(*typed, *texts, strict=True))
+    names = [f"c{i}" for i in range(len(rows[0]))]
+    assert "stays text because of '007'" in load(db, "".join(",".join(map(str, r)) + "\n" for r in (names, *rows)))
+    assert properties(db) == [dict(zip(names, row, strict=True)) for row in rows]
+
+
+@pytest.mark.parametrize("path", ["parts", "parts/p-*.csv", r"parts/p-\d+.csv", "all.zip", "all.zip/parts/p-*"])
+def test_folders_patterns_and_archives(db, path):
+    parts = {"p-1.csv": "", "p-2.csv": "id,prénom,age\n1,Zoë,34\n", "p-10.csv": '"prénom";"id"\nRené;2\n'}
+    Path("parts").mkdir()
+    with zipfile.ZipFile("all.zip", "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, text in (parts | {"_SUCCESS": "", "._p-2.csv": "\0", "README": "Hello"}).items():
+            Path("parts", name).write_text(text, "utf-8")
+            archive.write(f"parts/{name}")
+    db.import_csv(nodes=path)
+    assert properties(db) == PEOPLE
+
+
+def test_a_part_with_another_header_is_not_read_as_data(db):
+    Path("1.csv").write_text("id,name\n1,Ana\n")
+    Path("2.csv").write_text("id,town\n2,Lund\n")
+    db.import_csv(nodes="*.csv")
+    assert properties(db) == [{"id": 1, "name": "Ana"}, {"id": 2, "town": "Lund"}]
+
+
+def test_a_second_import_of_the_same_content_says_so(db):
+    assert "already imported" not in load(db, CLEAN)
+    assert "already imported" in db.import_csv(nodes={"Q": Path("n.csv").rename("copy.csv")}).notes[-1]
