@@ -84,6 +84,11 @@ def test_quoted_text_is_never_tidied_and_lines_keep_their_numbers(db, reader):
         load(db, "# title\nid,text\n,\nid,text\n1\n")
 
 
+def test_points_that_may_group_thousands_are_not_guessed(db):
+    assert "because of '2.900'" in load(db, "a;b\n2.900;2.9\n")
+    assert properties(db) == [{"a": "2.900", "b": 2.9}]
+
+
 def test_options_win_over_detection(db):
     assert "--delimiter" in load(db, "a;b\n1;2\n", delimiter=",")
     load(db, 'a:int[];b\n"1;2";3\n', delimiter=";", guess_types=True)

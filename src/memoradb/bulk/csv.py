@@ -67,7 +67,8 @@ def _guess_types(headers: Sequence[Header]) -> None:
     guesses: dict[str, Guess] = {}
     places = {header: _guessed_columns(header) for header in headers}
     for header, columns in places.items():
-        undecided = {i: guesses.setdefault(header.fields[i].name, Guess()) for i in columns}
+        is_european = header.origin.dialect.delimiter == ";" and not header.origin.options.guess_types
+        undecided = {i: guesses.setdefault(header.fields[i].name, Guess(is_european)) for i in columns}
         unread = header.origin.blocks()
         while undecided and (block := next(unread, None)):
             fields = [Field(str(i)) if i in undecided else IGNORED for i in range(len(header.fields))]
@@ -88,7 +89,11 @@ def _guess_types(headers: Sequence[Header]) -> None:
         note(f"guessed {', '.join(map(':'.join, types.items()))} (--no-guess-types keeps text)")
     for name, guess in guesses.items():
         if guess.obstacle:
-            way = "write 1234.5 or 2024-01-31" if any(map(str.isdigit, guess.obstacle)) else "see --null"
+            way = (
+                "write them as 1234.5 or 2024-01-31, or declare a type"
+                if any(map(str.isdigit, guess.obstacle))
+                else "see --null"
+            )
             note(f"`{name}` stays text because of {guess.obstacle[:40]!r}; if it holds numbers or dates, {way}")
 
 

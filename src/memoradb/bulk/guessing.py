@@ -23,6 +23,7 @@ _FORMS: Final = {
 _LINES: Final = {type: re.compile(rf"(?: *+(?:{form}|) *+\n)*+", re.ASCII) for type, form in _FORMS.items()}
 _VALUE: Final = re.compile("|".join(_FORMS.values()), re.ASCII)
 _NUMERIC: Final = re.compile(r"\W*+\d[\d\W]*|\d\d?\W[A-Za-z]{3}\W\d+")
+_GROUPED: Final = re.compile(r"(?:-?(?:\d{1,3}|[1-9]\d{0,2}\.\d{3})\n)*+")
 _SAMPLE: Final = 1_000
 
 
@@ -34,7 +35,9 @@ class Guess:
     (None, 'double', None, 'string', '007')
     """
 
-    def __init__(self) -> None:
+    def __init__(self, points_may_group: bool = False) -> None:
+        """With ``points_may_group``, a column with only numbers such as 1.234 is ambiguous and stays text."""
+        self._points_may_group = points_may_group
         self.type: str | None = None
         """None until a value is seen."""
         self.obstacle: str | None = None
@@ -55,6 +58,8 @@ class Guess:
         self.type = next((t for t in candidates if is_one_line_each and _LINES[t].fullmatch(lines)), "string")
         if self.type == "long":
             self._longest = max(self._longest, max(texts, key=len), key=len).replace("-", "1").replace(" ", "1")
+        elif self.type == "double" != before and self._points_may_group and _GROUPED.fullmatch(lines):
+            self.type, self.obstacle = "string", next(text for text in texts if "." in text)
         elif "date" in self.type:
             self._check_calendar(texts)
         elif self.type == "string":

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 Key: TypeAlias = int | str
 
+_WHOLE: Final = re.compile(r"^(-?\d+)(\.0+)?$")
 ANY_SPACE: Final = "(any)"
 """Stands for all id spaces. No header can name it."""
 TABLE_SPREAD: Final = 8
@@ -73,8 +74,7 @@ class Keys:
 
     def respelled(self) -> Keys:
         """Return the ids with ``7.0`` as ``7`` and the reverse. pandas writes the former beside missing values."""
-        texts = [f"{k}.0" if type(k) is int else k and re.sub(r"^(-?\d+)\.0+$", r"\1", str(k)) for k in self.listed()]
-        return Keys.of_texts([text or None for text in texts])
+        return Keys.of_texts([t and _WHOLE.sub(lambda m: m[1] if m[2] else f"{m[1]}.0", t) for t in self.texts()])
 
     @staticmethod
     def of_texts(texts: Sequence[str | None]) -> Keys:
