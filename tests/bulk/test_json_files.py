@@ -82,6 +82,7 @@ def test_nested_objects_are_flattened(db, tmp_path):
     [
         ({"type": "entity", "name": "Ana", "entityType": "person", "observations": []}, None),
         ([{"title": "Tea", "mapping": {}}], "Chat"),
+        ({"results": [{"id": "1", "memory": "Likes tea"}]}, None),
         ([{"uuid": "1", "chat_messages": []}], None),
     ],
 )
@@ -89,3 +90,14 @@ def test_exports_of_memory_tools_are_sent_to_their_command(db, tmp_path, tree, l
     with pytest.raises(ArgumentError) as caught:
         db.import_jsonl(saved(tmp_path, tree), label=label)
     assert "memoradb memory import" in caught.value.hint
+
+
+@pytest.mark.parametrize("trees", [PEOPLE, [PEOPLE]])
+@pytest.mark.parametrize(
+    ("encoding", "given"),
+    [("utf-8-sig", None), ("utf-16", None), ("utf-16-be", None), ("cp1252", None), ("cp850", "cp850")],
+)
+def test_the_encoding_is_detected_or_given(db, tmp_path, trees, encoding, given):
+    done = db.import_jsonl(saved(tmp_path, *trees, encoding=encoding), label="P", encoding=given)
+    assert people(db) == PEOPLE
+    assert bool(done.notes) == (encoding not in ("utf-8-sig", given))

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.errors import ArgumentError
 
+from .blocks import size_of
 from .frames import is_pandas, table_of
-from .tables import TableParts, opening, require_pyarrow
+from .tables import TableParts, arrow_file, opening, require_pyarrow
 
 if TYPE_CHECKING:
     import pyarrow
@@ -30,10 +31,10 @@ class ArrowParts(TableParts):
         if isinstance(origin, (str, os.PathLike)):
             self._path = where = os.fspath(origin)
             with opening(where, "Arrow IPC"):
-                size = os.path.getsize(where)
+                size = size_of(where)
                 schema = self._open().schema
         elif isinstance(origin, (arrow.Table, arrow.RecordBatch)):
-            where, schema, rows, size = "the table", origin.schema, origin.num_rows, origin.nbytes
+            where, schema, rows, size = "the table", origin.schema, origin.num_rows, origin.get_total_buffer_size()
             table = origin if isinstance(origin, arrow.Table) else arrow.Table.from_batches([origin])
             self._reader = table.to_batches()
         elif hasattr(origin, "__arrow_c_stream__"):  # a reader, or a table of another library
@@ -49,7 +50,7 @@ class ArrowParts(TableParts):
         import pyarrow
 
         assert self._path is not None
-        source = pyarrow.memory_map(self._path)
+        source = arrow_file(self._path, mapped=True)
         if source.read(len(_FILE_MAGIC)) == _FILE_MAGIC:
             return pyarrow.ipc.open_file(source)
         source.seek(0)

@@ -14,7 +14,7 @@ from memoradb.core.errors import ArgumentError, ConfigurationError
 
 from .archives import open_archive, split_archive
 from .blocks import size_of
-from .foreign import refuse_ending
+from .foreign import refuse_ending, refuse_folder
 from .frames import is_frame
 
 FileGroups = Mapping[str, Any] | Sequence[Any] | str | os.PathLike[str] | None
@@ -103,6 +103,7 @@ def files_at(path: str) -> list[str]:
         return [path]
     if not found:
         raise ArgumentError(f"{path} holds no files to import.")
+    refuse_folder(path, set(map(os.path.basename, found)))
     if len(endings := set(map(ending_of, found))) == 1:
         refuse_ending(path, endings.pop())
     return sorted(found, key=_order)

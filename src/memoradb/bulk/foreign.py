@@ -34,12 +34,23 @@ def refuse_ending(path: str, ending: str) -> None:
         raise _refusal(path, *_ENDINGS[ending])
 
 
+def refuse_folder(path: str, names: set[str]) -> None:
+    """Raise ``ArgumentError`` if the names of the data files in a folder or archive are those of chats or notes."""
+    if {"conversations.json", "user.json"} <= names or {"conversations.json", "users.json"} <= names:
+        raise _refusal(path, "an export of conversations", _MEMORY)
+    if any(name.endswith(".md") for name in names - {"README.md"}):
+        refuse_ending(path, ".md")
+
+
 def check_record(path: str, record: dict[str, Any], has_label: bool) -> str | None:
     """Check whether a file's first JSON record comes from a memory tool. With a label, flat ones only get a note.
 
     Raises:
         ArgumentError: the record cannot become a node.
     """
+    match record:
+        case {"results": [dict(first), *_]} | {"memories": [dict(first), *_]} | {"conversations": [dict(first), *_]}:
+            record = first
     for tool, marks in (*_CONVERSATIONS, *_MEMORIES):
         if record.keys() >= marks:
             if has_label and (tool, marks) in _MEMORIES:

@@ -16,12 +16,10 @@ Files that declare XML entities are rejected, so nothing is ever expanded. Each 
 
 from __future__ import annotations
 
-import gzip
 import re
-import zlib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import IO, Any, Final
+from typing import Any, Final
 from xml.parsers import expat
 
 from memoradb.core import limits
@@ -31,7 +29,7 @@ from memoradb.core.values import Value
 
 from .assembly import with_ids
 from .bad_rows import BadRow
-from .blocks import open_file, size_of
+from .blocks import read_blocks, size_of
 from .foreign import refuse_ending
 from .graphml_types import key_parser
 from .identity import file_identity
@@ -109,7 +107,8 @@ class GraphmlFiles:
                     bytes,
                     bad,
                 )
-                kept_as = kept_as or self._property_for_ids(path, good, rows)
+                if self._id_property is None and (kept_as is None or kept_as in rows.columns):
+                    kept_as = self._property_for_ids(path, good, rows)
                 yield rows if kept_as is None else with_ids(rows, kept_as, False)
 
     def _property_for_ids(self, path: str, nodes: list[_Element], rows: NodeRows) -> str | None:
@@ -180,25 +179,16 @@ def _columns(elements: list[_Element]) -> dict[str, Any]:
 
 def _parts(path: str, kind: str, notes: dict[str, None]) -> Iterator[tuple[list[_Element], int]]:
     """Yield batches of nodes or edges, each with the number of file bytes consumed."""
-    with open_file(path) as raw:
-        packed = raw.read(2) == b"\x1f\x8b"
-        raw.seek(0)
-        file: IO[bytes] = gzip.GzipFile(fileobj=raw) if packed else raw  # pyright: ignore[reportAssignmentType]
-        reader = _Reader(path, kind, notes)
-        position = 0
-        while True:
-            try:
-                chunk = file.read(_CHUNK_BYTES)
-            except (OSError, EOFError, zlib.error) as error:
-                raise ArgumentError(f"{path} is damaged: {error}.") from error
-            reader.feed(chunk)
-            while len(reader.found) >= PART_ELEMENTS:
-                part, reader.found = reader.found[:PART_ELEMENTS], reader.found[PART_ELEMENTS:]
-                yield part, raw.tell() - position
-                position = raw.tell()
-            if not chunk:
-                break
-        yield reader.found, size_of(path) - position
+    reader, size = _Reader(path, kind, notes), 0
+    for block in read_blocks(path, len, size=_CHUNK_BYTES):
+        reader.feed(block.data)
+        size += block.bytes
+        while len(reader.found) >= PART_ELEMENTS:
+            part, reader.found = reader.found[:PART_ELEMENTS], reader.found[PART_ELEMENTS:]
+            yield part, size
+            size = 0
+    reader.feed(b"")
+    yield reader.found, size
 
 
 class _Reader:

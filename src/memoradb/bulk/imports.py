@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from memoradb.core.errors import ConfigurationError
@@ -43,7 +43,7 @@ class Imports:
 
     def import_parquet(
         self,
-        path: PathLike,
+        path: PathLike | Frame,
         *,
         label: str | None = None,
         key: str | None = None,
@@ -58,7 +58,7 @@ class Imports:
         ``target``; all columns except the two endpoint columns become properties.
 
         Args:
-            path: the file.
+            path: the file, a folder of parts or a pattern; or a data frame.
             label: the label of the nodes.
             key: the property that identifies the nodes. A uniqueness constraint is created if none exists.
             type: the type of the relationships.
@@ -77,9 +77,9 @@ class Imports:
             TypeMismatch: a value cannot be stored as a property.
         """
         self._check_import()
-        from .parquet import ParquetParts
+        from .table_source import one_table
 
-        return self._import_table(ParquetParts(path), label, key, type, source, target, progress)
+        return self._import_table(one_table(path), label, key, type, source, target, progress)
 
     def import_arrow(
         self,
@@ -195,7 +195,7 @@ class Imports:
             directory: a directory written by ``export_csv``, instead of ``nodes`` and ``relationships``.
             nodes: a path, a list of paths, or a mapping from labels (``"Person:Actor"``) to paths. Paths under one
                 label form one table. Its header is the first line of the first file, which may contain nothing else.
-                A path may be a folder, a zip archive or a pattern.
+                A path may be a folder, a zip archive or a pattern. Data frames are passed on to ``import_tables``.
             relationships: files in the same forms, keyed by type.
             key: ``[LABEL=]COLUMN``, the column that identifies the nodes of a plain table; one or a list.
             source: ``[TYPE=]COLUMN[:LABEL]``, the column with each relationship's start; one or a list.
@@ -231,10 +231,29 @@ class Imports:
         from .csv import CsvGroup, CsvSource
         from .csv_options import CsvOptions
         from .file_groups import file_groups, groups_in
+        from .frames import is_frame
         from .kuzu import kuzu_source
         from .kuzu_schema import is_export
         from .links import Links
 
+        nodes, relationships = (list(side) if isinstance(side, Iterator) else side for side in (nodes, relationships))
+        given = [item for side in (nodes, relationships) for _, group in file_groups(side, True) for item in group]
+        if given and all(map(is_frame, given)):
+            return self.import_tables(
+                directory,
+                nodes=nodes,
+                relationships=relationships,
+                key=key,
+                source=source,
+                target=target,
+                foreign_keys=foreign_keys,
+                id_property=id_property,
+                match=match,
+                bad_rows=bad_rows,
+                bad_tolerance=bad_tolerance,
+                resume=resume,
+                progress=progress,
+            )
         if directory is not None:
             if is_export(directory) and nodes is relationships is None:
                 return self._import(kuzu_source(os.fspath(directory)), bad_rows, bad_tolerance, resume, progress, match)
@@ -279,6 +298,8 @@ class Imports:
     ) -> Imported:
         """Load a graph from Parquet, Arrow IPC or Feather files, with the headers and arguments of ``import_csv``.
 
+        A data frame can take the place of a file, and ``directory`` may be an export of Kuzu or Ladybug.
+
         An untyped column such as ``name`` follows its Arrow type. Strings in a typed column such as ``born:date`` are
         parsed as in CSV.
 
@@ -316,10 +337,10 @@ class Imports:
         resume: bool | None = None,
         progress: Report = None,
     ) -> Imported:
-        """Load a graph from JSON lines with one node or relationship per line, as exported by Neo4j's APOC.
+        """Load a graph from JSON lines, a JSON array or a JSON object, as exported by Neo4j's APOC.
 
         ``path`` is one or more files, optionally gzipped. With ``label``, every object is instead a node with that
-        label, and its members are the properties. The other arguments are those of ``import_csv``.
+        label, and its flattened members are the properties. The other arguments are those of ``import_csv``.
 
         Raises:
             ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
@@ -342,7 +363,7 @@ class Imports:
         resume: bool | None = None,
         progress: Report = None,
     ) -> Imported:
-        """Load a graph from GraphML, with typed keys, labels and types as Neo4j and APOC write them.
+        """Load a graph from GraphML, as Neo4j, TinkerPop, NetworkX, igraph, yEd and Gephi write it.
 
         ``path`` is one or more files, each with its own id space. The other arguments are those of ``import_csv``.
 

@@ -80,7 +80,14 @@ class JsonLines:
 
     def identity(self) -> list[object]:
         files = [file_identity(path) for path in self.files]
-        return ["jsonl", blocks.BLOCK_BYTES, files, list(self._labels), self._id_property or ""]
+        return [
+            "jsonl",
+            blocks.BLOCK_BYTES,
+            files,
+            list(self._labels),
+            self._id_property or "",
+            *filter(None, [self._encoding]),
+        ]
 
     def nodes(self) -> Iterator[NodeRows]:
         results = _ResultRows("node")

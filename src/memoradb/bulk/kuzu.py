@@ -14,7 +14,7 @@ from .blocks import size_of
 from .kuzu_schema import Table, tables_in
 from .parquet import ParquetParts
 from .table_source import TableGroup, TableSource
-from .tables import Derived, TableParts, require_pyarrow
+from .tables import Derived, TableParts, arrow_file, require_pyarrow
 from .text_values import text_of
 
 _CSV_TYPES: Final = {
@@ -89,7 +89,7 @@ class _Texts(TableParts):
         option = self._options.get
         quote, escape = option("quote", '"'), option("escape", '"')
         for batch in csv.open_csv(
-            self.where,
+            arrow_file(self.where),
             csv.ReadOptions(
                 column_names=self.names, skip_rows=int(option("header") == "true"), block_size=blocks.BLOCK_BYTES
             ),

@@ -9,8 +9,9 @@ import struct
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
 
+from .blocks import open_file, size_of
 from .frames import period_texts
-from .tables import TableParts, empty_batch, opening, require_pyarrow
+from .tables import TableParts, arrow_file, empty_batch, opening, require_pyarrow
 
 if TYPE_CHECKING:
     import pyarrow
@@ -29,7 +30,7 @@ class ParquetParts(TableParts):
         self.where = where = os.fspath(path)
         with opening(where, "Parquet"):
             self._metadata = _metadata(where)
-            size = os.path.getsize(where)
+            size = size_of(where)
             with self._open("us") as file:
                 schema, leaves = file.schema_arrow, list(file.schema)
         self._logical_types = [str(leaf.logical_type).upper() for leaf in leaves]
@@ -50,7 +51,9 @@ class ParquetParts(TableParts):
     def _open(self, int96_unit: str) -> Any:
         from pyarrow import parquet
 
-        return parquet.ParquetFile(self.where, metadata=self._metadata, coerce_int96_timestamp_unit=int96_unit)
+        return parquet.ParquetFile(
+            arrow_file(self.where), metadata=self._metadata, coerce_int96_timestamp_unit=int96_unit
+        )
 
     def _read(self, rows: int, int96_unit: str) -> Iterator[Any]:
         with self._open(int96_unit) as file:
@@ -84,11 +87,11 @@ def _metadata(path: str) -> Any:
     from pyarrow import parquet
 
     try:
-        return parquet.read_metadata(path)
+        return parquet.read_metadata(arrow_file(path))
     except OSError as error:
         if "cannot be applied" not in str(error):
             raise
-        with open(path, "rb") as file:
+        with open_file(path) as file:
             file.seek(-8, os.SEEK_END)
             file.seek(-4 - int.from_bytes(file.read(4), "little"), os.SEEK_CUR)
             footer = _SERIAL.sub(b"\\1\x24\x00", file.read())

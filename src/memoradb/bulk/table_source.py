@@ -17,11 +17,11 @@ from memoradb.core.vectors import Vector, as_floats
 from memoradb.storage.arrow import column_of
 
 from . import tables
-from .archives import split_archive
 from .arrow import ArrowParts
 from .assembly import Assembly
 from .bad_rows import BadRow
 from .blocks import open_file
+from .file_groups import paths_of
 from .flattening import Note, flat_arrays, flat_lists
 from .frames import table_of
 from .header import ARRAY_DELIMITER, Field, Header, Role, parse_headers, reader_of
@@ -31,7 +31,7 @@ from .links import NO_LINKS, LinkedSource, Links, link
 from .parquet import MAGIC, ParquetParts
 from .partitions import with_partitions
 from .rows import NodeRows, RelationshipRows, choice_of
-from .tables import Derived, TableParts, require_pyarrow
+from .tables import Chained, Derived, TableParts, require_pyarrow
 from .text_values import parser_of
 
 if TYPE_CHECKING:
@@ -45,11 +45,15 @@ def table_at(path: Any) -> TableParts:
     """Open a data frame, or a file as Parquet or Arrow according to its magic number."""
     if not isinstance(path, str):
         return ArrowParts(table_of(path))
-    if member := split_archive(path):
-        raise ArgumentError(f"Parquet and Arrow files are not read from an archive; unpack {member[0]} first.")
     with open_file(path) as file:
         magic = file.read(len(MAGIC))
     return ParquetParts(path) if magic == MAGIC else ArrowParts(path)
+
+
+def one_table(given: Any) -> TableParts:
+    """Open a Parquet file, a folder of parts or a data frame as one table."""
+    found = [ParquetParts(one) if isinstance(one, str) else table_at(one) for one in paths_of(given, frames=True)]
+    return Chained(with_partitions(found))
 
 
 @dataclass(frozen=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -10,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from memoradb.core.columns import Column
 from memoradb.core.errors import ArgumentError, MissingExtra
 
+from .blocks import open_file
 from .columns import named
 
 if TYPE_CHECKING:
@@ -98,15 +100,27 @@ class Derived(TableParts):
 class Chained(TableParts):
     """The rows of several tables, one after another. Its schema has the columns common to all."""
 
-    def __init__(self, where: str, tables: Sequence[TableParts]) -> None:
+    def __init__(self, tables: Sequence[TableParts]) -> None:
         import pyarrow
 
         self._tables = tables
         schema = pyarrow.schema([one for one in tables[0].schema if all(one.name in table.names for table in tables)])
-        super().__init__(where, schema, sum(table.rows for table in tables), sum(table.bytes for table in tables))
+        super().__init__(
+            tables[0].where, schema, sum(table.rows for table in tables), sum(table.bytes for table in tables)
+        )
 
     def _batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
         return (batch for table in self._tables for batch in table.batches(rows))
+
+
+def arrow_file(path: str, mapped: bool = False) -> Any:
+    """Open a file for pyarrow's random access. A member of an archive is read into memory."""
+    import pyarrow
+
+    if os.path.isfile(path):
+        return pyarrow.memory_map(path) if mapped else pyarrow.OSFile(path)
+    with open_file(path) as file:
+        return pyarrow.BufferReader(file.read())
 
 
 def empty_batch(schema: pyarrow.Schema) -> Any:
