@@ -150,8 +150,13 @@ class CsvFile:
         return _Rule(space, pattern, "spaces around names and values are removed (--no-trim keeps those of values)")
 
     def _rules(self) -> Iterator[_Rule]:
-        def line(pattern: str, note: str) -> _Rule:
-            return _Rule(rf"\n(?:{pattern})\r?(?![^\n])", rf"(?<![^\n])(?:{pattern})(?=\r?(?![^\n]))", note)
+        def line(firsts: str, pattern: str, note: str) -> _Rule:
+            """Match whole lines. Naming their possible first characters lets the clue reject most lines at once."""
+            return _Rule(
+                rf"\n[{re.escape(firsts)}](?<=(?=(?:{pattern})\r?(?![^\n])).)",
+                rf"(?<![^\n])(?:{pattern})(?=\r?(?![^\n]))",
+                note,
+            )
 
         start, end = _edges(self.dialect)
         delimiter, columns = re.escape(self.dialect.delimiter), self.columns
@@ -161,11 +166,17 @@ class CsvFile:
             text = f'"{re.escape(null)}"' + (f"|{re.escape(null)}" if null else "")
             yield _Rule(text, f"{start}(?:{text}){end}", f"{null!r} is read as a missing value")
         quoted = '|""' if self._is_quoted and len(columns) > 1 else ""
-        yield line(rf"(?:[{delimiter} \t\x1a]{quoted})++|```", "empty rows are skipped")
+        yield line(
+            self.dialect.delimiter + ' \t\x1a"`', rf"(?:[{delimiter} \t\x1a]{quoted})++|```", "empty rows are skipped"
+        )
         # A row may equal a header such as `word` or `a,b` by chance.
         if is_annotated(columns) or (len(columns) > 1 and max(map(len, columns)) > 1):
             names = delimiter.join(f"""[ "']*{re.escape(name)}[ "']*""" for name in columns)
-            yield line(f"(?:\ufeff)?{names}", "rows that repeat the header are skipped")
+            yield line(
+                "\ufeff \"'" + (columns[0][:1] or self.dialect.delimiter),
+                f"(?:\ufeff)?{names}",
+                "rows that repeat the header are skipped",
+            )
 
 
 def decoded(data: bytes) -> str:
@@ -206,7 +217,7 @@ def _is_padded(data: bytes, dialect: Dialect) -> bool:
     raw = np.frombuffer(b"\n%b\n" % data, np.uint8)
     is_edge = np.isin(np.arange(256), (10, 13, ord(dialect.delimiter)))
     spaces = np.flatnonzero(raw == 32)
-    spaces = spaces[is_edge[raw[spaces - 1]] | is_edge[raw[spaces + 1]]]
+    spaces = spaces.compress(is_edge.take(raw.take(spaces - 1)) | is_edge.take(raw.take(spaces + 1)))
     if dialect.quote and len(spaces):
         spaces = spaces[np.searchsorted(np.flatnonzero(raw == ord(dialect.quote)), spaces) % 2 == 0]
     return bool(len(spaces))

@@ -70,7 +70,7 @@ class Keys:
 
     def texts(self) -> list[str | None]:
         """Return all ids as strings."""
-        return [None if key is None else str(key) for key in self.listed()]
+        return [None if key is None else f"{key}" for key in self.listed()]
 
     def respelled(self) -> Keys:
         """Return the ids with ``7.0`` as ``7`` and the reverse. pandas writes the former beside missing values."""
