@@ -459,13 +459,9 @@ def encode_column(column: Column) -> bytes:
         _encode_temporals(out, temporal)
         return bytes(out)
     values = column.values()
-    if values and (types := set(map(type, values))) <= _STRINGS:
+    if values and set(map(type, values)) <= _STRINGS:
         out.append(_COLUMN_STRING)
         write_varint(out, count)
-        if count > 64 and types == {str} and all(map(str.isascii, values)):  # one byte per character: encode at once
-            lengths = np.fromiter(map(len, values), "<i4", count)
-            if lengths.sum() < HUGE:
-                return b"".join((out, lengths.tobytes(), "".join(values).encode()))
         raw = [b"" if v is None else v.encode("utf-8", "surrogatepass") if len(v) < HUGE else utf8(v) for v in values]
         lengths = np.fromiter(map(len, raw), "<i4", count)
         if None in values:

@@ -3,7 +3,7 @@
 import pytest
 
 from memoradb.bulk import blocks
-from memoradb.core.errors import ArgumentError, ConstraintError, TooManyBadRows
+from memoradb.core.errors import ArgumentError, ConstraintError
 
 
 def rows(path, text):
@@ -45,13 +45,12 @@ def test_a_key_that_stands_for_several_nodes_is_no_match(db, tmp_path):
         db.import_csv(relationships=edges, match={"": ("P", "k")})
 
 
-def test_a_list_that_no_property_can_hold_is_said_with_its_row(db, tmp_path):
+def test_a_list_that_no_property_can_hold_becomes_json_with_a_note(db, tmp_path):
     pyarrow = pytest.importorskip("pyarrow")
     parquet = pytest.importorskip("pyarrow.parquet")
     parquet.write_table(pyarrow.table({":ID": [1, 2], "x": [[1], [1, None]]}), tmp_path / "n.parquet")
-    with pytest.raises(TooManyBadRows, match=r"n\.parquet:2: `x`: A property cannot hold"):
-        db.import_tables(nodes=tmp_path / "n.parquet")
-    assert db.import_tables(nodes=tmp_path / "n.parquet", bad_tolerance=1).nodes == 1
+    assert "`x` is stored as JSON text" in db.import_tables(nodes=tmp_path / "n.parquet").notes[0]
+    assert db.execute("MATCH (n) RETURN n.x ORDER BY n.x").column("n.x") == [[1], "[1,null]"]
 
 
 def test_an_import_of_nothing(db, tmp_path):

@@ -85,7 +85,7 @@ class Keys:
                 return Keys(np.array(numbers, np.int64))
         except (TypeError, ValueError, OverflowError):
             pass  # not all are integers; convert them one by one
-        return Keys(None, [None if text is None else _key(text) for text in texts])
+        return Keys(None, [_key(text) if text and text[0] <= "9" else text for text in texts])
 
     @staticmethod
     def of_column(column: Column) -> Keys:
@@ -129,6 +129,7 @@ def _integers(array: Any) -> IntArray | None:
     if array.null_count or not len(array):
         return None
     try:
+        compute.cast(array[:64], pyarrow.int64())  # a cast goes on after an error, and each error is slow
         numbers = compute.cast(array, pyarrow.int64())
     except pyarrow.ArrowInvalid:
         return None
