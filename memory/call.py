@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
 from memoradb.core.rng import Random
 from memoradb.core.temporal import DateTime, at_instant
@@ -19,12 +19,27 @@ _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
 _PAIRS: Final = [first + second for first in _DIGITS for second in _DIGITS]
 
 
+class _Memory(Protocol):
+    id: str
+    content: str
+
+
+T = TypeVar("T", bound=_Memory)
+
+
 class Call:
     """One invocation of an operation. Its statements run in the calling statement's transaction."""
 
     def __init__(self, context: Context, layer: MemoryLayer) -> None:
         self.context = context
         self.layer = layer
+        self.given: list[tuple[str, str | None]] | None = None
+        """The id and text of each memory in the answer. Reads that set this are recorded in the ``question_log``."""
+
+    def giving(self, memories: list[T]) -> list[T]:
+        """Set ``given`` to these memories, and return them."""
+        self.given = [(memory.id, memory.content) for memory in memories]
+        return memories
 
     def rows(self, text: str, **parameters: Any) -> list[tuple[Value, ...]]:
         """Run a statement in the caller's transaction and return its rows."""

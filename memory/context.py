@@ -45,6 +45,7 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float, selection:
         if size <= left:
             left -= size
             taken.append((memory, line))
+    call.giving([memory for memory, _ in taken])
     if not taken:
         return Context("", [], 0, len(found), fit)
     taken.sort(key=lambda pair: (pair[0].at.utc_ns() if pair[0].at else 0, pair[0].id))

@@ -153,6 +153,11 @@ class Graph:
             found = [e for e in found if any(query in t.lower() for t in (e.name, e.entity_type, *e.observations))]
         return found, list(self._touching({entity.name for entity in found}).values())
 
+    def observations_of(self, names: set[str]) -> list[tuple[str, str | None]]:
+        """Return the id and text of the memories that hold the observations of the named entities."""
+        named = ((name, held) for (name, _, _), held in self._entities.items() if name in names)
+        return [(id, f"{name}: {text}") for name, held in named for id, text in held.observations.items()]
+
     def create_entities(self, entities: list[Entity]) -> list[Entity]:
         """Add and return the entities with new names."""
         new = [entity for entity in entities if entity.name not in self._named]

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, get_args, get_origin
 
 import msgspec
 
+from memoradb.core.origin import PROGRAM
 from memoradb.core.values import Value
 from memoradb.memql.procedures.registry import Procedure, make_procedure
 
@@ -16,6 +17,7 @@ from .embed.choice import ACTIVE, Chosen
 from .fields import memql_type, to_map
 from .operation import OPTIONS, Operation, Parameter
 from .prompts import Answered
+from .question_log import Asked, QuestionLog
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
@@ -29,7 +31,8 @@ if TYPE_CHECKING:
 class MemoryLayer:
     """State that is shared between statements but never persisted."""
 
-    def __init__(self, embedder: Embedder | Chosen | None = None) -> None:
+    def __init__(self, embedder: Embedder | Chosen | None = None, question_log: QuestionLog | None = None) -> None:
+        self._question_log = question_log
         self.chosen = embedder if isinstance(embedder, Chosen) else None
         """The models that the store has chosen, unless an embedder was passed to ``memoradb.open``."""
         self._questions = None
@@ -45,6 +48,12 @@ class MemoryLayer:
         self.answered = Answered()
         self.schema_seen: int | None = None
         """The last ``schema_version`` known to include all of the layer's indexes."""
+
+    @property
+    def question_log(self) -> QuestionLog:
+        """The record of what clients asked."""
+        assert self._question_log is not None, "the layer belongs to a database"
+        return self._question_log
 
     def questions(self) -> Questions | None:
         """Return what embeds questions, if there is an embedder."""
@@ -70,10 +79,14 @@ class MemoryLayer:
         def run(context: Context, *arguments: Value) -> list[dict[str, Value]]:
             given = dict(zip(operation.arguments, arguments, strict=False))
             options = given.pop(OPTIONS, None)
-            checked = operation.checked(_joined(given, options))
+            inputs = _joined(given, options)
+            checked = operation.checked(inputs)
             if operation.writes:
                 context.origin(tool=f"memory.{operation.name}", reason=checked.get("reason"))
-            answer = operation.function(Call(context, self), **checked)
+            call = Call(context, self)
+            answer = operation.function(call, **checked)
+            if call.given is not None and (client := _asker(context)):
+                self.question_log.add(Asked(context.now_ns // 1_000, client, operation.name, inputs, call.given))
             results = answer if operation.is_list else [answer]
             return [to_map(msgspec.structs.asdict(result)) for result in results]
 
@@ -94,6 +107,13 @@ class MemoryLayer:
             optional=optional,
             stages=operation.stages and partial(operation.stages, self),
         )
+
+
+def _asker(context: Context) -> str | None:
+    """Return the name to record a read under. The window and a program that embeds the database have none."""
+    origin = context.options and context.options.origin
+    name = origin.principal if origin else PROGRAM.get()
+    return None if name == "window" else name
 
 
 def _joined(given: Mapping[str, Value], options: Mapping[str, Value] | None) -> dict[str, Value]:

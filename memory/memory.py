@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 from .operation import Operation
 from .operations.browse import concepts, explore, recent, statistics
 from .operations.change import forget, undo, update
+from .operations.questions import askAgain, questions, recordQuestions
 from .operations.recall import context, recall, similar
 from .operations.store import store, storeAll
 
@@ -40,6 +41,9 @@ class Memory:
     concepts = concepts
     explore = explore
     statistics = statistics
+    questions = questions
+    askAgain = askAgain
+    recordQuestions = recordQuestions
 
     def __init__(self, execute: Callable[[str, Mapping[str, Any]], Result]) -> None:
         self._execute = execute

@@ -24,6 +24,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.values import Value
 from memoradb.memory.attribute import HasMemory
+from memoradb.memory.question_log import Asked
 from memoradb.memql.result import StatementResult
 from memoradb.memql.session import Options
 from memoradb.result import Result
@@ -250,6 +251,11 @@ class Session:
                 rows=rows,
                 error=error,
             )
+
+    def record_question(self, operation: str, inputs: Mapping[str, Any], reply: str) -> None:
+        """Record an assistant's read that is not a memory operation; those record themselves."""
+        asked = Asked(self._engine.clock.now_ns() // 1_000, self.principal, operation, inputs, reply=reply)
+        self._core.database.question_log.add(asked)
 
     async def perform(self, work: Callable[[Access], T]) -> T:
         """Run a function that issues several statements in a worker. One time limit covers them all."""

@@ -108,7 +108,7 @@ class Engine:
         self.memory.measure(store)
         self.space = DiskSpace(vfs, path) if path is not None else None
         self._sequencer = sequencer
-        self._vfs = vfs
+        self.vfs = vfs
         self._lock = lock
         self._clock = clock or SystemClock()
         self.writer_lock = WriterLock()

@@ -24,7 +24,7 @@ def recent(call: Call, *, limit: Limit = 10, skip: Skip = 0, **selection: Unpack
 MATCH (m:Memory) WHERE {where}
 WITH m ORDER BY m.at DESC, m.id DESC SKIP $skip LIMIT $limit
 {SHOWN}"""
-    return list(shown(call, text, {**parameters, "skip": skip, "limit": limit}))
+    return call.giving(list(shown(call, text, {**parameters, "skip": skip, "limit": limit})))
 
 
 @operation()
@@ -44,7 +44,8 @@ MATCH (n)<-[:ABOUT]-(m:Memory) WHERE {where}
 WITH m, count(n) AS shared ORDER BY shared DESC, m.at DESC, m.id DESC SKIP $skip LIMIT $limit
 {SHOWN}"""
     nodes = list(dict.fromkeys(node for name in names for node in named_nodes(call, name)))
-    return list(shown(call, text, {**parameters, "nodes": nodes, "skip": skip, "limit": limit})) if nodes else []
+    parameters |= {"nodes": nodes, "skip": skip, "limit": limit}
+    return call.giving(list(shown(call, text, parameters)) if nodes else [])
 
 
 @operation(rows="connections")
@@ -60,7 +61,10 @@ def explore(
     limit: Limit = 50,
 ) -> list[Connection]:
     """List the relationships around a memory, person or topic, nearest first."""
-    return connections(call, start, depth, relations, space, limit)
+    found = connections(call, start, depth, relations, space, limit)
+    ends = (end for connection in found for end in (connection.source, connection.target))
+    call.given = list({end.id: end.text for end in ends if end.id and end.kind == "memory"}.items())
+    return found
 
 
 class Statistics(msgspec.Struct):
@@ -93,6 +97,7 @@ def statistics(call: Call) -> Statistics:
     labels = ("Session", "Entity", "Concept")
     sessions, entities, concepts = (call.rows(f"MATCH (n:{label}) RETURN count(n)")[0][0] for label in labels)
     times = [time for *_, first, last in rows for time in (first, last) if time is not None]
+    call.given = []
     return Statistics(
         sum(statuses[status] for status in CURRENT),
         dict(types),

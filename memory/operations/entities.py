@@ -41,7 +41,10 @@ def readEntities(
     names: Annotated[list[str] | None, "Only entities with these names."] = None,
 ) -> Entities:
     """Read the knowledge graph of the server-memory tools."""
-    return Entities(*to_builtins(Graph(call).read(query, names)))
+    graph = Graph(call)
+    entities, relations = graph.read(query, names)
+    call.given = graph.observations_of({entity.name for entity in entities})
+    return Entities(*to_builtins((entities, relations)))
 
 
 @operation(writes=True)

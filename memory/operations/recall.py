@@ -31,7 +31,7 @@ def recall(
     A low `fit` means that the store knows nothing about the question. A high `fit` means that the topic is known; check
     whether the results contain the specific detail you need.
     """
-    return find(call, question, limit, selection, fit_min=min_fit, skip=skip)
+    return call.giving(find(call, question, limit, selection, fit_min=min_fit, skip=skip))
 
 
 @operation()
@@ -46,7 +46,7 @@ def similar(
     known = call.rows("MATCH (m:Memory {id: $id}) RETURN m.content, m.space", id=to)
     text, own = known[0] if known else (to, space)
     found = similar_to(call, text, own if space is None else space, limit + 1)
-    return [memory for memory in found if memory.id != to][:limit]
+    return call.giving([memory for memory in found if memory.id != to][:limit])
 
 
 @operation(stages=recall_stages)

@@ -52,6 +52,7 @@ def remind(
         is_echo = memory.content == prompt.strip() and str(memory.session).startswith(CAPTURED)
         if not is_echo and (memory.speaker, memory.content) not in seen:
             seen.add((memory.speaker, memory.content))
+            call.given = [*(call.given or ()), (memory.id, memory.content)]  # other prompts stay unrecorded
             while len(line_of(memory).encode()) > LINE_BYTES_MAX and len(memory.content) > 20:
                 memory.content = memory.content[: len(memory.content) * 3 // 4] + "..."
             lines[memory.id] = line_of(memory)[:LINE_BYTES_MAX]

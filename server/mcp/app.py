@@ -22,7 +22,7 @@ from memoradb.core.errors import ArgumentError, AuthenticationError, EntityNotFo
 from memoradb.core.origin import Origin
 from memoradb.core.version import __version__
 
-from .catalogue import INSTRUCTIONS, PROMPT, RESOURCES, TEMPLATES, Resource, Tool, tools_of
+from .catalogue import INSTRUCTIONS, PROMPT, QUERY, RESOURCES, TEMPLATES, Resource, Tool, tools_of
 from .large import attached
 from .relay import Client, key
 
@@ -79,6 +79,8 @@ class Handlers:
         except MemoraDBError as error:
             return types.CallToolResult(content=[types.TextContent(text=error_text(error))], is_error=True)
         text, structured = both_forms(answer)
+        if tool is QUERY:
+            session.record_question("query", arguments, text)
         return types.CallToolResult(content=[types.TextContent(text=text)], structured_content=structured)
 
     def _origin(self, context: Context, params: types.CallToolRequestParams) -> Origin:
@@ -137,6 +139,7 @@ class Handlers:
         except MemoraDBError as error:
             code = types.INVALID_PARAMS if isinstance(error, EntityNotFound) else types.INTERNAL_ERROR
             raise MCPError(code, error_text(error), {"uri": params.uri}) from error
+        session.record_question("resource", {"uri": params.uri}, text)
         mime_type = "text/plain" if params.uri.startswith("memoradb://schema") else "application/json"
         contents = types.TextResourceContents(uri=params.uri, mime_type=mime_type, text=text)
         return types.ReadResourceResult(contents=[contents])

@@ -23,6 +23,7 @@ from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.functions import register_functions
+from memoradb.memory.question_log import QuestionLog
 from memoradb.memql.cost.constants import DEFAULT_COSTS, Costs
 from memoradb.memql.nested import check_import
 from memoradb.memql.session import PLAIN_OPTIONS, Options, QueryEngine
@@ -160,8 +161,11 @@ class Database(Imports, Exports, HasMemory):
             from memoradb.memory.embed.choice import Chosen
 
             self.chosen_models = Chosen(engine)
+        self.question_log = QuestionLog(engine)
         embedding = self.chosen_models or embedder
-        self.query_engine.procedures.further["memory"] = partial(_memory_procedures, engine, embedding)
+        self.query_engine.procedures.further["memory"] = partial(
+            _memory_procedures, engine, self.question_log, embedding
+        )
 
     # --- statements
 
@@ -375,6 +379,7 @@ class Database(Imports, Exports, HasMemory):
             if not self._closed:
                 with self.closing:
                     self._closed = True
+                    self.question_log.close()
                     self.storage.close()
 
     def __enter__(self) -> Database:
@@ -387,12 +392,12 @@ class Database(Imports, Exports, HasMemory):
         return f"<Database {self.path or 'in memory'}>"
 
 
-def _memory_procedures(engine: Engine, embedder: Embedder | Chosen | None) -> Iterable[Procedure]:
+def _memory_procedures(engine: Engine, log: QuestionLog, embedder: Embedder | Chosen | None) -> Iterable[Procedure]:
     # Imported lazily, so that opening a database does not load the memory layer.
     from memoradb.memory.embed.choice import Chosen
     from memoradb.memory.layer import MemoryLayer
 
-    return MemoryLayer(Chosen(engine) if embedder is None else embedder).procedures()
+    return MemoryLayer(Chosen(engine) if embedder is None else embedder, log).procedures()
 
 
 def options_of(

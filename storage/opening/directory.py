@@ -7,6 +7,7 @@
     metadata/                               checkpoint manifests
     nodes/ edges/ vectors/ text/            checkpoint data files
     costs.json                              operator costs, if calibrated
+    questions/                              what clients asked the memory layer
 
 MemoraDB never modifies files that it did not write. It refuses a directory with any other contents, except for hidden
 files and those that operating systems create.
@@ -35,7 +36,9 @@ FORMAT: Final = 2
 FORMATS_READ: Final = (1, FORMAT)
 """Format 2 adds origins and packed lists to the log, and manifests of format 3."""
 IDENTITY: Final = "memoradb.json"
-OWN_NAMES: Final = frozenset((IDENTITY, "lock", "tokens.json", "costs.json", *SUPERBLOCKS, "log", "metadata", *FOLDERS))
+OWN_NAMES: Final = frozenset(
+    (IDENTITY, "lock", "tokens.json", "costs.json", "questions", *SUPERBLOCKS, "log", "metadata", *FOLDERS)
+)
 
 UNLOCKED: Final = "read without a lock, since nothing can be written there: it must not be open elsewhere"
 """The notice in a report when ``lock_to_read`` could not take the lock."""

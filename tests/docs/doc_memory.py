@@ -63,6 +63,16 @@ RETURN source.text, relation, target.text""",
     "statistics": """\
 CALL memory.statistics()
 YIELD memories, types, statuses""",
+    "questions": """\
+CALL memory.questions({client: 'Phone'})
+YIELD question, total""",
+    "askAgain": """\
+CALL memory.questions({limit: 1}) YIELD number
+CALL memory.askAgain(number) YIELD content
+RETURN content""",
+    "recordQuestions": """\
+CALL memory.recordQuestions(false)
+YIELD recording""",
 }
 """One example per operation, in declaration order."""
 

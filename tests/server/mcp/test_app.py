@@ -14,7 +14,6 @@ import pytest
 
 import memoradb
 from memoradb.core.limits import MCP_REPLY_BYTES
-from memoradb.memory.memory import OPERATIONS
 from memoradb.server.config import ServerConfig
 from tests.server.served import LONG, Served, eventually, serve
 
@@ -220,7 +219,7 @@ async def _uses_every_memory_tool(client: Any) -> None:
 
 
 async def _uses_the_other_operations(client: Any) -> None:
-    assert len((await client.list_tools()).tools) == len(["query", "remind", *OPERATIONS])
+    assert len((await client.list_tools()).tools) == 14  # none of the operations for people
     items = [{"content": "The ferry leaves at noon"}, {"content": "The bakery is closed"}]
     ferry, _ = (await call(client, "store_memories", items=items))["memories"]
     assert (await call(client, "build_context", task="ferry"))["ids"] == [ferry["id"]]

@@ -24,6 +24,7 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
         session, text = Session(endpoint, "hook", address=address), ""
         event = await session.call(lambda: _with_prompt(parse(raw)))
         if event.is_prompt:
+            session = Session(endpoint, "hook", name=f"{event.client} hook".strip(), address=address)
             text = await reminder(session, {"prompt": event.prompt, "session": event.session, "turn": event.turn})
         reply = WRITE if event.client == "goose" else PRINT
         reply += (SAID if event.has_said else NOTHING_SAID) + event.reply(text).encode()

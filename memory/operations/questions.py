@@ -1,0 +1,125 @@
+"""``questions``, ``askAgain`` and ``recordQuestions``: what clients asked and were given."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import islice
+from typing import Annotated, Any, Final
+
+from msgspec import Struct
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal import DateTime, at_instant
+
+from ..call import Call
+from ..operation import Limit, Written, operation
+from ..question_log import ITEMS_MAX, OFF, Asked, excerpt
+from .browse import concepts, explore, recent
+from .entities import readEntities
+from .recall import context, recall, similar
+from .remind import remind
+
+REPEATABLE: Final = {op.name: op for op in (recall, context, similar, remind, recent, concepts, explore, readEntities)}
+_WORDING: Final = ("question", "task", "to", "prompt", "names", "start", "query", "uri")
+"""The inputs that hold the question itself."""
+_PRESENT: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN m.id, m.content, m.status"
+
+Client = Annotated[str | None, "Only those of this client."]
+
+
+class Mentioned(Struct):
+    """A memory in an answer or a change."""
+
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "The start of its text at that time."]
+    status: Annotated[str, "Its present status, or deleted."]
+    now: Annotated[str | None, "The start of its present text, if that differs."] = None
+
+
+class Question(Struct):
+    """A read by a client."""
+
+    number: Annotated[int, "The question's number, for `askAgain`."]
+    at: Annotated[DateTime, "When it was asked."]
+    client: Annotated[str, "Who asked."]
+    operation: Annotated[str, "The operation, or query or resource for those reads of MCP."]
+    question: Annotated[str, "What was asked, without secrets."]
+    inputs: Annotated[dict[str, Any], "The other inputs."]
+    memories: Annotated[list[Mentioned], "The first 100 memories of the answer, in order."]
+    total: Annotated[int, "Number of memories in the answer."]
+    reply: Annotated[str | None, "The start of the answer to a query or resource."] = None
+    place: Annotated[int | None, "The place of `memory` in the answer, from 1."] = None
+
+
+@operation(rows="questions")
+def questions(
+    call: Call,
+    *,
+    memory: Annotated[str | None, "Only those answered with the memory of this id."] = None,
+    client: Client = None,
+    limit: Limit = 20,
+) -> list[Question]:
+    """List what clients asked and which memories they were given, newest first."""
+    found = call.layer.question_log.newest(client=client, memory=memory)
+    return [question_of(call, asked, memory) for asked in islice(found, limit)]
+
+
+@operation()
+def askAgain(call: Call, number: Annotated[int, "The number of a recorded question."]) -> list[Mentioned]:
+    """List the memories that a recorded question would be given now."""
+    asked = next(call.layer.question_log.newest(number), None)
+    if asked is None or asked.number != number:
+        raise ArgumentError(f"Question {number} is not in the record.")
+    if (repeated := REPEATABLE.get(asked.operation)) is None:
+        raise ArgumentError(f"`{asked.operation}` cannot be asked again.", hint="Run its statement instead.")
+    inputs = {**asked.inputs, "session": None} if repeated is remind else asked.inputs  # a session is reminded once
+    again = Call(call.context, call.layer)
+    repeated.function(again, **repeated.checked(inputs))
+    return mentioned(call, (again.given or [])[:ITEMS_MAX])
+
+
+class Recording(Written):
+    """The result of ``recordQuestions``."""
+
+    recording: Annotated[bool, "Whether questions are recorded."]
+
+
+@operation(writes=True)
+def recordQuestions(call: Call, enabled: Annotated[bool, "Whether to record them."]) -> Recording:
+    """Stop or resume recording what clients ask. Questions that are already recorded stay."""
+    call.context.origin(reason=f"{'Resumed' if enabled else 'Stopped'} recording questions")
+    call.context.writer.put_note(OFF, None if enabled else True)
+    return Recording(enabled)
+
+
+def question_of(call: Call, asked: Asked, memory: str | None = None) -> Question:
+    """Describe a recorded question, with the present state of its memories."""
+    inputs = dict(asked.inputs)
+    wording = next((inputs.pop(name) for name in _WORDING if name in inputs), "")
+    return Question(
+        asked.number,
+        at_instant(asked.time_us * 1_000, 0),
+        asked.client,
+        asked.operation,
+        ", ".join(wording) if isinstance(wording, list) else wording,
+        inputs,
+        mentioned(call, asked.given),
+        asked.count,
+        asked.reply,
+        next((place for place, (id, _) in enumerate(asked.given, 1) if id == memory), None),
+    )
+
+
+def mentioned(call: Call, memories: Sequence[tuple[str, str | None]]) -> list[Mentioned]:
+    """Compare pairs of an id and an earlier text, if known, with the present memories."""
+    present = {id: rest for id, *rest in call.rows(_PRESENT, ids=[id for id, _ in memories])}
+    found: list[Mentioned] = []
+    for id, then in memories:
+        if id in present:
+            now, status = str(present[id][0]), str(present[id][1] or "active")
+            # Of a long text, only a passage is known.
+            is_same = then is None or then == now or (excerpt(now) != now and then.removesuffix("…") in now)
+            found.append(Mentioned(id, excerpt(then or now), status, None if is_same else excerpt(now)))
+        elif then is not None:
+            found.append(Mentioned(id, "", "deleted"))
+    return found
