@@ -46,6 +46,9 @@ class Origin(Struct, frozen=True):
 PARTIAL_ANSWER: Final = b"\xc1"
 """The ``answer`` of a transaction that is one of several of its request. MessagePack never uses this byte."""
 
+MODEL_TOOL: Final = "mcp"
+"""The ``tool`` with which a model's statement starts. The operation that it calls then records its own name."""
+
 PROGRAM: Final[ContextVar[str | None]] = ContextVar("program", default=None)
 """The running command, such as ``memoradb import``: the default principal of its writes, and its name as a client."""
 

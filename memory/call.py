@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
+from memoradb.core.origin import MODEL_TOOL, PROGRAM, Origin
 from memoradb.core.rng import Random
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
@@ -49,6 +50,20 @@ class Call:
     def now(self) -> DateTime:
         """The time of the calling statement, in UTC."""
         return at_instant(self.context.now_ns, 0)
+
+    @cached_property
+    def _origin(self) -> Origin:
+        return (self.context.options and self.context.options.origin) or Origin()
+
+    @property
+    def client(self) -> str | None:
+        """The name of the calling client, if known."""
+        return self._origin.principal or PROGRAM.get()
+
+    @property
+    def is_by_model(self) -> bool:
+        """Whether a model made the call, through an MCP tool."""
+        return self._origin.tool == MODEL_TOOL
 
     def new_id(self) -> str:
         """Return a new id that sorts after the earlier ones."""

@@ -1,4 +1,4 @@
-"""Correct, replace and forget memories."""
+"""Correct, replace, merge, forget and revive memories."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from memoradb.core.values import Value
 from .call import Call
 from .facts import Topic, settle_again
 from .fields import to_value
-from .schema import CURRENT, STALE_VECTORS, MemoryType
+from .schema import CURRENT, MEDIUM, STALE_VECTORS, MemoryType
 from .storing import Stored, check, key_of, store_items
 from .telling import Item
 from .texts import fold
-from .writes import Writes, no_memory
+from .writes import Writes, check_lock, no_memory
 
 _MEMORY: Final = """\
 MATCH (m:Memory {id: $id})
@@ -27,9 +27,18 @@ _HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.locked, m.subject,
 _FORGET: Final = "MATCH (m:Memory {id: $id}) SET m.status = $status"
 _RESTORE: Final = """\
 MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'ended'})
+WHERE NOT coalesce(old.locked, false)
 SET old.status = 'active', old.ended_by = null,
   old.valid_to = CASE old.valid_to WHEN coalesce(m.valid_from, m.at) THEN null ELSE old.valid_to END
 RETURN old.id, old.subject, old.predicate, old.space"""
+_END_AGAIN: Final = """\
+MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory) WHERE old.status IN $current AND NOT coalesce(old.locked, false)
+SET old.status = 'ended', old.ended_by = $id, old.valid_to = coalesce(old.valid_to, m.valid_from, m.at)"""
+_DETACH_SUCCESSORS: Final = "MATCH (:Memory {id: $id})<-[r:SUPERSEDES]-() DELETE r"
+_ABSORB: Final = """\
+UNWIND $others AS other MATCH (m:Memory {id: $id}), (old:Memory {id: other})
+SET old.status = 'archived', old.ended_by = $id
+CREATE (m)-[:SUPERSEDES]->(old)"""
 _TIMES: Final = ("at", "valid_from", "valid_to")
 _CARRIED: Final = ("speaker", "role", "space", "importance", "confidence", "subject", "predicate", "object")
 """Properties that a replacement inherits from the old memory unless the caller overrides them."""
@@ -57,8 +66,13 @@ class Known:
         subject, predicate, space = (self.values.get(name) for name in ("subject", "predicate", "space"))
         return None if subject is None or predicate is None else (subject, predicate, space)
 
-    def check(self, expected: int | None, unlocks: bool) -> None:
-        """Raise ``ArgumentError`` if the memory is not current at the ``expected`` version, or stays locked."""
+    @property
+    def is_current(self) -> bool:
+        """Whether the memory is neither ended nor forgotten."""
+        return self.values.get("status", "active") in CURRENT
+
+    def check(self, expected: int | None, overrides_lock: bool) -> None:
+        """Raise ``ArgumentError`` if the memory is not current at the ``expected`` version, or is locked."""
         if expected is not None and expected != self.version:
             raise ArgumentError(
                 f"Memory `{self.id}` is no longer at version {expected} but at {self.version}.",
@@ -66,7 +80,7 @@ class Known:
             )
         if expected is not None and (status := self.values.get("status", "active")) not in CURRENT:
             raise ArgumentError(f"Memory `{self.id}` is now {status}.", hint="Omit `expected` to change it anyway.")
-        _check_lock(self.id, self.values.get("locked") and not unlocks)
+        check_lock(self.id, self.values.get("locked") and not overrides_lock)
 
     def named_times(self) -> tuple[str, ...] | None:
         """Return the names of the time properties hashed into the key, or None for a caller-supplied key."""
@@ -76,11 +90,6 @@ class Known:
             if key_of(cast("Item", item), fold(values["content"])) == values.get("key"):
                 return tuple(filter(None, names))
         return None
-
-
-def _check_lock(id: str, locked: Value) -> None:
-    if locked:
-        raise ArgumentError(f"Memory `{id}` is locked.", hint="`update` it with `locked` false to unlock it.")
 
 
 def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
@@ -137,6 +146,8 @@ def replace(call: Call, known: Known, given: dict[str, Any]) -> Stored:
     item |= {"type": known.types[0].lower() if known.types else None, "supersedes": [known.id]} | given
     if known.named_times() is None:
         item["key"] = known.values["key"]
+    if known.values.get("locked"):  # the caller has overridden the lock
+        call.rows(_SET, id=known.id, values={"locked": None})
     (stored,) = store_items(call, [cast("Item", item)], with_similar=False)
     settings = {name: value for name in _SETTINGS if (value := given.get(name, known.values.get(name))) is not None}
     if settings:
@@ -150,7 +161,7 @@ def forget_one(call: Call, id: str, mode: str) -> tuple[str, list[str]]:
     if not found:
         raise no_memory(id)
     status, locked, *about = found[0]
-    _check_lock(id, locked)
+    check_lock(id, locked)
     if status == "retracted" or status == mode:
         return status, []
     call.rows(_FORGET, id=id, status=mode)
@@ -160,3 +171,44 @@ def forget_one(call: Call, id: str, mode: str) -> tuple[str, list[str]]:
     topics = {tuple(topic) for topic in (about, *(rest for _, *rest in restored)) if topic[0] is not None}
     settled = settle_again(call, cast("Iterable[Topic]", sorted(topics, key=str)))
     return mode, list(dict.fromkeys([*(old for old, *_ in restored), *settled]))
+
+
+def revive_one(call: Call, known: Known) -> bool:
+    """Make a memory current, and end those it had superseded. Return False if it is current already."""
+    if known.is_current:
+        return False
+    check_lock(known.id, known.values.get("locked"))
+    values: dict[str, Value] = {"status": "active", "version": known.version + 1, "checked_at": call.now}
+    if known.values["status"] == "ended" or "ended_by" in known.values:
+        values |= {"ended_by": None, "valid_to": None}
+    call.rows(_SET, id=known.id, values=values)
+    call.rows(_DETACH_SUCCESSORS, id=known.id)
+    call.rows(_END_AGAIN, id=known.id, current=list(CURRENT))
+    if known.topic is not None:
+        settle_again(call, [known.topic])
+        if later := Known(call, known.id).values.get("ended_by"):
+            raise ArgumentError(f"The later fact `{later}` ends memory `{known.id}`.", hint="Retract that first.")
+    return True
+
+
+def set_flag(call: Call, ids: Iterable[str], name: str, is_set: bool) -> list[Known]:
+    """Set or remove ``pinned`` or ``locked``, and return the memories that changed."""
+    memories = [Known(call, id) for id in dict.fromkeys(ids)]
+    changed = [known for known in memories if bool(known.values.get(name)) != is_set]
+    for known in changed:
+        call.rows(_SET, id=known.id, values={name: is_set or None, "version": known.version + 1})
+    return changed
+
+
+def merge_into(call: Call, kept: Known, others: list[Known], content: str | None) -> None:
+    """Fold ``others`` into ``kept``. They are archived, since ended ones would return if it were retracted."""
+    memories = [kept, *others]
+    given: dict[str, Any] = {kind: [name for known in memories for name in known.names[kind]] for kind in kept.names}
+    given["importance"] = max(known.values.get("importance", MEDIUM) for known in memories)
+    if any(known.values.get("pinned") for known in others):
+        given["pinned"] = True
+    if content not in (None, kept.values["content"]):
+        given |= {"content": content, "trust": min(known.values.get("trust", MEDIUM) for known in memories)}
+    call.rows(_ABSORB, id=kept.id, others=[known.id for known in others])
+    correct(call, kept, given)
+    settle_again(call, [known.topic for known in others if known.topic])

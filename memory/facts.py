@@ -23,7 +23,7 @@ _FACTS: Final = """\
 MATCH (m:Memory)
 WHERE m.subject = $subject AND m.predicate = $predicate AND m.status <> 'retracted'
 RETURN m.id, m.object, m.valid_from, m.valid_to, m.ended_by, m.status,
-  EXISTS { (m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' }, m.space
+  EXISTS { (m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' }, coalesce(m.locked, false), m.space
 ORDER BY m.id"""
 _HOLD: Final = """\
 UNWIND $rows AS row
@@ -49,6 +49,8 @@ class Fact(msgspec.Struct):
     status: str = "active"
     is_superseded: bool = False
     """Whether a caller explicitly superseded the fact. If so, ``settle`` leaves it unchanged."""
+    is_locked: bool = False
+    """Whether the fact is locked. If so, it keeps its interval, and only the facts that overlap it are marked."""
 
     @property
     def holds(self) -> dict[str, Value]:
@@ -67,12 +69,12 @@ def settle(facts: Sequence[Fact]) -> list[Fact]:
     ordered = sorted(facts, key=lambda fact: (fact.span[0], fact.id))
     open_ones = [fact for fact in ordered if not fact.is_superseded]
     for fact in open_ones:
-        if fact.end is None or fact.ended_by is not None:
+        if not fact.is_locked and (fact.end is None or fact.ended_by is not None):
             following = next((other for other in ordered if other.span[0] > fact.span[0]), None)
             fact.end, fact.ended_by = (None, None) if following is None else (following.start, following.id)
     current = [fact for fact in open_ones if fact.ended_by is None]
     for fact in open_ones:
-        if fact.status == "archived":
+        if fact.status == "archived" or (fact.is_locked and fact.status != "conflict"):
             continue
         if fact.ended_by is not None:
             fact.status = "ended"
@@ -164,6 +166,5 @@ class Told:
         for other in facts:
             other.is_superseded |= other.id in superseded
         changed = settle(facts)
-        return changed, [
-            other for other in facts if fact.status == other.status == "conflict" and contradict(fact, other)
-        ]
+        rivals = (other for other in facts if other.status == "conflict" or (other.is_locked and not other.ended_by))
+        return changed, [other for other in rivals if fact.status == "conflict" and contradict(fact, other)]

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 from .operation import Operation
 from .operations.browse import concepts, explore, recent, statistics
 from .operations.change import forget, undo, update
+from .operations.curate import lock, merge, pin, revive
 from .operations.questions import askAgain, questions, recordQuestions
 from .operations.recall import context, recall, similar
 from .operations.store import store, storeAll
@@ -41,6 +42,10 @@ class Memory:
     concepts = concepts
     explore = explore
     statistics = statistics
+    merge = merge
+    pin = pin
+    lock = lock
+    revive = revive
     questions = questions
     askAgain = askAgain
     recordQuestions = recordQuestions

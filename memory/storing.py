@@ -28,16 +28,16 @@ from .schema import CURRENT, MEDIUM, TRUST, make_schema
 from .similar import SIMILAR_MAX, Similar, similar_to_each
 from .telling import Item
 from .texts import fold
-from .writes import Node, Writes, no_memory
+from .writes import Node, Writes, check_lock, no_memory
 
 _KNOWN: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key})
-RETURN key, m.space, m.id, m.status, m.content, m.ended_by"""
+RETURN key, m.space, m.id, m.status, m.content, m.ended_by, m.locked"""
 _TRUST: Final = "MATCH (m:Memory {id: $id}) RETURN m.trust"
 _TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN m.content, m.source, m.trust"
 _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
-_HOLDS: Final = ("status", "valid_to", "ended_by")
-_HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.valid_to, m.ended_by"
+_HOLDS: Final = ("status", "valid_to", "ended_by", "locked")
+_HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.valid_to, m.ended_by, m.locked"
 
 
 class Stored(Written):
@@ -89,7 +89,10 @@ class _Storing:
         self._call = call
         self._existing: dict[tuple[str, str | None], list[list[Value]]] = {}
         """The stored memories that have one of ``keys``, by key and space."""
-        for key, space, *memory in call.rows(_KNOWN, keys=list(dict.fromkeys(keys))):
+        self._locked: set[Value] = set()
+        for key, space, *memory, locked in call.rows(_KNOWN, keys=list(dict.fromkeys(keys))):
+            if locked:
+                self._locked.add(memory[0])
             if isinstance(space, str | None):
                 self._existing.setdefault((key, space), []).append(memory)
         self._writes = Writes(call)
@@ -115,7 +118,8 @@ class _Storing:
         for id, status, text in self._known(key, item.get("space")):
             is_same = fold(text) == folded
             if is_same and id not in superseded and (status in CURRENT or status == "archived"):
-                self._reinforce(id, status, item)
+                if id not in self._locked:
+                    self._reinforce(id, status, item)
                 return Stored(id, "reinforced", self._supersede(id, superseded, item))
             if status in CURRENT:
                 superseded[id] = None
@@ -161,11 +165,12 @@ class _Storing:
         """Mark ``others`` as superseded by a memory, and return those it had not already ended."""
         ended: list[str] = []
         for id in others:
-            held = self._new.get(id) or self._changed.get(id)
+            held = self._new.get(id)
             if held is None:
-                held = dict(zip(_HOLDS, self._call.rows(_HELD, id=id)[0], strict=True))
+                held = dict(zip(_HOLDS, self._call.rows(_HELD, id=id)[0], strict=True)) | self._changed.get(id, {})
             if held.get("ended_by") == by and held["status"] == "ended":
                 continue
+            check_lock(id, held.get("locked"))
             ended.append(id)
             self._writes.link("SUPERSEDES", ("Memory", by), ("Memory", id))
             if held["status"] in CURRENT:
@@ -190,6 +195,7 @@ class _Storing:
             "confidence": int(item.get("confidence") or MEDIUM),
             "source": to_value(item.get("source")),
             "trust": self._trust(item),
+            "client": self._call.client,
             "valid_from": item.get("valid_from"),
             "valid_to": item.get("valid_to"),
         }
@@ -257,7 +263,7 @@ class _Storing:
     def _reinforce(self, id: str, status: str, item: Item) -> None:
         """Record a repeated text as an ``Episode`` of the existing memory, and add the relationships it lacks."""
         if status == "archived":  # repeating a memory reactivates it
-            ((_, valid_to, _),) = self._call.rows(_HELD, id=id)
+            ((_, valid_to, *_),) = self._call.rows(_HELD, id=id)
             self._hold(id, {"status": "active", "valid_to": valid_to, "ended_by": None})
         episode = self._writes.create(
             "Episode",

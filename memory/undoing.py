@@ -21,6 +21,7 @@ from memoradb.storage.view import Element
 from .call import Call
 from .facts import Topic, is_functional, settle_again
 from .schema import FORGOTTEN, STALE_VECTORS, MemoryType
+from .writes import check_lock
 
 NOTE: Final = "memory.undoes"
 """Name of the graph note in which an undo records the number of the transaction it reverts."""
@@ -39,6 +40,7 @@ MATCH (m:Memory) WHERE id(m) = $id
 SET m += $values, m.version = coalesce(m.version, 1) + 1
 RETURN m.id"""
 _MEMORY: Final = "MATCH (m:Memory) WHERE id(m) = $id"
+_LOCKS: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN m.id, m.locked"
 _LINKED: Final = "MATCH ()-[r]->() WHERE id(r) = $id RETURN id(r)"
 _UNLINK: Final = "MATCH ()-[r]->() WHERE id(r) = $id DELETE r"
 _LINK: Final = "MATCH (a) WHERE id(a) = $start MATCH (b) WHERE id(b) = $end CREATE (a)-[:{}]->(b)"
@@ -90,6 +92,8 @@ class _Undoing:
         links = [change for change in changes if change.kind == "relationship" and change.start not in new]
         self._gained = [id_of(c.element) for c in links if c.change == "created" and c.type in _LINKS]
         self._lost = [state for c in links if c.change == "deleted" and (state := self._states.before(c)) is not None]
+        starts = (link.start for link in (*links, *self._lost) if link.type in _LINKS)
+        self._touched = [*self._nodes, *(id_of(start) for start in starts if start)]
         self._topics: dict[Topic, None] = {}
 
     def _is_memory(self, change: Change) -> bool:
@@ -98,6 +102,9 @@ class _Undoing:
 
     def run(self) -> list[str]:
         """Check that every change can be reverted, then revert them."""
+        if self._call.is_by_model:
+            for id, locked in self._call.rows(_LOCKS, nodes=self._touched):
+                check_lock(id, locked)
         mine = {node: self._mine(node) for node in self._nodes}
         gained = [link for link in self._gained if self._call.rows(_LINKED, id=link)]
         lost = [link for link in self._lost if link.type in _LINKS and link.start and link.end]

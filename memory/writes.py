@@ -10,7 +10,7 @@ from collections import defaultdict
 from functools import lru_cache
 from typing import Final, TypeAlias
 
-from memoradb.core.errors import EntityNotFound
+from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.values import Value
 
 from .call import Call
@@ -26,7 +26,7 @@ PROPERTIES: Final = {
     "Episode": ("id", "text", "speaker", "session", "at", "source", "trust"),
     "Memory": (
         *("id", "key", "content", "speaker", "role", "space", "at", "status", "confidence", "importance", "source"),
-        *("trust", "subject", "predicate", "object", "valid_from", "valid_to", "ended_by"),
+        *("trust", "subject", "predicate", "object", "valid_from", "valid_to", "ended_by", "client"),
     ),
 }
 """The properties of new nodes, by label. Labels are created in this order."""
@@ -130,6 +130,12 @@ class Writes:
 def no_memory(id: str) -> EntityNotFound:
     """Return the error for an unknown memory id."""
     return EntityNotFound(f"There is no memory `{id}`.", hint="Ids are those that `store` and `recall` answer.")
+
+
+def check_lock(id: str, locked: Value) -> None:
+    """Raise ``ArgumentError`` if a memory that is about to change is locked."""
+    if locked:
+        raise ArgumentError(f"Memory `{id}` is locked.", hint="Its owner can unlock it in `memoradb window`.")
 
 
 @lru_cache(256)

@@ -32,7 +32,7 @@ class Changes(TypedDict, total=False):
     valid_from: Annotated[Moment | None, "When it became true."]
     valid_to: Annotated[Moment | None, "When it stopped being true."]
     pinned: Annotated[bool | None, "Whether to include it in every context."]
-    locked: Annotated[bool | None, "Whether it is protected from changes until it is unlocked."]
+    locked: Annotated[bool | None, "Whether it is protected from changes. Assistants cannot unlock it."]
     review_by: Annotated[Moment | None, "When it is due for review."]
 
 
@@ -64,7 +64,7 @@ def update(
     known = Known(call, id)
     if mode == "correct" and not given:
         raise ArgumentError("`memory.update` needs a new `content` or another field to change.")
-    known.check(expected, unlocks=given.get("locked") is False)
+    known.check(expected, overrides_lock="locked" in given and not call.is_by_model)
     if mode == "correct":
         correct(call, known, given)
         return Updated(id, "corrected", known.version + 1)

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
 from memoradb.core.limits import MCP_REPLY_BYTES
-from memoradb.core.origin import Origin
+from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.memory.fields import read
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operations.remind import remind
@@ -59,7 +59,7 @@ async def perform(
     if writes and origin.request is not None and first_sent_us is not None:
         if done := await session.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
             return work.present(kept_result(done, work.text))
-    task = session.task(work.timeout_ms)
+    task, origin = session.task(work.timeout_ms), origin.updated(Origin(tool=MODEL_TOOL))
     return await session.run(work.text, work.parameters, work.present, task=task, read_only=not writes, origin=origin)
 
 

@@ -63,6 +63,23 @@ RETURN source.text, relation, target.text""",
     "statistics": """\
 CALL memory.statistics()
 YIELD memories, types, statuses""",
+    "merge": """\
+MATCH (m:Memory {content: 'Ada works at the office'})
+CALL memory.store('Ada has a desk at the office') YIELD id AS other
+CALL memory.merge([m.id, other]) YIELD merged
+RETURN size(merged) AS merged""",
+    "pin": """\
+MATCH (m:Memory {content: 'The office is in Rome'})
+CALL memory.pin(m.id) YIELD ids
+RETURN size(ids) AS pinned""",
+    "lock": """\
+MATCH (m:Memory {content: 'Ada works at the office'})
+CALL memory.lock(m.id, {reason: 'Checked with Ada.'}) YIELD ids
+RETURN size(ids) AS locked""",
+    "revive": """\
+MATCH (m:Memory {status: 'archived'})
+CALL memory.revive(m.id) YIELD ids
+RETURN size(ids) AS revived""",
     "questions": """\
 CALL memory.questions({client: 'Phone'})
 YIELD question, total""",

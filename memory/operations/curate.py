@@ -1,0 +1,79 @@
+"""``merge``, ``pin``, ``lock`` and ``revive``: changes that people make. Models get no tools for them."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from memoradb.core.errors import ArgumentError
+
+from ..call import Call
+from ..changing import Known, merge_into, revive_one, set_flag
+from ..facts import settle_again
+from ..operation import Written, operation
+
+_Ids = Annotated[list[str] | str, "Ids of the memories."]
+_Reason = Annotated[str | None, "The reason for the change, recorded in the history."]
+
+
+class Merged(Written):
+    """The result of ``merge``."""
+
+    id: Annotated[str, "Id of the memory that remains."]
+    merged: Annotated[list[str], "Ids of the memories that were merged into it."]
+
+
+@operation(writes=True)
+def merge(
+    call: Call,
+    ids: Annotated[list[str], "Ids of two or more current memories of one space. The first one remains."],
+    content: Annotated[str | None, "The merged text; by default that of the first memory."] = None,
+    *,
+    expected: Annotated[list[int] | None, "Fail unless the memories are at these versions."] = None,
+    reason: _Reason = None,
+) -> Merged:
+    """Merge memories into the first one, and archive the others.
+
+    It gains their topics, pins and highest importance. With a new text, it gets their lowest trust.
+    """
+    if len(set(ids)) < max(2, len(ids)):
+        raise ArgumentError("`memory.merge` needs two or more different `ids`.")
+    if expected is not None and len(expected) != len(ids):
+        raise ArgumentError("`expected` has one version for each of the `ids`.")
+    memories = [Known(call, id) for id in ids]
+    for place, known in enumerate(memories):
+        if not known.is_current:
+            raise ArgumentError(f"Memory `{known.id}` is {known.values['status']}, so it cannot be merged.")
+        known.check(expected[place] if expected else None, overrides_lock=place == 0 and content is None)
+    if len({known.values.get("space") for known in memories}) > 1:
+        raise ArgumentError("Memories of different spaces cannot be merged.")
+    merge_into(call, memories[0], memories[1:], content)
+    return Merged(ids[0], ids[1:])
+
+
+class Marked(Written):
+    """The result of ``pin``, ``lock`` and ``revive``."""
+
+    ids: Annotated[list[str], "Ids of the memories that were not in this state already."]
+
+
+@operation(writes=True)
+def pin(call: Call, ids: _Ids, *, pinned: Annotated[bool, "False unpins."] = True, reason: _Reason = None) -> Marked:
+    """Include memories in every context, whatever its task."""
+    return Marked([known.id for known in set_flag(call, ids, "pinned", pinned)])
+
+
+@operation(writes=True)
+def lock(call: Call, ids: _Ids, *, locked: Annotated[bool, "False unlocks."] = True, reason: _Reason = None) -> Marked:
+    """Protect memories from being changed, superseded or forgotten. No MCP tool can remove a lock.
+
+    A later fact does not end a locked one, but is stored as a conflict.
+    """
+    changed = set_flag(call, ids, "locked", locked)
+    settle_again(call, [known.topic for known in changed if known.topic])
+    return Marked([known.id for known in changed])
+
+
+@operation(writes=True)
+def revive(call: Call, ids: _Ids, *, reason: _Reason = None) -> Marked:
+    """Make archived, retracted or superseded memories current again."""
+    return Marked([id for id in ids if revive_one(call, Known(call, id))])
