@@ -37,6 +37,7 @@ from .endpoint import POLL_SECONDS, Endpoint
 from .metrics import Metrics, collect
 from .retried import kept_answer
 from .scheduler import DECODING_NS, LONG_NS, Task
+from .tokens import UNNAMED
 from .transactions import Owner
 
 T = TypeVar("T")
@@ -46,6 +47,9 @@ LOOP_BUDGET_NS: Final = 2_000_000
 
 NAME_MAX: Final = 256
 """Characters kept of the name that a client gives itself."""
+
+WINDOW: Final = "window"
+"""The protocol of the window, and its principal unless the person has a named token."""
 
 
 def bearer(header: str) -> str | None:
@@ -100,6 +104,8 @@ class Session:
             raise _unauthenticated()
         self.protocol = protocol
         self.principal = token.name if token else name[:NAME_MAX].encode("utf-8", "replace").decode() or protocol
+        if protocol == WINDOW and self.principal == UNNAMED:
+            self.principal = WINDOW
         self.read_only = token is not None and token.read_only
         self.is_closed = False
         self.decoding_ns = 0
@@ -330,6 +336,11 @@ class Session:
         await wait_for_changes(storage, after, wait_ms, lambda: self.is_closed or self._endpoint.is_draining)
         self._admit(continues=True)
         return await self.call(lambda: present(page(storage, after, limit)))
+
+    def mark(self) -> str:
+        """Return a text that changes whenever there is something new to read."""
+        self._admit()
+        return str(self._engine.storage.position)
 
     # --- administration
 

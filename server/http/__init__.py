@@ -1,6 +1,6 @@
 """The HTTP API, as Tornado handlers. The routes are listed in ``server.app``.
 
 Start with ``query``. The other endpoints are in ``transactions``, ``changes``, ``memory``, ``items`` and ``admin``;
-``home`` is the page at ``/``. All derive from the handler in ``base``.
+``home`` is the page at ``/``, and ``window`` serves the web page for people. All derive from the handler in ``base``.
 ``values`` encodes results and ``errors`` encodes failures.
 """

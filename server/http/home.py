@@ -14,19 +14,22 @@ from memoradb.core.version import __version__
 
 from ..session import Access
 from .base import Handler
+from .window import sign_in
 
 NAMES_MAX: Final = 12
 """Labels and relationship types that the page lists, the most frequent first."""
 
 
 class HomeHandler(Handler):
-    """GET /: says what this server is. Only a client that may query sees what it holds."""
+    """GET /: says what this server is, or leads to the window. Only a client that may query sees what it holds."""
 
     def authenticate(self) -> None:
         with suppress(AuthenticationError):
             super().authenticate()
 
     async def get(self) -> None:
+        if sign_in(self, self.get_query_argument("token", "")):
+            return
         contents = await self.session.perform(_contents) if hasattr(self, "session") else []
         url = f"{self.request.protocol}://{self.request.host}"
         page = _template().generate(version=__version__, url=url, contents=contents, shown=NAMES_MAX)

@@ -1,0 +1,45 @@
+"""Drive the window in the Chromium on PATH."""
+
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from playwright.sync_api import Browser, ConsoleMessage, Page, sync_playwright
+from ui.build import UI
+
+CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
+
+_VIOLATIONS = """async options => (await axe.run({resultTypes: ['violations'], ...options})).violations
+    .flatMap(rule => rule.nodes.map(node => `${rule.id}: ${node.html} ${node.failureSummary}`))"""
+
+
+@contextmanager
+def chromium() -> Iterator[Browser]:
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=CHROMIUM, args=["--disable-gpu"])
+
+
+def watch(page: Page, errors: list[str]) -> None:
+    """Collect exceptions, console errors and policy violations. Failed API requests are the page's to handle."""
+
+    def note(message: ConsoleMessage) -> None:
+        if message.type == "error" and "/api/" not in message.location["url"]:
+            errors.append(message.text)
+
+    page.on("console", note)
+    page.on("pageerror", lambda error: errors.append(error.stack or error.message))
+
+
+def settle(page: Page) -> None:
+    """Wait until a view is shown and its requests are answered."""
+    page.locator("main[aria-busy=false] > *").first.wait_for(state="attached")
+
+
+def violations(page: Page) -> list[str]:
+    """Return what axe finds, dark and light. Only colours differ, so the other rules run once."""
+    if not page.evaluate("'axe' in window"):
+        page.evaluate((UI / "node_modules/axe-core/axe.min.js").read_text("utf-8") + ";0")
+    page.emulate_media(color_scheme="dark")
+    dark = page.evaluate(_VIOLATIONS, {"runOnly": ["color-contrast", "link-in-text-block"]})
+    page.emulate_media(color_scheme="light")
+    return dark + page.evaluate(_VIOLATIONS, {})

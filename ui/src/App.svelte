@@ -1,0 +1,85 @@
+<script lang="ts">
+  import Help from './Help.svelte';
+  import Menu from './Menu.svelte';
+  import Toast from './Toast.svelte';
+  import { undo } from './lib/changes.svelte';
+  import { keys } from './lib/keys.svelte';
+  import { live } from './lib/live.svelte';
+  import { go, route } from './lib/route.svelte';
+  import { views } from './views';
+
+  const view = $derived(views.find(({ name }) => name === route.view) ?? views[0]);
+  let help: Help;
+  let main: HTMLElement;
+
+  keys('Everywhere', () => ({ z: ['Undo the last change', () => undo()], '?': ['This list', () => help.open()] }));
+  keys('Go to', () => Object.fromEntries(views.map(({ name, label, key }) => [`g+${key}`, [label, () => go(name)]])));
+</script>
+
+<svelte:head><title>{view.label} · MemoraDB</title></svelte:head>
+
+{#snippet failure()}
+  <div class="empty">
+    <h1>This page could not be shown</h1>
+    <button disabled={live.connection === 'lost'} onclick={() => location.reload()}>Try again</button>
+  </div>
+{/snippet}
+
+<div class="frame">
+  <header>
+    <button class="skip" onclick={() => main.focus()}>Skip to the content</button>
+    {#if live.connection === 'lost'}
+      <p role="alert"><b>No connection to MemoraDB.</b> This page goes on when it is back, and keeps what you typed.</p>
+    {:else if live.connection === 'refused'}
+      <p role="alert"><b>This browser is not signed in.</b> Open the link that <code>memoradb window</code> prints.</p>
+    {/if}
+  </header>
+  <Menu current={view.name} onhelp={() => help.open()} />
+  <main bind:this={main} tabindex="-1" aria-busy={live.requests > 0}>
+    {#await view.load() then View}<View.default />{:catch}{@render failure()}{/await}
+  </main>
+</div>
+<Toast />
+<Help bind:this={help} />
+
+<style>
+  .frame {
+    display: grid;
+    grid-template: 'notice notice' auto 'menu main' minmax(0, 1fr) / auto minmax(0, 1fr);
+    height: 100dvh;
+  }
+  header {
+    grid-area: notice;
+  }
+  header p {
+    padding: 8px 16px;
+    text-align: center;
+    background: var(--marker-soft);
+    border-bottom: 1px solid var(--line);
+  }
+  .skip {
+    position: absolute;
+    left: 8px;
+    top: -60px;
+    z-index: 9;
+  }
+  .skip:focus {
+    top: 8px;
+  }
+  main {
+    grid-area: main;
+    position: relative;
+    overflow: auto;
+    background: var(--paper);
+    border-left: 1px solid var(--line);
+    outline: none;
+  }
+  @media (max-width: 720px) {
+    .frame {
+      grid-template: 'notice' auto 'main' minmax(0, 1fr) 'menu' auto / minmax(0, 1fr);
+    }
+    main {
+      border: 0;
+    }
+  }
+</style>

@@ -1,0 +1,47 @@
+<script lang="ts">
+  import { toast, undo } from './lib/changes.svelte';
+</script>
+
+<div role="status">
+  {#if toast.text}
+    <p>
+      <span>{toast.text}</span>
+      {#if toast.transaction}<button onclick={() => undo(toast.transaction)}>Undo <kbd>Z</kbd></button>{/if}
+    </p>
+  {/if}
+</div>
+
+<style>
+  p {
+    position: fixed;
+    inset: auto 12px 24px;
+    z-index: 8;
+    width: fit-content;
+    max-width: 680px;
+    min-height: 46px;
+    margin: auto;
+    padding: 7px 8px;
+    display: flex;
+    gap: 6px;
+    align-items: center;
+    background: var(--ink);
+    color: var(--paper);
+    border-radius: 8px;
+  }
+  span {
+    padding: 0 8px;
+    overflow-wrap: anywhere;
+  }
+  button,
+  button:hover,
+  kbd {
+    background: none;
+    color: inherit;
+    border-color: var(--edge);
+  }
+  @media (max-width: 720px) {
+    p {
+      bottom: 70px;
+    }
+  }
+</style>

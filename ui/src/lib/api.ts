@@ -1,0 +1,54 @@
+// Requests to the server: memory operations and statements.
+
+import { live } from './live.svelte';
+
+/** The server's problem document. */
+export interface Problem {
+  detail: string;
+  error?: string;
+  hint?: string | null;
+  position?: { offset: number; line: number; column: number } | null;
+  length?: number | null;
+}
+
+/** A failed request. `status` is 0 if no answer came. */
+export class Failure extends Error {
+  constructor(
+    readonly status: number,
+    readonly problem: Problem,
+  ) {
+    super(problem.detail);
+  }
+}
+
+let isBackground = false;
+
+/** Mark the requests that `start` sends at once as refreshes, which give way to the server's other clients. */
+export function inBackground<T>(start: () => T): T {
+  isBackground = true;
+  try {
+    return start();
+  } finally {
+    isBackground = false;
+  }
+}
+
+/** Send JSON text to `query` or `memory/NAME` and return the JSON text of the answer. Aborting cancels the statement. */
+export async function post(path: string, body: string, signal?: AbortSignal): Promise<string> {
+  const awaited = isBackground ? 0 : 1;
+  queueMicrotask(() => (live.requests += awaited)); // later, so that a calling effect does not depend on it
+  try {
+    const response = await fetch(`api/${path}${awaited ? '' : '?refresh=1'}`, { method: 'POST', body, signal });
+    if (!response.ok) throw new Failure(response.status, await response.json());
+    return await response.text();
+  } catch (error) {
+    throw error instanceof Failure || signal?.aborted ? error : new Failure(0, { detail: 'MemoraDB does not answer.' });
+  } finally {
+    live.requests -= awaited;
+  }
+}
+
+/** Run a memory operation. As in the HTTP API, the answer omits null and empty fields. Throws `Failure`. */
+export async function call<Answer>(operation: string, inputs: object = {}): Promise<Answer> {
+  return JSON.parse(await post(`memory/${operation}`, JSON.stringify(inputs)));
+}

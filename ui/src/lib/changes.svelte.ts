@@ -1,0 +1,58 @@
+// Changes happen at once, say what they did, and can be undone.
+
+import { call, type Failure } from './api';
+import { live } from './live.svelte';
+
+const TOAST_MS = 8000;
+
+export const toast = $state({ text: '', transaction: undefined as number | undefined });
+
+/** The transactions of this tab that have not been undone, oldest first. */
+export const done: number[] = $state([]);
+
+let timer: number | undefined;
+
+/** Show a message for a moment, with Undo if it is about a transaction. */
+export function say(text: string, transaction?: number): void {
+  Object.assign(toast, { text, transaction });
+  clearTimeout(timer);
+  timer = setTimeout(() => (toast.text = ''), TOAST_MS);
+}
+
+/** Run an operation that writes, and show `summary` with Undo. If it fails, call `onfailure` and return undefined. */
+export async function change<Answer extends object = { transaction?: number }>(
+  operation: string,
+  inputs: object,
+  summary: string,
+  onfailure = (failure: Failure): unknown => say(failure.message),
+): Promise<Answer | undefined> {
+  try {
+    const answer = await call<Answer>(operation, inputs);
+    // An operation that returns a list has the number in each row.
+    const transaction = [answer, ...Object.values(answer).flat()].find((row) => row?.transaction)?.transaction;
+    if (transaction) done.push(transaction);
+    say(summary, transaction);
+    return answer;
+  } catch (error) {
+    onfailure(error as Failure);
+  } finally {
+    live.edits++;
+  }
+}
+
+/** Take back a transaction, by default this tab's latest. */
+export async function undo(transaction = done.at(-1)): Promise<void> {
+  if (!transaction) return say('There is nothing to undo.');
+  const place = done.indexOf(transaction);
+  if (place >= 0) done.splice(place, 1);
+  try {
+    await call('undo', { number: transaction });
+    say('Undone.');
+  } catch (error) {
+    const { status, message } = error as Failure;
+    const mayWorkLater = status === 0 || status >= 500;
+    if (place >= 0 && mayWorkLater) done.splice(place, 0, transaction);
+    say(message);
+  }
+  live.edits++;
+}

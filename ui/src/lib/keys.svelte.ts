@@ -1,0 +1,41 @@
+// Single keys. They are silent while the user types, and the help lists those that are active.
+
+/** Actions by `KeyboardEvent.key`, letters in lower case. "j ArrowDown" means either key, and "g+m" one after the other. */
+export type Bindings = Record<string, [label: string, action: () => unknown]>;
+
+const groups = new Set<{ title: string; read: () => Bindings }>();
+let prefix = '';
+
+/** Bind keys while the calling component is shown. The group that was bound last takes precedence. */
+export function keys(title: string, read: () => Bindings): void {
+  $effect(() => {
+    const group = { title, read };
+    groups.add(group);
+    return () => groups.delete(group);
+  });
+}
+
+export function activeKeys() {
+  const all = [...groups].reverse().map(({ title, read }) => ({ title, bindings: Object.entries(read()) }));
+  return all.filter(({ bindings }) => bindings.length);
+}
+
+function isTaken(event: KeyboardEvent): boolean {
+  const target = event.composedPath()[0] as Element;
+  if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return true;
+  if (event.key === 'Enter' && target.closest('a, button, summary')) return true;
+  if (event.key === 'Escape' && document.querySelector(':popover-open')) return true;
+  return !!target.closest('input:not([type=checkbox]), textarea, select, dialog[open], [contenteditable]');
+}
+
+addEventListener('keydown', (event) => {
+  if (isTaken(event)) return;
+  const name = prefix + (event.key.length === 1 ? event.key.toLowerCase() : event.key);
+  const bindings = activeKeys().flatMap((group) => group.bindings);
+  prefix = bindings.some(([names]) => names.startsWith(`${name}+`)) ? `${name}+` : '';
+  const [, action] = bindings.find(([names]) => names.split(' ').includes(name))?.[1] ?? [];
+  if (action) {
+    event.preventDefault();
+    action();
+  }
+});

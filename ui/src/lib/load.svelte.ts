@@ -1,0 +1,41 @@
+// Data that a component shows, kept up to date. Create loaders while the component initialises.
+
+import { untrack } from 'svelte';
+import { inBackground, type Failure } from './api';
+import { live } from './live.svelte';
+
+class Loader<T> {
+  /** The latest answer. It stays while the next one loads, and if that fails. */
+  value = $state.raw<T>();
+  error = $state.raw<Failure>();
+  /** Whether `value` belongs to earlier inputs, or predates the user's last change. */
+  loading = $state(true);
+  #running = $state(false);
+  #turn = 0;
+  #version = 0;
+
+  constructor(read: () => Promise<T>) {
+    $effect(() => {
+      void live.edits;
+      this.loading = true;
+      this.#take(read());
+    });
+    $effect(() => {
+      if (!this.#running && live.version !== this.#version) untrack(() => this.#take(inBackground(read)));
+    });
+  }
+
+  async #take(answer: Promise<T>): Promise<void> {
+    const turn = ++this.#turn;
+    this.#version = untrack(() => live.version);
+    this.#running = true;
+    const [result] = await Promise.allSettled([answer]);
+    if (turn !== this.#turn) return;
+    if (result.status === 'fulfilled') this.value = result.value;
+    this.error = result.status === 'rejected' ? result.reason : undefined;
+    this.loading = this.#running = false;
+  }
+}
+
+/** Call `read` now, whenever state changes that it uses before its first `await`, and after changes of the database. */
+export const load = <T>(read: () => Promise<T>) => new Loader(read);
