@@ -263,7 +263,12 @@ def running(database: Database, config: ServerConfig) -> Iterator[Server]:
     runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)
     loop = runner.get_loop()
     server = Server(database, config)
-    thread = threading.Thread(target=loop.run_forever, name="memoradb-server", daemon=True)
+
+    def run() -> None:
+        with runner:  # closing cancels leftover tasks. The calling thread cannot do that if it runs another loop.
+            loop.run_forever()
+
+    thread = threading.Thread(target=run, name="memoradb-server", daemon=True)
     thread.start()
     try:
         asyncio.run_coroutine_threadsafe(server.start(), loop).result()
@@ -274,4 +279,3 @@ def running(database: Database, config: ServerConfig) -> Iterator[Server]:
     finally:
         loop.call_soon_threadsafe(loop.stop)
         thread.join()
-        runner.close()  # also cancels tasks that libraries left on the loop

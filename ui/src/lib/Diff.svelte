@@ -23,12 +23,25 @@
 
 <bdi class="said">
   {#each parts as { kind, text }}
-    {/^\s*/.exec(text)?.[0]}<svelte:element this={tags[kind]} class={tags[kind]}>{@render shortened(text.trimStart())}</svelte:element>
+    {text.match(/^\s*/)}<svelte:element this={tags[kind]} class={tags[kind]}>
+      {@render shortened(text.trimStart())}
+    </svelte:element>
   {/each}
 </bdi>
 
 <style>
-  .del { color: var(--bad); background: var(--bad-back); }
-  .ins { color: var(--good); background: var(--good-back); text-decoration: none; font-weight: 600; }
-  small { font-family: var(--sans); color: inherit; }
+  .del {
+    color: var(--bad);
+    background: var(--bad-back);
+  }
+  .ins {
+    color: var(--good);
+    background: var(--good-back);
+    text-decoration: none;
+    font-weight: 600;
+  }
+  small {
+    font-family: var(--sans);
+    color: inherit;
+  }
 </style>
