@@ -1,7 +1,7 @@
-"""The build hook that generates the parser's tables from the grammar.
+"""The build hook that generates the parser's tables from the grammar, and builds the window.
 
-The tables are not under version control. Hatchling runs this hook for wheels and editable installs. A source
-distribution omits the tables, since building a wheel from it generates them.
+Neither is under version control. A source distribution omits the tables, since building a wheel from it generates them.
+It includes the built window, so that it installs without Node.
 """
 
 from __future__ import annotations
@@ -14,13 +14,19 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 
-class TablesHook(BuildHookInterface):
-    """Writes ``grammar/tables/memql-<hash>.txt`` and adds it to the wheel."""
+class BuildHook(BuildHookInterface):
+    """Writes ``server/webui`` and ``grammar/tables/memql-<hash>.txt``."""
 
     PLUGIN_NAME = "custom"
 
+    def dependencies(self) -> list[str]:
+        """Ask for Node from PyPI if the window must be built and the machine has none."""
+        window = _load(Path(self.root, "ui", "build.py"))
+        return [] if window.is_built() or window.has_node() else [window.NODE_PACKAGE]
+
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         """Called before the files of a target are collected."""
+        _load(Path(self.root, "ui", "build.py")).build()
         if self.target_name != "wheel":
             return
         root = Path(self.root)
@@ -39,7 +45,7 @@ class TablesHook(BuildHookInterface):
 
 def _load(path: Path) -> ModuleType:
     """Import a module by its path, since the package is not installed yet."""
-    spec = importlib.util.spec_from_file_location("memql_tables", path)
+    spec = importlib.util.spec_from_file_location(f"memoradb_{path.stem}", path)
     assert spec is not None and spec.loader is not None
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)

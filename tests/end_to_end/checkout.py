@@ -12,7 +12,17 @@ from tests.end_to_end.processes import environment
 
 ROOT = Path(__file__).parents[2]
 LEFT_OUT = shutil.ignore_patterns(
-    ".git", ".venv", ".cache", "*_cache", ".hypothesis", "__pycache__", "memoradb-data", "build", "dist", "*.egg-info"
+    ".git",
+    ".venv",
+    ".cache",
+    "*_cache",
+    ".hypothesis",
+    "__pycache__",
+    "memoradb-data",
+    "build",
+    "dist",
+    "*.egg-info",
+    "node_modules",
 )
 
 

@@ -155,6 +155,7 @@ def test_an_editable_install_runs_the_checkout(installed: Environment, checkout:
 def test_the_wheel_holds_the_package_and_nothing_else(wheel: Path) -> None:
     names = set(zipfile.ZipFile(wheel).namelist())
     assert {"memoradb/py.typed", "memoradb/grammar/memql.lark", "memoradb/cli/main.py"} <= names
+    assert "memoradb/server/webui/index.html" in names
     for folder in FOLDERS:
         assert f"memoradb/{folder}/__init__.py" in names
     top = {name.split("/")[0] for name in names}
@@ -169,6 +170,8 @@ def test_the_sdist_holds_sources_tests_and_what_make_needs(sdist: Path) -> None:
     with tarfile.open(sdist) as archive:
         names = {name.split("/", 1)[1] for name in archive.getnames() if "/" in name}
     assert {"pyproject.toml", "Makefile", "README.md", "LICENSE", "tests/test_layout.py", "core/values.py"} <= names
+    assert {"ui/package-lock.json", "server/webui/index.html", "server/webui/sources.sha256"} <= names
+    assert not [n for n in names if "node_modules" in n]
     assert not [n for n in names if n.startswith(("src/memoradb/core", ".venv", ".git/")) or n.endswith(".pyc")]
 
 

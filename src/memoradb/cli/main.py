@@ -55,6 +55,22 @@ def serve(settings: Settings) -> None:
 
 
 @commands.command()
+@store_option()
+@click.option("--port", type=click.IntRange(0, 65_535), help="Port on 127.0.0.1. Defaults to the first free from 7690.")
+@click.option("--no-browser", is_flag=True, help="Only print the link.")
+def window(data: str | None, port: int | None, no_browser: bool) -> None:
+    """See and correct memories in your browser.
+
+    Assistants go on using the store meanwhile. The window stays open until Ctrl-C.
+    """
+    from memoradb.sharing.store import directory
+
+    from .window import run_window
+
+    run_window(directory(data), port, not no_browser)
+
+
+@commands.command()
 @click.argument("text")
 @target_options
 @import_option()

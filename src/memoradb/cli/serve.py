@@ -7,7 +7,7 @@ import logging
 import os
 import shutil
 import signal
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -28,6 +28,7 @@ from memoradb.server.proxy import Contents, contents_of, forward
 from memoradb.server.settings import Settings
 from memoradb.server.statement_log import append
 from memoradb.server.tokens import Tokens, read_tokens
+from memoradb.server.window_key import ensure_key
 from memoradb.sharing.attach import attach
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.leaving import dismiss
@@ -40,7 +41,7 @@ from .examples import example_lines
 from .progress import load_sample, recovery_progress
 
 
-def _limit_threads() -> None:
+def limit_threads() -> None:
     """Default to one BLAS thread. A second one made searches thirty times slower on a busy machine."""
     for name in ("OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "MKL_NUM_THREADS"):
         os.environ.setdefault(name, "1")
@@ -55,7 +56,7 @@ class LogFormatter(logging.Formatter):
 
 def run_server(settings: Settings) -> None:
     """Serve until interrupted. Raise ``StorageError`` at the end if the database has stopped accepting writes."""
-    _limit_threads()
+    limit_threads()
     data, config = directory(settings.values["data"]), settings.server_config()
     read_tokens(data)  # report a damaged file now
     config.check(Tokens(data).required)
@@ -72,8 +73,13 @@ def run_server(settings: Settings) -> None:
     if settings.values["sample"] is not None:
         fill(data, settings.values["sample"])
     given = [name for name in ("durability", "history", "memory_limit") if settings.sources[name] != "default"]
+
+    def announce(contents: Contents) -> None:
+        click.echo("\n".join(announcement(config, data, contents)))
+
+    storage = {name: settings.values[name] for name in given}
     with short_collections(SystemClock()):
-        asyncio.run(_serve(data, config, listeners, {name: settings.values[name] for name in given}))
+        asyncio.run(serve_until_stopped(data, lambda: config, listeners, announce, storage))
 
 
 def fill(data: str, name: str = "python") -> None:
@@ -112,8 +118,17 @@ def _replace(part: Path, target: Path) -> None:
             shutil.move(child, target / child.name)
 
 
-async def _serve(data: str, config: ServerConfig, listeners: Sequence[socket], storage: Mapping[str, Any]) -> None:
-    """Serve until signalled, either directly or as a proxy for the process that has the database open."""
+async def serve_until_stopped(
+    data: str,
+    configure: Callable[[], ServerConfig],
+    listeners: Sequence[socket],
+    announce: Callable[[Contents], None],
+    storage: Mapping[str, Any],
+) -> None:
+    """Serve until signalled, either directly or as a proxy for the process that has the database open.
+
+    ``configure`` is called when the database exists, and ``announce`` once, when clients can connect.
+    """
     stopped = _stopping()
     opener = partial(hold, data, progress=recovery_progress(), **storage)
     told = False
@@ -127,16 +142,15 @@ async def _serve(data: str, config: ServerConfig, listeners: Sequence[socket], s
         elif told:
             click.echo(f"This process has {data} open now.")
         if not told:
-            click.echo("\n".join(announcement(config, data, contents)))
+            announce(contents)
         told = True
 
     while not stopped.is_set():
-        config.check(Tokens(data).required)
         await asyncio.to_thread(dismiss, data)
         place = await asyncio.to_thread(attach, data, "server", opener)
         if isinstance(place, memoradb.Database):
             with place as database:
-                server = Server(database, config, listeners)
+                server = Server(database, configure(), listeners)
                 await server.start()
                 tell(contents_of(database))
                 await stopped.wait()
@@ -145,6 +159,8 @@ async def _serve(data: str, config: ServerConfig, listeners: Sequence[socket], s
             failure = database.storage.failure
         else:
             holder = printable(str(holder_of(data) or "another process"), keep="")
+            config = configure()
+            config.check(Tokens(data).required)
             failure = await forward(place, config, listeners, partial(tell, holder=holder), stopped)
         if failure is not None:
             raise StorageError(failure)
@@ -186,6 +202,10 @@ def announcement(config: ServerConfig, data: str, contents: Contents) -> list[st
         lines.append("Authentication is off: only this machine can connect. Set MEMORADB_TOKEN to change that.")
     else:
         lines.append("Authentication is on: clients must present a token.")
+    if config.http_port:
+        with suppress(StorageError):  # a full disk must not keep the server from starting
+            secret = "YOUR_TOKEN" if needs_token else ensure_key(data)  # the log of a protected server holds no secret
+            lines.append(f"See it in your browser: http://{host}:{config.http_port}/?token={secret}")
     examples = example_lines(config, sample="Module" in contents.labels, needs_token=needs_token)
     if examples:
         lines += ["Try:", *(f"  {line}" for line in examples)]

@@ -1,0 +1,56 @@
+"""``memoradb window``: serve a store's window on a port of its own, and open it in the browser."""
+
+from __future__ import annotations
+
+import asyncio
+import tempfile
+import threading
+import webbrowser
+from contextlib import suppress
+from pathlib import Path
+from socket import socket
+from typing import Final
+
+import click
+
+from memoradb.core.clock import SystemClock
+from memoradb.core.errors import ConfigurationError
+from memoradb.core.garbage import short_collections
+from memoradb.server.app import listening_socket
+from memoradb.server.config import ServerConfig
+from memoradb.server.proxy import LOOPBACK, Contents
+from memoradb.server.window_key import ensure_key
+
+from .serve import limit_threads, serve_until_stopped
+
+PORTS: Final = range(7690, 7700)
+"""The default ports. A restart takes the same one, so open windows reconnect."""
+
+
+def run_window(data: str, port: int | None, opens_browser: bool) -> None:
+    """Serve until interrupted. Every route needs the window's key, since other users can reach the port too."""
+    limit_threads()
+    with _listen(port) as listener, tempfile.TemporaryDirectory(prefix="memoradb-") as private:
+        number = listener.getsockname()[1]
+
+        def configure() -> ServerConfig:
+            return ServerConfig(http_port=number, wire_port=0, mcp_port=0, token=ensure_key(data), slow_statement_ms=-1)
+
+        def announce(_: Contents) -> None:
+            link = f"http://{LOOPBACK}:{number}/?token={ensure_key(data)}"
+            click.echo(f"The window on {data}:\n  {link}\nKeep this link to yourself. Ctrl-C closes the window.")
+            if opens_browser:
+                # Other users can read a browser's arguments, so it gets a private file that leads to the link.
+                page = Path(private, "window.html")
+                page.write_text(f'<!doctype html><meta http-equiv="refresh" content="0; url={link}">')
+                threading.Thread(target=webbrowser.open, args=(page.as_uri(),), daemon=True).start()
+
+        with short_collections(SystemClock()):
+            asyncio.run(serve_until_stopped(data, configure, [listener], announce, {}))
+
+
+def _listen(port: int | None) -> socket:
+    for number in (*PORTS, 0) if port is None else (port,):
+        with suppress(ConfigurationError):
+            return listening_socket(LOOPBACK, number)
+    raise ConfigurationError("The window's port is taken or not permitted.", hint="Choose another with --port.")
