@@ -49,6 +49,9 @@ PARTIAL_ANSWER: Final = b"\xc1"
 MODEL_TOOL: Final = "mcp"
 """The ``tool`` with which a model's statement starts. The operation that it calls then records its own name."""
 
+WINDOW_TOOL: Final = "window"
+"""The ``tool`` with which the window's statements start."""
+
 PROGRAM: Final[ContextVar[str | None]] = ContextVar("program", default=None)
 """The running command, such as ``memoradb import``: the default principal of its writes, and its name as a client."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
-from memoradb.core.origin import MODEL_TOOL, PROGRAM, Origin
+from memoradb.core.origin import MODEL_TOOL, PROGRAM, WINDOW_TOOL, Origin
 from memoradb.core.rng import Random
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
     from .layer import MemoryLayer
 
+_UNKNOWN: Final = Origin()
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
 """Base-32 alphabet of ids, in byte order and without letters that resemble digits."""
 _PAIRS: Final = [first + second for first in _DIGITS for second in _DIGITS]
@@ -51,9 +52,9 @@ class Call:
         """The time of the calling statement, in UTC."""
         return at_instant(self.context.now_ns, 0)
 
-    @cached_property
+    @property
     def _origin(self) -> Origin:
-        return (self.context.options and self.context.options.origin) or Origin()
+        return (self.context.options and self.context.options.origin) or _UNKNOWN
 
     @property
     def client(self) -> str | None:
@@ -64,6 +65,11 @@ class Call:
     def is_by_model(self) -> bool:
         """Whether a model made the call, through an MCP tool."""
         return self._origin.tool == MODEL_TOOL
+
+    @property
+    def is_by_window(self) -> bool:
+        """Whether a person made the call, in the window."""
+        return self._origin.tool == WINDOW_TOOL
 
     def new_id(self) -> str:
         """Return a new id that sorts after the earlier ones."""

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, get_args, get_origin
 
 import msgspec
 
-from memoradb.core.origin import PROGRAM
 from memoradb.core.values import Value
 from memoradb.memql.procedures.registry import Procedure, make_procedure
 
@@ -24,6 +23,7 @@ if TYPE_CHECKING:
 
     from .embed.embedder import Embedder
     from .embed.questions import Questions
+    from .journal import Journal
     from .recall.kept import Kept
     from .recall.stand_in import StandIn
 
@@ -55,6 +55,13 @@ class MemoryLayer:
         assert self._question_log is not None, "the layer belongs to a database"
         return self._question_log
 
+    @cached_property
+    def journal(self) -> Journal:
+        """What recent transactions did to memories."""
+        from .journal import Journal  # loads NumPy
+
+        return Journal()
+
     def questions(self) -> Questions | None:
         """Return what embeds questions, if there is an embedder."""
         active = self.chosen and self.chosen.upkeep(ACTIVE)
@@ -85,7 +92,7 @@ class MemoryLayer:
                 context.origin(tool=f"memory.{operation.name}", reason=checked.get("reason"))
             call = Call(context, self)
             answer = operation.function(call, **checked)
-            if call.given is not None and (client := _asker(context)):
+            if call.given is not None and (client := call.client) and not call.is_by_window:
                 self.question_log.add(Asked(context.now_ns // 1_000, client, operation.name, inputs, call.given))
             results = answer if operation.is_list else [answer]
             return [to_map(msgspec.structs.asdict(result)) for result in results]
@@ -107,13 +114,6 @@ class MemoryLayer:
             optional=optional,
             stages=operation.stages and partial(operation.stages, self),
         )
-
-
-def _asker(context: Context) -> str | None:
-    """Return the name to record a read under. The window and a program that embeds the database have none."""
-    origin = context.options and context.options.origin
-    name = origin.principal if origin else PROGRAM.get()
-    return None if name == "window" else name
 
 
 def _joined(given: Mapping[str, Value], options: Mapping[str, Value] | None) -> dict[str, Value]:

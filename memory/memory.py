@@ -6,11 +6,13 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from .operation import Operation
+from .operations.activity import activity, undoSince
 from .operations.browse import concepts, explore, recent, statistics
 from .operations.change import forget, undo, update
 from .operations.curate import lock, merge, pin, revive
 from .operations.questions import askAgain, questions, recordQuestions
 from .operations.recall import context, recall, similar
+from .operations.sessions import timeline, undoSession
 from .operations.store import store, storeAll
 
 if TYPE_CHECKING:
@@ -49,6 +51,10 @@ class Memory:
     questions = questions
     askAgain = askAgain
     recordQuestions = recordQuestions
+    activity = activity
+    timeline = timeline
+    undoSession = undoSession
+    undoSince = undoSince
 
     def __init__(self, execute: Callable[[str, Mapping[str, Any]], Result]) -> None:
         self._execute = execute

@@ -38,6 +38,7 @@ ITEMS_MAX: Final = 100
 """Memories kept of an answer, and items of an input."""
 
 _ID: Final = re.compile(r'"(0[0-9a-z]{15})"')
+_CLIENT: Final = re.compile(rb'\n{"time_us":\d+,"client":("(?:[^"\\\n]|\\.)*")')
 _encode: Final = msgspec.json.Encoder().encode
 
 
@@ -70,6 +71,8 @@ class QuestionLog:
         self._lock = threading.Lock()
         self._timer: threading.Timer | None = None
         self._number = 0
+        self._clients: dict[bytes, set[bytes]] = {}
+        """The encoded names of the clients in each file, by its content."""
 
     @property
     def is_on(self) -> bool:
@@ -122,6 +125,16 @@ class QuestionLog:
             if (upto is None or asked.number <= upto) and client in (None, asked.client):
                 if memory is None or memory in dict(asked.given):
                     yield asked
+
+    def clients(self) -> set[str]:
+        """Return the names of the clients in the record."""
+        with self._lock:
+            known, names = self._clients, set[str]()
+            self._clients = {file: known.get(file) or set(_CLIENT.findall(file)) for file in self._files.values()}
+        for name in set[bytes]().union(*self._clients.values()):
+            with suppress(msgspec.DecodeError, UnicodeError):
+                names.add(msgspec.json.decode(name))
+        return names
 
     @cached_property
     def _files(self) -> dict[int, bytes]:

@@ -24,11 +24,11 @@ from .schema import FORGOTTEN, STALE_VECTORS, MemoryType
 from .writes import check_lock
 
 NOTE: Final = "memory.undoes"
-"""Name of the graph note in which an undo records the number of the transaction it reverts."""
+"""Name of the graph note in which an undo records the number of the transaction it reverts, or a list of them."""
 TYPE: Final = "type"
 """Pseudo-property that represents a memory's type label."""
 
-_KEPT: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder", "version", "checked_at"))
+BOOKKEEPING: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder", "version", "checked_at"))
 """Bookkeeping properties, which undo neither compares nor restores."""
 _DERIVED: Final = frozenset(("valid_to", "ended_by"))
 """Properties that ``facts.settle`` derives for functional predicates, as it does most statuses."""
@@ -50,20 +50,30 @@ MATCH (m)<-[:DERIVES_FROM|BASED_ON]-(other:Memory) WHERE NOT other.status IN ['r
 RETURN id(other), other.id"""
 
 
-def undo_transaction(call: Call, number: int) -> list[str]:
-    """Revert a transaction and return the ids of the memories it had changed.
+def undo_transactions(call: Call, numbers: list[int]) -> list[str]:
+    """Revert transactions, given newest first, and return the ids of the memories they had changed.
 
     Raises:
-        ArgumentError: it changed no memory, was already undone, or a later change depends on it.
+        ArgumentError: one changed no memory, was already undone, or a later change depends on it.
         HistoryUnavailable: the transaction does not exist or is no longer retained.
     """
     past = call.context.past
     assert past is not None, "memories are in a database"
-    position = past.history.position_of_transaction(number)
-    commit = past.history.commit_at(position) if position <= call.context.position else None
-    if commit is None or commit.transaction != number:
-        raise ArgumentError(f"There is no transaction {number}.")
-    return _Undoing(call, past, commit).run()
+    ids: list[str] = []
+    for number in numbers:
+        position = past.history.position_of_transaction(number)
+        commit = past.history.commit_at(position) if position <= call.context.position else None
+        if commit is None or commit.transaction != number:
+            raise ArgumentError(f"There is no transaction {number}.")
+        ids += _Undoing(call, past, commit, numbers).run()
+    call.context.writer.put_note(NOTE, numbers[0] if len(numbers) == 1 else [*numbers])
+    return list(dict.fromkeys(ids))
+
+
+def undone_by(commit: Commit | None) -> list[int]:
+    """Return the numbers of the transactions that a commit reverted."""
+    note: Any = dict(commit.changeset.notes).get(NOTE, ()) if commit else ()
+    return [note] if isinstance(note, int) else list(note)
 
 
 class _Version(Struct):
@@ -74,13 +84,14 @@ class _Version(Struct):
     after: dict[str, Value]
     changed: set[str]
     tool: str
-    undoes: Value
+    undoes: list[int]
 
 
 class _Undoing:
     """Reverts one transaction."""
 
-    def __init__(self, call: Call, past: Past, commit: Commit) -> None:
+    def __init__(self, call: Call, past: Past, commit: Commit, together: list[int]) -> None:
+        self._together = together
         self._call = call
         self._past = past
         self._number = commit.transaction
@@ -116,7 +127,6 @@ class _Undoing:
         for link in lost:
             self._call.rows(_LINK.format(link.type), start=id_of(str(link.start)), end=id_of(str(link.end)))
         settle_again(self._call, self._topics)
-        self._call.context.writer.put_note(NOTE, self._number)
         return [id for id in found if id is not None]
 
     # --- memories
@@ -126,12 +136,12 @@ class _Undoing:
         versions = self._versions(node)
         mine = next(version for version in versions if version.transaction == self._number)
         is_new = not mine.before
-        undone: dict[Value, int] = {}
+        undone: dict[int, int] = {}
         for later in reversed(versions[versions.index(mine) + 1 :]):
-            if later.transaction in undone:
+            if later.transaction in undone or later.transaction in self._together:
                 continue
-            if later.undoes is not None:
-                undone[later.undoes] = later.transaction
+            if later.undoes:
+                undone |= dict.fromkeys(later.undoes, later.transaction)
             elif is_new or later.changed & mine.changed:
                 raise ArgumentError(
                     f"{_quoted(mine.after)} was changed again by transaction {later.transaction} ({later.tool}).",
@@ -156,9 +166,8 @@ class _Undoing:
             if version.kind != "kept":
                 changed = self._meant(before, after)
                 commit = history.commit_at(version.position)
-                notes = {} if commit is None else dict(commit.changeset.notes)
                 tool = version.origin.tool if version.origin is not None and version.origin.tool else "a statement"
-                found.append(_Version(version.transaction, before, after, changed, tool, notes.get(NOTE)))
+                found.append(_Version(version.transaction, before, after, changed, tool, undone_by(commit)))
             before = after
         return found
 
@@ -203,7 +212,7 @@ def id_of(element: str) -> int:
 
 def _different(before: Mapping[str, Value], after: Mapping[str, Value]) -> set[str]:
     """Return the names of the properties that differ, ignoring bookkeeping."""
-    return {name for name in before.keys() | after.keys() if before.get(name) != after.get(name)} - _KEPT
+    return {name for name in before.keys() | after.keys() if before.get(name) != after.get(name)} - BOOKKEEPING
 
 
 def _quoted(memory: Mapping[str, Value]) -> str:

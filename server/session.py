@@ -20,7 +20,7 @@ from msgspec import structs
 
 from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import AuthenticationError, DatabaseClosed, DeadlineExceeded, MemQLError
-from memoradb.core.origin import Origin
+from memoradb.core.origin import WINDOW_TOOL, Origin
 from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.values import Value
 from memoradb.memory.attribute import HasMemory
@@ -113,7 +113,7 @@ class Session:
         self._was_decoding_long = False
         self._address = address
         self._imports = import_directory if endpoint.is_local else endpoint.config.import_directory or ""
-        self._origin = Origin(self.principal)
+        self._origin = Origin(self.principal, WINDOW_TOOL if protocol == WINDOW else None)
         self._owner = Owner(endpoint, token, object() if is_connection else None)
         self._tasks: set[Task] = set()
         # A joined ``Database`` behaves like an embedded one, which has no time limit.

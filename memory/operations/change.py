@@ -114,6 +114,6 @@ def undo(
 
     This fails if a later change depends on it; undo the later change first.
     """
-    from ..undoing import undo_transaction  # imported lazily: reading the log loads NumPy
+    from ..undoing import undo_transactions  # imported lazily: reading the log loads NumPy
 
-    return Undone(number, undo_transaction(call, number))
+    return Undone(number, undo_transactions(call, [number]))

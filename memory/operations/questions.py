@@ -13,7 +13,7 @@ from memoradb.core.temporal import DateTime, at_instant
 
 from ..call import Call
 from ..operation import Limit, Written, operation
-from ..question_log import ITEMS_MAX, OFF, Asked, excerpt
+from ..question_log import ITEMS_MAX, OFF, Asked, QuestionLog, excerpt
 from .browse import concepts, explore, recent
 from .entities import readEntities
 from .recall import context, recall, similar
@@ -60,14 +60,14 @@ def questions(
     limit: Limit = 20,
 ) -> list[Question]:
     """List what clients asked and which memories they were given, newest first."""
-    found = call.layer.question_log.newest(client=client, memory=memory)
+    found = log_of(call).newest(client=client, memory=memory)
     return [question_of(call, asked, memory) for asked in islice(found, limit)]
 
 
 @operation()
 def askAgain(call: Call, number: Annotated[int, "The number of a recorded question."]) -> list[Mentioned]:
     """List the memories that a recorded question would be given now."""
-    asked = next(call.layer.question_log.newest(number), None)
+    asked = next(log_of(call).newest(number), None)
     if asked is None or asked.number != number:
         raise ArgumentError(f"Question {number} is not in the record.")
     if (repeated := REPEATABLE.get(asked.operation)) is None:
@@ -90,6 +90,13 @@ def recordQuestions(call: Call, enabled: Annotated[bool, "Whether to record them
     call.context.origin(reason=f"{'Resumed' if enabled else 'Stopped'} recording questions")
     call.context.writer.put_note(OFF, None if enabled else True)
     return Recording(enabled)
+
+
+def log_of(call: Call) -> QuestionLog:
+    """Return the record. It holds other clients' prompts, so models may not read it, even in a statement."""
+    if call.is_by_model:
+        raise ArgumentError("The record of questions is not available to assistants.", hint="Open `memoradb window`.")
+    return call.layer.question_log
 
 
 def question_of(call: Call, asked: Asked, memory: str | None = None) -> Question:

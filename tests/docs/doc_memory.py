@@ -90,6 +90,22 @@ RETURN content""",
     "recordQuestions": """\
 CALL memory.recordQuestions(false)
 YIELD recording""",
+    "activity": """\
+CALL memory.activity({kind: 'stored', limit: 2}) YIELD entries
+UNWIND entries AS entry
+RETURN entry.change.operation, entry.change.total""",
+    "timeline": """\
+CALL memory.store('The train leaves at 9:10', {session: 'travel'}) YIELD id
+CALL memory.timeline({limit: 2}) YIELD conversations
+UNWIND conversations AS c
+RETURN c.session, c.total""",
+    "undoSession": """\
+CALL memory.undoSession('travel') YIELD retracted
+RETURN size(retracted)""",
+    "undoSince": """\
+CALL memory.activity({kind: 'stored', limit: 1}) YIELD entries
+CALL memory.undoSince(entries[0].change.transaction) YIELD undone
+RETURN size(undone)""",
 }
 """One example per operation, in declaration order."""
 

@@ -1,0 +1,150 @@
+"""``activity`` and ``undoSince``: the audit trail, which merges the log with the record of questions."""
+
+from __future__ import annotations
+
+import re
+from heapq import merge
+from itertools import takewhile
+from typing import TYPE_CHECKING, Annotated, Final
+
+from msgspec import Struct
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal import DateTime, at_instant
+
+from ..call import Call
+from ..fields import Choice
+from ..operation import Range, Written, operation
+from ..question_log import Asked
+from .questions import Client, Mentioned, Question, log_of, mentioned, question_of
+
+if TYPE_CHECKING:
+    from ..journal import Digest
+
+SCANNED_MAX: Final = 512
+"""Transactions that one page may pass over, so that a rare filter does not read the whole log at once."""
+
+
+class Kind(Choice):
+    """What a client did."""
+
+    NAMES = ("asked", "stored", "changed")
+
+
+class Change(Struct):
+    """A transaction that wrote memories."""
+
+    transaction: Annotated[int, "Its number, for `undo`."]
+    at: Annotated[DateTime, "When it was committed."]
+    client: Annotated[str | None, "Who made it."]
+    operation: Annotated[str, "The operation, or statement."]
+    reason: Annotated[str | None, "The reason that was given."]
+    effects: Annotated[list[str], "What it did to existing memories: new statuses, and names of changed fields."]
+    memories: Annotated[list[Mentioned], "The first 100 memories that it wrote."]
+    total: Annotated[int, "Number of memories that it wrote."]
+    undone: Annotated[bool, "Whether it is known to have been reverted."]
+
+
+class Entry(Struct):
+    """A question or a change."""
+
+    kind: Annotated[str, "asked, stored or changed."]
+    question: Annotated[Question | None, "The question, if one was asked."] = None
+    change: Annotated[Change | None, "The change otherwise."] = None
+
+
+class Activity(Struct):
+    """The result of ``activity``."""
+
+    entries: Annotated[list[Entry], "Questions and changes, newest first."]
+    next: Annotated[str | None, "The `cursor` of the next page. Only the last page has none; any may be short."]
+    clients: Annotated[list[str], "The clients seen so far."]
+    recording: Annotated[bool, "Whether questions are recorded."]
+    memql: Annotated[str, "A statement that lists these entries."]
+
+
+@operation()
+def activity(
+    call: Call,
+    *,
+    client: Client = None,
+    kind: Annotated[Kind | str | None, "Only entries of this kind."] = None,
+    cursor: Annotated[str | None, "The `next` of the previous page."] = None,
+    limit: Annotated[int, "Maximum number of entries.", Range(1, 1_000)] = 30,
+) -> Activity:
+    """List which client stored, changed and asked what, and what it was given, newest first."""
+    from memoradb.memql.syntax.print_expressions import print_string  # declarations must load without the parser
+
+    log, journal = log_of(call), call.layer.journal
+    if cursor is not None and not re.fullmatch(r"\d{1,18}-\d{1,18}", cursor):
+        raise ArgumentError(f"`cursor` is the `next` of an earlier page, not {cursor!r}.")
+    latest = next((asked.number for asked in log.newest()), 0)
+    position, number = map(int, cursor.split("-")) if cursor else (call.context.position, latest)
+    questions = log.newest(number, client) if kind in (None, "asked") else ()
+    changes = journal.newest(call, position) if kind != "asked" else ()
+    entries, passed, following = list[Entry](), 0, None
+    for item in merge(questions, changes, key=lambda item: item.time_us, reverse=True):
+        if len(entries) == limit or passed == SCANNED_MAX:
+            following = f"{position}-{number}"
+            break
+        if isinstance(item, Asked):
+            number = item.number - 1
+            entries.append(Entry("asked", question_of(call, item)))
+            continue
+        position = item.position - 1
+        if item.kind and kind in (None, item.kind) and client in (None, item.origin.principal):
+            entries.append(Entry(item.kind, change=_change_of(call, item)))
+        else:
+            passed += 1
+    given = {"client": client, "kind": kind, "cursor": cursor}
+    options = "".join(f"{name}: {print_string(value)}, " for name, value in given.items() if value is not None)
+    memql = f"""\
+CALL memory.activity({{{options}limit: {limit}}}) YIELD entries
+UNWIND entries AS entry WITH entry.kind AS kind, coalesce(entry.question, entry.change) AS e
+RETURN e.at, e.client, kind, e.question, [m IN e.memories | m.content] AS memories"""
+    return Activity(entries, following, sorted(journal.clients | log.clients()), log.is_on, memql)
+
+
+def _change_of(call: Call, digest: Digest) -> Change:
+    return Change(
+        digest.transaction,
+        at_instant(digest.time_us * 1_000, 0),
+        digest.origin.principal,
+        (digest.origin.tool or "statement").removeprefix("memory."),
+        digest.origin.reason,
+        digest.effects,
+        mentioned(call, digest.memories),
+        digest.total,
+        call.layer.journal.is_undone(digest.transaction),
+    )
+
+
+class UndoneSince(Written):
+    """The result of ``undoSince``."""
+
+    undone: Annotated[list[int], "Numbers of the reverted transactions, newest first."]
+    ids: Annotated[list[str], "Ids of the affected memories."]
+
+
+@operation(writes=True)
+def undoSince(
+    call: Call,
+    number: Annotated[int, "The first transaction to revert."],
+    reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
+) -> UndoneSince:
+    """Revert a transaction and all later changes to memories by the same client, in one transaction.
+
+    If another client's change depends on one of them, nothing is reverted.
+    """
+    from ..undoing import undo_transactions  # imported lazily: reading the log loads NumPy
+
+    journal = call.layer.journal
+    since = list(takewhile(lambda digest: digest.transaction >= number, journal.newest(call, call.context.position)))
+    if not since or since[-1].transaction != number:
+        raise ArgumentError(f"There is no transaction {number} in the history.")
+    own = {d.transaction: d for d in since if d.total and d.origin.principal == since[-1].origin.principal}
+    # An undo and the changes that it reverted cancel out.
+    numbers = [n for n, d in own.items() if not journal.is_undone(n) and not (d.undoes and own.keys() >= {*d.undoes})]
+    if not numbers:
+        raise ArgumentError(f"That client has no change left to take back since transaction {number}.")
+    return UndoneSince(numbers, undo_transactions(call, numbers))

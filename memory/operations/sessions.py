@@ -1,0 +1,142 @@
+"""``timeline`` and ``undoSession``: memories by day and conversation."""
+
+from __future__ import annotations
+
+from string import Template
+from typing import Annotated, Any, Final
+
+from msgspec import Struct
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal import DateTime
+
+from ..call import Call
+from ..changing import forget_one
+from ..facts import settle_again
+from ..operation import Range, Skip, Written, operation
+from ..question_log import excerpt
+from ..writes import check_lock
+from .questions import Mentioned
+
+_END: Final = "RETURN datetime({date: date($day) + duration('P1D'), timezone: $zone})"
+_DAY_BEFORE: Final = """\
+MATCH (m:Memory) WHERE m.at < $end WITH m.at AS at ORDER BY at DESC LIMIT 1
+WITH date(datetime({datetime: at, timezone: $zone})) AS day
+RETURN toString(day), datetime({date: day, timezone: $zone}),
+  datetime({date: day + duration('P1D'), timezone: $zone})"""
+_SESSIONS: Final = """\
+MATCH (m:Memory) WHERE m.at >= $start AND m.at < $end
+OPTIONAL MATCH (m)-[:IN_SESSION]->(s)
+WITH s, max(id(m)) AS node, count(*) AS memories
+MATCH (last) WHERE id(last) = node
+WITH s, memories, node, last.at AS at ORDER BY at DESC, node DESC SKIP $skip LIMIT $limit
+RETURN s.id AS session, s.title AS title, at, memories"""
+_FIRST: Final = (
+    "m.at >= $start AND m.at < $end WITH m ORDER BY m.at, id(m) LIMIT $shown RETURN m.id, m.content, m.status"
+)
+_INSIDE: Final = f"MATCH (:Session {{id: $session}})<-[:IN_SESSION]-(m) WHERE {_FIRST}"
+_OUTSIDE: Final = f"MATCH (m:Memory) WHERE NOT EXISTS {{ (m)-[:IN_SESSION]->() }} AND {_FIRST}"
+_WEEKS: Final = """\
+UNWIND range(51, 0, -1) AS ago WITH date({timezone: $zone}) - duration({weeks: ago}) AS day
+WITH day, datetime({date: day + duration('P1D'), timezone: $zone}) AS until
+RETURN toString(day), until - duration('P7D'), until"""
+_COUNT: Final = "MATCH (m:Memory) WHERE m.at >= $start AND m.at < $end RETURN count(*)"
+
+
+class Conversation(Struct):
+    """The memories of one session on one day."""
+
+    day: Annotated[str, "The date."]
+    skip: Annotated[int, "The value of `skip` at which this day's list starts with it."]
+    session: Annotated[str | None, "The session; none for the memories that have no session."]
+    title: Annotated[str | None, "The title of an imported session."]
+    at: Annotated[DateTime, "The time of its last memory."]
+    total: Annotated[int, "Number of its memories, including those no longer current."]
+    memories: Annotated[list[Mentioned], "Its first memories."]
+
+
+class Timeline(Struct):
+    """The result of ``timeline``."""
+
+    conversations: Annotated[list[Conversation], "The sessions of each day, newest first."]
+    weeks: Annotated[dict[str, int], "Number of memories in each of the last 52 weeks, by its last day."]
+    memql: Annotated[str, "The statement that lists the sessions of the first day."]
+
+
+@operation()
+def timeline(
+    call: Call,
+    *,
+    day: Annotated[str | None, "The latest date to list, such as 2026-03-01."] = None,
+    zone: Annotated[str, "The time zone of the days, such as Europe/Rome or +01:00."] = "Z",
+    skip: Skip = 0,
+    limit: Annotated[int, "Maximum number of conversations.", Range(1, 1_000)] = 15,
+    shown: Annotated[int, "Maximum number of memories of each.", Range(0)] = 5,
+) -> Timeline:
+    """List the memories of all spaces by day and session, newest first. `skip` applies to the first day."""
+    found, statements = list[Conversation](), list[str]()
+    ((before,),) = call.rows(_END, day=day or "2261-01-01", zone=zone)
+    while len(found) < limit and (days := call.rows(_DAY_BEFORE, end=before, zone=zone)):
+        ((date, before, end),) = days
+        given: dict[str, Any] = {"start": before, "end": end, "skip": skip, "limit": limit - len(found)}
+        statements.append(Template(_SESSIONS).substitute({name: repr(value) for name, value in given.items()}))
+        for place, (session, title, at, total) in enumerate(call.rows(_SESSIONS, **given), skip):
+            rows = call.rows(_OUTSIDE if session is None else _INSIDE, **given, session=session, shown=shown)
+            memories = [Mentioned(str(id), excerpt(str(text)), status or "active") for id, text, status in rows]
+            found.append(Conversation(date, place, session, title, at, total, memories))
+        skip = 0
+    weeks = {last: call.rows(_COUNT, start=start, end=end)[0][0] for last, start, end in call.rows(_WEEKS, zone=zone)}
+    return Timeline(found, weeks, statements[0] if statements else "MATCH (m:Memory) RETURN min(m.at), max(m.at)")
+
+
+_STORED: Final = """\
+MATCH (:Session {id: $session})<-[:IN_SESSION]-(m:Memory) WHERE m.status <> 'retracted'
+RETURN m.id, m.locked OR EXISTS { (m)-[:FROM]->(e:Episode) WHERE e.session <> $session } ORDER BY m.id DESC"""
+_RETRACT_ENDED: Final = """\
+MATCH (m:Memory {id: $id}) WHERE m.ended_by IS NOT NULL SET m.status = 'retracted'
+RETURN m.subject, m.predicate, m.space"""
+_REPEATED: Final = "MATCH (e:Episode {session: $session})<-[r:FROM]-(m:Memory)"
+_REOPEN: Final = f"""\
+{_REPEATED} WHERE m.ended_by IS NULL
+MATCH (m)-[s:SUPERSEDES]->(old:Memory {{status: 'ended', ended_by: m.id, valid_to: e.at}})
+WHERE e.at <> m.at
+SET old.status = 'active', old.ended_by = null, old.valid_to = null DELETE s
+RETURN old.id, old.locked, old.subject, old.predicate, old.space"""
+_UNREPEAT: Final = f"{_REPEATED} WHERE NOT coalesce(m.locked, false) DELETE r RETURN m.id"
+
+
+class UndoneSession(Written):
+    """The result of ``undoSession``."""
+
+    retracted: Annotated[list[str], "Ids of the session's memories that were retracted."]
+    restored: Annotated[list[str], "Ids of the memories that are current again."]
+    kept: Annotated[list[str], "Ids of those that stay, because they are locked or another session repeated them."]
+
+
+@operation(writes=True)
+def undoSession(
+    call: Call,
+    session: Annotated[str, "The session's name."],
+    reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
+) -> UndoneSession:
+    """Take back what a session stored, in one transaction.
+
+    Its memories are retracted, those that it superseded are restored, and its repetitions no longer count as sources.
+    """
+    stored = call.rows(_STORED, session=session)
+    retracted, restored, topics = [id for id, stays in stored if not stays], list[str](), list[Any]()
+    for id in retracted:
+        # If a memory has a successor, its predecessors stay outdated.
+        if ended := call.rows(_RETRACT_ENDED, id=id):
+            topics += ended
+        else:
+            restored += forget_one(call, id, "retracted")[1]
+    for id, locked, *topic in call.rows(_REOPEN, session=session):
+        check_lock(id, locked and call.is_by_model)
+        restored.append(id)
+        topics.append(tuple(topic))
+    if not call.rows(_UNREPEAT, session=session) and not retracted:
+        hint = "Memories stay if they are locked or another session repeated them." if stored else None
+        raise ArgumentError(f"Session `{session}` has nothing left to take back.", hint=hint)
+    restored += settle_again(call, dict.fromkeys(topic for topic in topics if topic[0] is not None))
+    return UndoneSession(retracted, sorted({*restored} - {*retracted}), [id for id, stays in stored if stays])

@@ -1,0 +1,136 @@
+<script lang="ts">
+  import { call, inBackground, type Failure } from '../../lib/api';
+  import { say } from '../../lib/changes.svelte';
+  import Icon from '../../lib/Icon.svelte';
+  import { keys } from '../../lib/keys.svelte';
+  import { live } from '../../lib/live.svelte';
+  import { load } from '../../lib/load.svelte';
+  import Pages from '../../lib/Pages.svelte';
+  import Query from '../../lib/Query.svelte';
+  import { go, route, type Params } from '../../lib/route.svelte';
+  import { day } from '../../lib/words';
+  import Row from './Row.svelte';
+  import { stepping } from './stepping';
+  import { read, save, who } from './trail';
+
+  const ROWS = 30;
+  const REQUESTS_MAX = 4;
+  const POLL_MS = 700;
+  const KINDS = { Everything: undefined, Questions: 'asked', Stored: 'stored', Changes: 'changed' };
+
+  const filters = $derived({ client: route.params.client, kind: route.params.kind });
+  const trail = load(() => read(filters, route.params.page, ROWS, REQUESTS_MAX));
+  const entries = $derived(trail.value?.entries ?? []);
+  const clients = $derived(new Set([...(trail.value?.clients ?? []), filters.client].filter(Boolean)));
+  const filter = (more: Params) => go('activity', '', { ...filters, ...more });
+  let saving = $state(false);
+
+  // Questions commit nothing, so the feed does not report them.
+  $effect(() => {
+    let latest: number | undefined;
+    let waiting = false;
+    const timer = setInterval(async () => {
+      if (waiting || document.hidden || route.params.page) return;
+      waiting = true;
+      const asking = inBackground(() => call<{ questions: { number: number }[] }>('questions', { limit: 1 }));
+      const number = await asking.then(
+        ({ questions }) => questions[0]?.number,
+        () => latest,
+      );
+      if (number !== latest) live.version++;
+      [latest, waiting] = [number, false];
+    }, POLL_MS);
+    return () => clearInterval(timer);
+  });
+
+  async function saveAs(format: 'csv' | 'jsonl') {
+    saving = true;
+    await save(filters, format).catch((failure: Failure) => say(failure.message));
+    saving = false;
+  }
+
+  async function record(enabled: boolean) {
+    await call('recordQuestions', { enabled }).catch((failure: Failure) => say(failure.message));
+    live.edits++;
+  }
+
+  keys('Activity', () => stepping('main .entry'));
+</script>
+
+<header class="top">
+  <h1>What happened</h1>
+  <p class="lead">What each assistant asked, what it was given, and who stored or changed what.</p>
+  <div class="filters">
+    <span class="choice" class:on={filters.client}>
+      <select
+        aria-label="Who"
+        value={filters.client ?? ''}
+        onchange={(event) => filter({ client: event.currentTarget.value })}
+      >
+        <option value="">Everybody</option>
+        {#each clients as client (client)}<option value={client}>{who(client)}</option>{/each}
+      </select>
+    </span>
+    <div class="tabs" role="group" aria-label="What">
+      {#each Object.entries(KINDS) as [label, kind]}
+        <button aria-pressed={filters.kind === kind} onclick={() => filter({ kind })}>{label}</button>
+      {/each}
+    </div>
+    <span class="space"></span>
+    <div role="group" aria-label="Save all pages">
+      <button class="quiet" disabled={saving} onclick={() => saveAs('csv')}><Icon name="save" /> CSV</button>
+      <button class="quiet" disabled={saving} onclick={() => saveAs('jsonl')}><Icon name="save" /> JSON lines</button>
+    </div>
+  </div>
+  {#if trail.value?.recording === false}<p class="note">New questions are not being recorded.</p>{/if}
+  {#if trail.error}<p class="error" role="alert">{trail.error.message}</p>{/if}
+</header>
+
+{#if trail.value}
+  {@const { next, recording, memql } = trail.value}
+  <ol>
+    {#each entries as entry, i (`${entry.number} ${entry.transaction}`)}
+      {#if day(entries[i - 1]?.at) !== day(entry.at)}<li><h2>{day(entry.at)}</h2></li>{/if}
+      <Row {entry} isByClient={!!filters.client && !filters.kind} />
+    {:else}
+      <li class="empty">
+        <p>
+          {#if next}Nothing like this in these changes. The next page looks further back.
+          {:else if filters.client || filters.kind || route.params.page}Nothing more matches.
+          {:else}Nothing has happened yet. What assistants store and ask will appear here.{/if}
+        </p>
+      </li>
+    {/each}
+  </ol>
+  <footer>
+    <Pages {next} />
+    <span class="space"></span>
+    <button class="quiet" onclick={() => record(!recording)}>
+      {recording ? 'Stop' : 'Resume'} recording questions
+    </button>
+    <Query text={memql} />
+  </footer>
+{/if}
+
+<style>
+  h2 {
+    padding: 12px 24px 6px;
+    font-size: 12px;
+    font-weight: 600;
+    color: var(--soft);
+  }
+  footer {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: 4px;
+    padding: 10px 24px;
+    border-top: 1px solid var(--line);
+  }
+  @media (max-width: 900px) {
+    h2,
+    footer {
+      padding-inline: 16px;
+    }
+  }
+</style>

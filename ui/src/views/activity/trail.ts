@@ -1,0 +1,115 @@
+// The audit trail: reading it, wording it and saving it.
+
+import { call } from '../../lib/api';
+
+export interface Mentioned {
+  id: string;
+  content: string;
+  status: string;
+  now?: string;
+}
+
+/** A question or a change. */
+export interface Entry {
+  kind: 'asked' | 'stored' | 'changed';
+  at: string;
+  client?: string;
+  operation: string;
+  memories?: Mentioned[];
+  total: number;
+  number?: number;
+  question?: string;
+  inputs?: Record<string, unknown>;
+  reply?: string;
+  transaction?: number;
+  reason?: string;
+  effects?: string[];
+  undone?: boolean;
+}
+
+interface Page {
+  entries?: ({ kind: Entry['kind'] } & Record<'question' | 'change', Omit<Entry, 'kind'>>)[];
+  next?: string;
+  clients?: string[];
+  recording: boolean;
+  memql: string;
+}
+
+/** Read up to `limit` entries. One request scans only part of the log, so this sends up to `requests`. */
+export async function read(filters: object, cursor: string | undefined, limit: number, requests: number) {
+  const entries: Entry[] = [];
+  let page: Page, memql;
+  do {
+    page = await call<Page>('activity', { ...filters, cursor, limit: Math.min(limit - entries.length, 200) });
+    for (const { kind, question, change } of page.entries ?? []) entries.push({ kind, ...(question ?? change) });
+    memql ??= page.memql;
+    cursor = page.next;
+  } while (cursor && entries.length < limit && --requests);
+  return { ...page, entries, memql };
+}
+
+export const who = (client = 'A program') => (client === 'window' ? 'You' : client);
+
+const BY_OPERATION = new Map(
+  Object.entries({
+    remind: 'was reminded',
+    query: 'queried',
+    resource: 'read',
+    recent: 'listed the latest',
+    statistics: 'counted',
+    undo: 'took back',
+    undoSince: 'took back',
+    undoSession: 'took back',
+    merge: 'merged',
+  }),
+);
+const BY_EFFECT = Object.entries({
+  content: 'corrected',
+  retracted: 'marked wrong',
+  archived: 'put away',
+  ended: 'replaced',
+  repeated: 'repeated',
+  deleted: 'deleted',
+  pinned: 'pinned',
+  unpinned: 'unpinned',
+  locked: 'locked',
+  unlocked: 'unlocked',
+});
+
+export function verb({ kind, operation, effects = [], total }: Entry): string {
+  if (kind === 'stored' && total > 1) return kind;
+  return BY_OPERATION.get(operation) ?? BY_EFFECT.find(([effect]) => effects.includes(effect))?.[1] ?? kind;
+}
+
+const COLUMNS = 'at client kind operation number question inputs reply transaction reason effects undone total';
+
+/** Save all entries that pass the filters. CSV has a row for each memory of an entry. */
+export async function save(filters: object, format: 'csv' | 'jsonl'): Promise<void> {
+  const { entries } = await read(filters, undefined, Infinity, Infinity);
+  if (format === 'jsonl')
+    return download('activity.jsonl', entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''));
+  const columns = COLUMNS.split(' ') as (keyof Entry)[];
+  const rows = entries.flatMap((entry) =>
+    (entry.memories ?? [undefined]).map((memory) => [
+      ...columns.map((name) => entry[name]),
+      memory?.id,
+      memory?.content,
+    ]),
+  );
+  download('activity.csv', csv([[...columns, 'memory', 'content'], ...rows]));
+}
+
+/** Quote a value. An apostrophe keeps spreadsheets from running text as a formula. */
+function cell(value: unknown = ''): string {
+  const text = typeof value === 'string' ? value : JSON.stringify(value);
+  return `"${/^(\s*[-=+@－＝＋＠]|[\t\r\n])/.test(text) ? "'" : ''}${text.replaceAll('"', '""')}"`;
+}
+
+/** Spreadsheets recognise UTF-8 by the byte order mark. */
+const csv = (rows: unknown[][]) => `\ufeff${rows.map((row) => `${row.map(cell).join()}\r\n`).join('')}`;
+
+function download(name: string, text: string): void {
+  const href = URL.createObjectURL(new Blob([text]));
+  Object.assign(document.createElement('a'), { href, download: name }).click();
+  URL.revokeObjectURL(href);
+}

@@ -1,0 +1,116 @@
+<!-- @component What one conversation left behind on one day. -->
+<script lang="ts" module>
+  import type { Mentioned } from '../activity/trail';
+
+  export interface Conversation {
+    day: string;
+    skip: number;
+    session?: string;
+    title?: string;
+    at: string;
+    total: number;
+    memories: Mentioned[];
+  }
+</script>
+
+<script lang="ts">
+  import { call } from '../../lib/api';
+  import { change, say } from '../../lib/changes.svelte';
+  import Icon from '../../lib/Icon.svelte';
+  import { load } from '../../lib/load.svelte';
+  import { clock, count, figure } from '../../lib/words';
+  import Mentions from '../activity/Mentions.svelte';
+
+  const STEP = 100;
+  let { conversation, zone }: { conversation: Conversation; zone: string } = $props();
+  const { day, skip, session, title, at, total } = $derived(conversation);
+  let shown = $state(0);
+  const longer = load(async () => {
+    if (!shown) return;
+    const { conversations } = await call<{ conversations?: Conversation[] }>('timeline', {
+      day,
+      skip,
+      zone,
+      shown,
+      limit: 1,
+    });
+    return conversations?.find((found) => found.session === session);
+  });
+  const { memories } = $derived(longer.value ?? conversation);
+
+  async function undoSession() {
+    type Undone = Partial<Record<'retracted' | 'restored' | 'kept', string[]>> & { transaction: number };
+    const undone = await change<Undone>('undoSession', { session, reason: 'Took back a whole conversation' }, '');
+    if (!undone) return;
+    const { retracted = [], restored, kept, transaction } = undone;
+    const parts = [
+      `Took back ${count(retracted.length, 'memory', 'memories')}.`,
+      restored && `Restored ${figure(restored.length)}.`,
+      kept && `Kept ${figure(kept.length)}: locked, or also said elsewhere.`,
+    ];
+    say(parts.filter(Boolean).join(' '), transaction);
+  }
+</script>
+
+<article tabindex="-1">
+  <header>
+    <time class="none">{clock(at)}</time>
+    <h3>
+      {#if session === undefined}Outside a conversation{:else}<bdi>{title ?? session}</bdi>{/if}
+    </h3>
+    {#if session !== undefined}
+      <button class="quiet" title="Take back all that it stored, on any day" onclick={undoSession}>
+        <Icon name="undo" /> Undo conversation
+      </button>
+    {/if}
+  </header>
+  <div>
+    <Mentions {memories} />
+    {#if total > memories.length}
+      <p class="none">
+        <button class="link" onclick={() => (shown += STEP)}>{figure(total - memories.length)} more</button>
+      </p>
+    {/if}
+  </div>
+</article>
+
+<style>
+  article {
+    padding-bottom: 14px;
+  }
+  header {
+    display: flex;
+    align-items: center;
+    gap: 12px;
+    min-height: 32px;
+  }
+  time {
+    font-variant-numeric: tabular-nums;
+  }
+  h3 {
+    flex: 1;
+    font-size: 14px;
+    font-weight: 550;
+    overflow: hidden;
+    text-overflow: ellipsis;
+    white-space: nowrap;
+  }
+  button.quiet,
+  p {
+    font-size: 13px;
+  }
+  p {
+    padding-top: 4px;
+  }
+  div {
+    margin-left: 18px;
+    padding-left: 31px;
+    border-left: 1px solid var(--line);
+  }
+  @media (max-width: 720px) {
+    div {
+      margin-left: 2px;
+      padding-left: 12px;
+    }
+  }
+</style>

@@ -1,0 +1,107 @@
+<script lang="ts">
+  import { call } from '../../lib/api';
+  import { keys } from '../../lib/keys.svelte';
+  import { load } from '../../lib/load.svelte';
+  import Pages from '../../lib/Pages.svelte';
+  import Query from '../../lib/Query.svelte';
+  import { go, route } from '../../lib/route.svelte';
+  import { day } from '../../lib/words';
+  import { stepping } from '../activity/stepping';
+  import Session, { type Conversation } from './Session.svelte';
+  import Weeks from './Weeks.svelte';
+
+  interface Timeline {
+    conversations?: Conversation[];
+    weeks: Record<string, number>;
+    memql: string;
+  }
+
+  const ROWS = 12;
+  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+  const start = $derived(route.params.page?.split('_') ?? [route.params.day]);
+  const timeline = load(() => call<Timeline>('timeline', { day: start[0], skip: start[1], zone, limit: ROWS + 1 }));
+  const conversations = $derived(timeline.value?.conversations?.slice(0, ROWS) ?? []);
+  const next = $derived(timeline.value?.conversations?.[ROWS]);
+
+  keys('Timeline', () => stepping('main article'));
+</script>
+
+<header class="top">
+  <h1>Day by day</h1>
+  <p class="lead">Every conversation that left something behind, newest first.</p>
+  {#if timeline.value}<Weeks weeks={timeline.value.weeks} shown={start[0] ?? conversations[0]?.day} />{/if}
+  <div class="filters">
+    <label>
+      Go to
+      <input
+        type="date"
+        value={route.params.day ?? ''}
+        onchange={(event) => go('timeline', '', { day: event.currentTarget.value }, true)}
+      />
+    </label>
+    {#if start[0]}<button class="quiet" onclick={() => go('timeline')}>Back to the latest</button>{/if}
+  </div>
+  {#if timeline.error}<p class="error" role="alert">{timeline.error.message}</p>{/if}
+</header>
+
+{#if timeline.value}
+  {#each new Set(conversations.map((one) => one.day)) as date (date)}
+    <section>
+      <h2>{day(date)}</h2>
+      <div>
+        {#each conversations.filter((one) => one.day === date) as conversation (conversation.session ?? 0)}
+          <Session {conversation} {zone} />
+        {/each}
+      </div>
+    </section>
+  {:else}
+    <p class="empty">{start[0] ? 'Nothing is remembered from that day or earlier.' : 'Nothing is remembered yet.'}</p>
+  {/each}
+  <footer>
+    <Pages next={next && `${next.day}_${next.skip}`} />
+    <span class="space"></span>
+    <Query text={timeline.value.memql} />
+  </footer>
+{/if}
+
+<style>
+  label {
+    margin-left: 8px;
+    font-size: 13px;
+    color: var(--soft);
+  }
+  input {
+    margin-left: 4px;
+    padding: 4px 8px;
+    border: 1px solid var(--line);
+    border-radius: 6px;
+    background: none;
+  }
+  section,
+  footer {
+    padding: 10px 24px;
+    border-top: 1px solid var(--line);
+  }
+  section {
+    display: grid;
+    grid-template-columns: 170px minmax(0, 800px);
+  }
+  h2 {
+    font-size: 14px;
+    font-weight: 650;
+    line-height: 32px;
+  }
+  footer {
+    display: flex;
+    gap: 4px;
+  }
+  @media (max-width: 720px) {
+    section {
+      display: block;
+    }
+    section,
+    footer {
+      padding-inline: 16px;
+    }
+  }
+</style>
