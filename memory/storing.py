@@ -190,7 +190,7 @@ class _Storing:
             "role": to_value(item.get("role")),
             "space": item.get("space"),
             "at": item.get("at") or self._call.now,
-            "status": "active",
+            "status": "proposed" if item.get("proposed") else "active",
             "importance": int(item.get("importance") or MEDIUM),
             "confidence": int(item.get("confidence") or MEDIUM),
             "source": to_value(item.get("source")),
@@ -224,7 +224,8 @@ class _Storing:
         predicate, value = predicate_name(item.get("predicate") or ""), item.get("object") or ""
         start = properties["valid_from"] = properties["valid_from"] or properties["at"]
         properties |= {"subject": subject, "predicate": predicate, "object": value}
-        fact, topic = Fact(stored.id, value, start, properties["valid_to"]), (subject, predicate, item.get("space"))
+        fact = Fact(stored.id, value, start, properties["valid_to"], status=properties["status"])
+        topic = subject, predicate, item.get("space")
         changed, contradicting = self._facts.tell(fact, topic, item.get("functional"), stored.ended)
         for other in changed:
             self._hold(other.id, other.holds)

@@ -45,6 +45,7 @@ class Options(TypedDict, total=False):
     ]
     valid_from: Annotated[Moment | None, "When it became true; defaults to when it was said."]
     valid_to: Annotated[Moment | None, "When it stopped being true; omit if it still is."]
+    proposed: Annotated[bool | None, "Whether it is a guess for the user to confirm."]
     key: Annotated[str | None, "Your own key for the memory. A new text with the same key replaces the old one."]
     reason: Annotated[str | None, "The reason for storing it, recorded in the history."]
 

@@ -111,7 +111,9 @@ _DECLARED: Final = (
     Setting("mcp_read_only", _SERVER.mcp_read_only, "Offer only read-only MCP tools."),
     Setting("token", None, "A single token with full access. It has no flag.", is_secret=True),
     Setting("token_file", None, "A file with the single token, instead of MEMORADB_TOKEN.", "FILE"),
-    Setting("sample", None, "Fill a new database with this sample graph first.", choices=("python", "people")),
+    Setting(
+        "sample", None, "Fill a new database with this sample graph first.", choices=("python", "people", "memories")
+    ),
     Setting("timeout_ms", _SERVER.query_timeout_ms, "Time limit for each statement."),
     Setting("grace_seconds", _SERVER.grace_seconds, "How long running statements may continue at shutdown."),
     Setting("body_bytes_max", _SERVER.body_bytes_max, "Maximum size of an HTTP request body.", bounds=(1, 1 << 30)),

@@ -153,14 +153,15 @@ def shell(
 
 
 @commands.command()
-@click.argument("name", type=click.Choice(["python", "people"]))
+@click.argument("name", type=click.Choice(["python", "people", "memories"]))
 @data_option()
 @click.option("--tests", is_flag=True, help="Include the library's test packages.")
 def sample(name: str, data: str, tests: bool) -> None:
     """Load a sample graph into a database.
 
     `python` is this interpreter's standard library: its packages, modules, classes, functions and parameters, linked by
-    containment, imports, inheritance, calls and raised exceptions. `people` is the manual's small graph.
+    containment, imports, inheritance, calls and raised exceptions. `people` is the manual's small graph. `memories` are
+    those of a made-up person; `python` includes them, unless the database has memories already.
     """
     from .progress import load_sample
 

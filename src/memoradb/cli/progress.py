@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 
 import click
 
@@ -67,10 +67,14 @@ def load_sample(place: str | Database, name: str = "python", tests: bool = False
     from memoradb.sharing import bulk
 
     if name == "people":
-        with memoradb.open(place) if isinstance(place, str) else nullcontext(place) as database:
+        with _opened(place) as database:
             if database.execute("MATCH (p:Person) RETURN p LIMIT 1", read_only=True):
                 raise click.UsageError("This database has people already: give a new directory.")
             click.echo(database.execute(people.STATEMENT), err=True)
+        return
+    if name == "memories":
+        if not _load_memories(place):
+            raise click.UsageError("This database has memories already: give a new directory.")
         return
     started = time.monotonic()
     with progress("Loading the sample") as report:
@@ -81,3 +85,20 @@ def load_sample(place: str | Database, name: str = "python", tests: bool = False
         f"({loaded['skipped']} files are not Python that this interpreter reads).",
         err=True,
     )
+    _load_memories(place)
+
+
+def _load_memories(place: str | Database) -> bool:
+    """Load the made-up memories, or return False if they would mix with others."""
+    from memoradb.sample import memories
+
+    with _opened(place) as database:
+        if database.execute("MATCH (m:Memory) RETURN 1 LIMIT 1", read_only=True):
+            return False
+        memories.load(database)
+        click.echo(f"Stored {database.memory.statistics().memories} made-up memories.", err=True)
+    return True
+
+
+def _opened(place: str | Database) -> AbstractContextManager[Database]:
+    return memoradb.open(place) if isinstance(place, str) else nullcontext(place)
