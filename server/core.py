@@ -64,7 +64,7 @@ class SessionCore:
         self.workers: list[Workers] = []
         """The workers of each open endpoint."""
         self.logs: list[StatementLog] = []
-        """The statement log of each running server."""
+        """The statement log of each running server that keeps one."""
         self.short: set[str] = set()
         """The statements that may run on an event loop."""
 

@@ -29,7 +29,7 @@ class Endpoint:
         self.workers = Workers(self.core.scheduler)
         self.core.workers.append(self.workers)
         self.log = StatementLog(database, self.config)
-        if not self.is_local:
+        if config and (config.log_statements or config.slow_statement_ms >= 0):
             self.core.logs.append(self.log)
         self.is_draining = False
         """Whether only open transactions may start further work."""
