@@ -71,6 +71,8 @@ class QuestionLog:
         self._lock = threading.Lock()
         self._timer: threading.Timer | None = None
         self._number = 0
+        self.latest_us = 0
+        """The time of the latest question since the database was opened."""
         self._clients: dict[bytes, set[bytes]] = {}
         """The encoded names of the clients in each file, by its content."""
 
@@ -83,6 +85,7 @@ class QuestionLog:
         """Queue a question, without waiting for a lock or the disk."""
         if self.is_on:
             self._queue.append(asked)
+            self.latest_us = asked.time_us
             if self._timer is None:
                 self._timer = timer = threading.Timer(FLUSH_SECONDS, self.flush)
                 timer.start()

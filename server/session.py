@@ -338,9 +338,9 @@ class Session:
         return await self.call(lambda: present(page(storage, after, limit)))
 
     def mark(self) -> str:
-        """Return a text that changes whenever there is something new to read."""
+        """Return the log position and the time of the latest question, which change when there is more to read."""
         self._admit()
-        return str(self._engine.storage.position)
+        return f"{self._engine.storage.position}-{self._core.database.question_log.latest_us}"
 
     # --- administration
 

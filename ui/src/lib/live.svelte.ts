@@ -11,6 +11,8 @@ export const live = $state({
   connection: 'open' as News['connection'],
   /** Grows when any client may have changed the database. It stands still while the tab is hidden. */
   version: 0,
+  /** Grows like `version`, and also when a client has asked a question. */
+  activity: 0,
   /** Grows with each change made in this tab. */
   edits: 0,
   /** The number of unanswered requests that the user waits for. */
@@ -59,6 +61,7 @@ function receive(news: News): void {
 
 function catchUp(): void {
   if (document.hidden || shown === newest) return;
+  if (parseInt(shown) !== parseInt(newest)) live.version++; // a mark begins with the log position
+  live.activity++;
   shown = newest;
-  live.version++;
 }

@@ -4,6 +4,8 @@ import { untrack } from 'svelte';
 import { inBackground, type Failure } from './api';
 import { live } from './live.svelte';
 
+type Counter = 'version' | 'activity';
+
 class Loader<T> {
   /** The latest answer. It stays while the next one loads, and if that fails. */
   value = $state.raw<T>();
@@ -14,20 +16,23 @@ class Loader<T> {
   #turn = 0;
   #version = 0;
 
-  constructor(read: () => Promise<T>) {
+  constructor(
+    read: () => Promise<T>,
+    private follows: Counter,
+  ) {
     $effect(() => {
       void live.edits;
       this.loading = true;
       this.#take(read());
     });
     $effect(() => {
-      if (!this.#running && live.version !== this.#version) untrack(() => this.#take(inBackground(read)));
+      if (!this.#running && live[follows] !== this.#version) untrack(() => this.#take(inBackground(read)));
     });
   }
 
   async #take(answer: Promise<T>): Promise<void> {
     const turn = ++this.#turn;
-    this.#version = untrack(() => live.version);
+    this.#version = untrack(() => live[this.follows]);
     this.#running = true;
     const [result] = await Promise.allSettled([answer]);
     if (turn !== this.#turn) return;
@@ -37,5 +42,5 @@ class Loader<T> {
   }
 }
 
-/** Call `read` now, whenever state changes that it uses before its first `await`, and after changes of the database. */
-export const load = <T>(read: () => Promise<T>) => new Loader(read);
+/** Call `read` now, whenever state changes that it uses before its first `await`, and when `live[follows]` grows. */
+export const load = <T>(read: () => Promise<T>, follows: Counter = 'version') => new Loader(read, follows);

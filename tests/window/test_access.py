@@ -1,0 +1,100 @@
+"""Who gets into the window, and what ``memoradb window`` does when the store changes hands."""
+
+import gzip
+import json
+import re
+from contextlib import closing
+from http.client import HTTPConnection
+from pathlib import Path
+from urllib.parse import urlsplit
+
+import pytest
+
+from memoradb.cli.serve import announcement
+from memoradb.server.config import ServerConfig
+from memoradb.server.proxy import contents_of
+from memoradb.server.tokens import add_token, revoke_token
+from memoradb.server.window_key import FILE
+from tests.end_to_end.processes import environment, memoradb_command, running
+
+pytestmark = pytest.mark.usefixtures("built")
+
+
+class Visitor:
+    """Follows a link, and keeps the path and cookie that it leads to."""
+
+    def __init__(self, link: str) -> None:
+        self._address = urlsplit(link)
+        self.place = self.cookie = ""
+        self.first = self.ask(f"/?{self._address.query}")
+        self.place = self.first.getheader("Location", "")
+        self.cookie = self.first.getheader("Set-Cookie", "").partition(";")[0]
+
+    def ask(self, path: str, body: dict | None = None, **headers: str):
+        with closing(HTTPConnection(self._address.netloc, timeout=30)) as connection:
+            path = path if path.startswith("/") else self.place + path
+            method, text = ("GET", None) if body is None else ("POST", json.dumps(body))
+            connection.request(method, path, text, {"Cookie": self.cookie, **headers})
+            response = connection.getresponse()
+            response.body = response.read()
+            return response
+
+    def store(self, **headers: str) -> int:
+        return self.ask("api/memory/store", {"content": "The ferry leaves at nine"}, **headers).status
+
+
+def test_the_link_gives_a_cookie_for_this_page_alone(db, link) -> None:
+    owner = Visitor(link)
+    assert {"HttpOnly", "SameSite=Strict", f"Path={owner.place}"} <= set(owner.first.headers["Set-Cookie"].split("; "))
+    assert [owner.store(Cookie=""), owner.store(Origin="http://127.0.0.1:1"), owner.store()] == [401, 403, 200]
+    assert owner.ask("api/feed", Cookie="").status == owner.ask("api/query", {}, Cookie="").status == 401
+    assert Path(db.storage.path, FILE).stat().st_mode & 0o077 == 0
+
+
+@pytest.mark.parametrize("token", ["", "wrong", "%C3%A4"])
+def test_without_the_token_there_is_the_short_page(link, token) -> None:
+    stranger = Visitor(f"{link.partition('=')[0]}={token}")
+    assert b"Long-term memory" in stranger.first.body and not stranger.cookie
+
+
+def test_files_are_compressed_and_under_the_policy(link) -> None:
+    owner = Visitor(link)
+    page = owner.ask("", **{"Accept-Encoding": "gzip"})
+    assert gzip.decompress(page.body) == owner.ask("").body
+    assert re.match("default-src 'none'(?!.*unsafe)", page.headers["Content-Security-Policy"])
+    assert {owner.ask(name).status for name in ("missing.js", "assets", "../http/home.html")} == {404}
+
+
+def test_a_server_with_tokens_admits_only_those_with_their_rights(db, link) -> None:
+    earlier = Visitor(link)
+    reader = Visitor(f"{link.partition('=')[0]}={add_token(db.storage.path, 'ada', read_only=True)}")
+    assert [earlier.store(), reader.store(), reader.ask("api/memory/recent", {}).status] == [401, 400, 200]
+    revoke_token(db.storage.path, "ada")
+    assert reader.ask("api/memory/recent", {}).status == 401
+    assert "?token=YOUR_TOKEN" in "".join(announcement(ServerConfig(), db.storage.path, contents_of(db)))
+
+
+def test_the_feed_tells_of_changes_and_questions(db, link) -> None:
+    owner = Visitor(link)
+    marks = [json.loads(owner.ask("api/feed").body)]
+    for operation, inputs in ("store", {"content": "Tea"}), ("recall", {"question": "Tea?"}):
+        owner.ask(f"/api/v1/memory/{operation}", inputs)
+        marks.append(json.loads(owner.ask(f"api/feed?after={marks[-1]}").body))
+    assert len(set(marks)) == 3
+
+
+def test_the_command_opens_a_held_store_to_its_owner_alone_and_takes_it_over(db) -> None:
+    settings = environment(MEMORADB_DATA=db.storage.path, BROWSER="echo opened %s")
+    with running(memoradb_command("window", "--port", "0"), env=settings) as window:
+        window.wait_for("opened file:")
+        link = re.search('url=(.*)"', Path(window.lines[-1].removeprefix("opened file://")).read_text())[1]
+        assert link in window.output
+        owner = Visitor(link)
+        assert owner.store() == 200
+        assert [commit.principal for commit in db.changes()][-1] == "window"
+        assert owner.ask("/query", {"query": "RETURN 1"}).status == owner.ask("/api/v1/changes").status == 401
+        assert b"Observation" not in owner.ask("/").body
+        db.close()
+        window.wait_for("open now")
+        assert b"ferry" in owner.ask("api/memory/recent", {}).body
+        assert window.terminate() == 0
