@@ -17,7 +17,7 @@ from ..question_log import ITEMS_MAX, OFF, Asked, QuestionLog, excerpt
 from .browse import concepts, explore, recent
 from .entities import readEntities
 from .recall import context, recall, similar
-from .remind import remind
+from .remind import remind, reminder_for
 
 REPEATABLE: Final = {op.name: op for op in (recall, context, similar, remind, recent, concepts, explore, readEntities)}
 _WORDING: Final = ("question", "task", "to", "prompt", "names", "start", "query", "uri")
@@ -72,9 +72,12 @@ def askAgain(call: Call, number: Annotated[int, "The number of a recorded questi
         raise ArgumentError(f"Question {number} is not in the record.")
     if (repeated := REPEATABLE.get(asked.operation)) is None:
         raise ArgumentError(f"`{asked.operation}` cannot be asked again.", hint="Run its statement instead.")
-    inputs = {**asked.inputs, "session": None} if repeated is remind else asked.inputs  # a session is reminded once
-    again = Call(call.context, call.layer)
-    repeated.function(again, **repeated.checked(inputs))
+    again, inputs = Call(call.context, call.layer), repeated.checked(asked.inputs)
+    if repeated is remind:
+        del inputs["turn"]
+        reminder_for(again, **inputs)
+    else:
+        repeated.function(again, **inputs)
     return mentioned(call, (again.given or [])[:ITEMS_MAX])
 
 

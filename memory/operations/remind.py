@@ -41,10 +41,15 @@ def remind(
     min_fit: Annotated[float, "Return nothing if `fit` is below this.", Range(0, 1)] = FIT_MIN,
 ) -> Reminder:
     """Return up to five memories that fit a user's prompt, or nothing."""
-    from ..recall.unasked import fitting  # loads NumPy
-
     if session is not None and not call.layer.answered.add(hash((session, space, prompt)), turn, call.context.now_ns):
         return Reminder("", [], 0.0)
+    return reminder_for(call, prompt, session, space, min_fit)
+
+
+def reminder_for(call: Call, prompt: str, session: str | None, space: str | None, min_fit: float) -> Reminder:
+    """Answer a prompt, whether or not it was answered before."""
+    from ..recall.unasked import fitting  # loads NumPy
+
     each = [fitting(call, text, MEMORIES_MAX, space, f"{CAPTURED}:{session}") for text in searches(prompt)]
     best = max(each, key=lambda recalled: recalled.fit)
     lines, seen = dict[str, str](), set[tuple[str | None, str]]()

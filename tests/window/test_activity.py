@@ -1,0 +1,97 @@
+"""Activity and Timeline, and the walk from a wrong answer to a right one."""
+
+import csv
+import json
+from concurrent.futures import ThreadPoolExecutor
+
+from playwright.sync_api import expect
+
+from memoradb.server.app import running
+from memoradb.server.config import ServerConfig
+from memoradb.server.window_key import ensure_key
+from tests.memory.operations.test_activity import client, current
+from tests.ports import free_port
+from tests.server.mcp.test_app import talk
+
+WRONG, RIGHT = "The last ferry leaves at 21:40", "The last ferry leaves at 20:10"
+QUESTION = "When does the last ferry leave?"
+
+
+def test_a_person_finds_out_why_an_answer_was_wrong_and_mends_it(db, context, axe) -> None:
+    config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=free_port(), grace_seconds=0)
+
+    def assistant(work):
+        with ThreadPoolExecutor() as pool:  # Playwright occupies this thread's event loop
+            return pool.submit(talk, f"http://127.0.0.1:{config.mcp_port}/mcp", work).result()
+
+    def answer() -> str:
+        reply = assistant(lambda mcp: mcp.call_tool("recall", {"question": QUESTION}))
+        return reply.structured_content["memories"][0]["content"]
+
+    id = client(db, "Mail").store(WRONG).id
+    with running(db, config), context.new_page() as page:
+        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.path)}#/activity")
+        expect(page.locator(".entry")).to_contain_text("Mail stored")
+        assert answer() == WRONG
+        asked = page.locator(".entry", has_text=QUESTION).last
+        expect(asked).to_contain_text("an assistant asked")
+        asked.get_by_role("link", name=WRONG).click()
+
+        page.get_by_role("button", name="Change").click()
+        page.locator("textarea").fill(RIGHT)
+        page.keyboard.press("Control+Enter")
+        expect(page.locator("textarea")).to_have_count(0)
+
+        page.go_back()
+        expect(page.locator(".entry").first).to_contain_text("You corrected")
+        expect(asked).to_contain_text(f"{WRONG} now says {RIGHT}")
+        asked.get_by_role("button", name="Ask again").click()
+        expect(asked).to_contain_text(f"Now it would be given: {RIGHT}")
+        assert answer() == RIGHT
+
+        assistant(lambda mcp: mcp.call_tool("query", {"query": "MATCH (m:Memory) RETURN m"}))
+        assistant(lambda mcp: mcp.read_resource(f"memoradb://memories/{id}"))
+        page.evaluate("""fetch('api/memory/recall', {method: 'POST', body: '{"question": "ferry"}'})""")
+        assert [q.operation for q in db.memory.questions(memory=id)] == ["resource", "query", "recall", "recall"]
+        axe(page)
+
+
+def test_the_trail_is_filtered_paged_saved_and_undone(db, window) -> None:
+    mail = client(db, "Mail")
+    texts = ["=1+1", '<img src=x onerror=alert(1)>, "a"\nb', "שלום עולם", *(f"Note {n}" for n in range(29))]
+    for text in texts:
+        mail.store(text)
+    db.memory.store("Mine")
+    page = window("activity")
+    page.get_by_label("Who").select_option("Mail")
+    expect(page.locator(".entry").first).to_contain_text("Note 28")
+
+    def saved(name: str) -> list[str]:
+        with page.expect_download() as download:
+            page.get_by_role("button", name=name).click()
+        return download.value.path().read_text("utf-8-sig").splitlines(keepends=True)
+
+    assert [json.loads(line)["memories"][0]["content"] for line in saved("JSON lines")] == texts[::-1]
+    assert [row["content"] for row in csv.DictReader(saved("CSV"))][::-1] == ["'=1+1", *texts[1:]]
+    page.get_by_role("button", name="Undo all down to here").nth(1).click()
+    expect(page.get_by_text("undone", exact=True)).to_have_count(2)
+    page.keyboard.press("]")
+    expect(page.locator(".entry")).to_contain_text(["<img src=x", "=1+1"])
+    page.locator(".entry").last.get_by_role("button", name="Undo", exact=True).click()
+    expect(page.locator(".entry").last).to_contain_text("undone")
+    assert current(db) == sorted(["Mine", *texts[1:-2]])
+
+
+def test_a_conversation_is_undone_and_brought_back(db, window, axe) -> None:
+    page = window("timeline")
+    expect(page.get_by_text("Nothing is remembered yet.")).to_be_visible()
+    db.memory.store("Earlier", at="2024-03-01")
+    db.memory.storeAll([{"content": f"Stop {n}", "session": "Trip"} for n in range(7)])
+    page.get_by_role("button", name="2 more").click()
+    page.get_by_role("button", name="Undo conversation").click()
+    expect(page.get_by_text("wrong", exact=True)).to_have_count(7)
+    axe(page)
+    page.keyboard.press("z")
+    expect(page.get_by_text("wrong", exact=True)).to_have_count(0)
+    page.get_by_label("Go to").fill("2024-03-05")
+    expect(page.locator("article")).to_have_count(1)
