@@ -27,7 +27,7 @@ OFF: Final = "memory.questions.off"
 """Name of the graph note that stops the recording."""
 FILE_BYTES: Final = 512 << 10
 FILES_MAX: Final = 32
-FLUSH_SECONDS: Final = 0.1
+FLUSH_SECONDS: Final = 0.5
 QUEUED_MAX: Final = 4_096
 """Questions that may wait for a slow disk; beyond that, the oldest are dropped."""
 TEXT_MAX: Final = 2_000

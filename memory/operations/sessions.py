@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal import DateTime, at_instant
 
 from ..call import Call
 from ..changing import forget_one
@@ -18,6 +18,7 @@ from ..question_log import excerpt
 from ..writes import check_lock
 from .questions import Mentioned
 
+_LATEST: Final = at_instant(2**63 - 1, 0)
 _END: Final = "RETURN datetime({date: date($day) + duration('P1D'), timezone: $zone})"
 _DAY_BEFORE: Final = """\
 MATCH (m:Memory) WHERE m.at < $end WITH m.at AS at ORDER BY at DESC LIMIT 1
@@ -75,18 +76,26 @@ def timeline(
 ) -> Timeline:
     """List the memories of all spaces by day and session, newest first. `skip` applies to the first day."""
     found, statements = list[Conversation](), list[str]()
-    ((before,),) = call.rows(_END, day=day or "2261-01-01", zone=zone)
-    while len(found) < limit and (days := call.rows(_DAY_BEFORE, end=before, zone=zone)):
+    ((before,),) = call.rows(_END, day=day, zone=zone) if day else [(_LATEST,)]
+    while len(found) < limit and (days := call.rows(_DAY_BEFORE, end=_bound(before), zone=zone)):
         ((date, before, end),) = days
-        given: dict[str, Any] = {"start": before, "end": end, "skip": skip, "limit": limit - len(found)}
+        given: dict[str, Any] = {"start": _bound(before), "end": _bound(end), "skip": skip, "limit": limit - len(found)}
         statements.append(Template(_SESSIONS).substitute({name: repr(value) for name, value in given.items()}))
         for place, (session, title, at, total) in enumerate(call.rows(_SESSIONS, **given), skip):
             rows = call.rows(_OUTSIDE if session is None else _INSIDE, **given, session=session, shown=shown)
             memories = [Mentioned(str(id), excerpt(str(text)), status or "active") for id, text, status in rows]
             found.append(Conversation(date, place, session, title, at, total, memories))
         skip = 0
-    weeks = {last: call.rows(_COUNT, start=start, end=end)[0][0] for last, start, end in call.rows(_WEEKS, zone=zone)}
+    weeks = {
+        last: call.rows(_COUNT, start=_bound(start), end=_bound(end))[0][0]
+        for last, start, end in call.rows(_WEEKS, zone=zone)
+    }
     return Timeline(found, weeks, statements[0] if statements else "MATCH (m:Memory) RETURN min(m.at), max(m.at)")
+
+
+def _bound(time: DateTime) -> DateTime:
+    """Return the least datetime of an instant: equal instants compare by their offsets."""
+    return at_instant(time.utc_ns(), -18 * 3_600)
 
 
 _STORED: Final = """\

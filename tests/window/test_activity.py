@@ -25,7 +25,7 @@ def test_a_person_finds_out_why_an_answer_was_wrong_and_mends_it(db, context, ax
             return pool.submit(talk, f"http://127.0.0.1:{config.mcp_port}/mcp", work).result()
 
     def answer() -> str:
-        reply = assistant(lambda mcp: mcp.call_tool("recall", {"question": QUESTION}))
+        reply = assistant(lambda mcp: mcp.call_tool("recall_memories", {"question": QUESTION}))
         return reply.structured_content["memories"][0]["content"]
 
     id = client(db, "Mail").store(WRONG).id

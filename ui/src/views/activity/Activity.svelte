@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { call, inBackground, type Failure } from '../../lib/api';
+  import { call, type Failure } from '../../lib/api';
   import { say } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
@@ -15,33 +15,14 @@
 
   const ROWS = 30;
   const REQUESTS_MAX = 4;
-  const POLL_MS = 700;
   const KINDS = { Everything: undefined, Questions: 'asked', Stored: 'stored', Changes: 'changed' };
 
   const filters = $derived({ client: route.params.client, kind: route.params.kind });
-  const trail = load(() => read(filters, route.params.page, ROWS, REQUESTS_MAX));
+  const trail = load(() => read(filters, route.params.page, ROWS, REQUESTS_MAX), 'activity');
   const entries = $derived(trail.value?.entries ?? []);
   const clients = $derived(new Set([...(trail.value?.clients ?? []), filters.client].filter(Boolean)));
   const filter = (more: Params) => go('activity', '', { ...filters, ...more });
   let saving = $state(false);
-
-  // Questions commit nothing, so the feed does not report them.
-  $effect(() => {
-    let latest: number | undefined;
-    let waiting = false;
-    const timer = setInterval(async () => {
-      if (waiting || document.hidden || route.params.page) return;
-      waiting = true;
-      const asking = inBackground(() => call<{ questions: { number: number }[] }>('questions', { limit: 1 }));
-      const number = await asking.then(
-        ({ questions }) => questions[0]?.number,
-        () => latest,
-      );
-      if (number !== latest) live.version++;
-      [latest, waiting] = [number, false];
-    }, POLL_MS);
-    return () => clearInterval(timer);
-  });
 
   async function saveAs(format: 'csv' | 'jsonl') {
     saving = true;
@@ -61,7 +42,7 @@
   <h1>What happened</h1>
   <p class="lead">What each assistant asked, what it was given, and who stored or changed what.</p>
   <div class="filters">
-    <span class="choice" class:on={filters.client}>
+    <span class={['choice', { on: filters.client }]}>
       <select
         aria-label="Who"
         value={filters.client ?? ''}

@@ -8,13 +8,13 @@
   let { memories, ranked = false }: { memories: Mentioned[]; ranked?: boolean } = $props();
 </script>
 
-<ol class:ranked>
+<ol class={{ ranked }}>
   {#each memories as { id, content, status, now }}
     <li>
       {#if status === 'deleted'}
         <span class="none">A memory that was deleted</span>
       {:else}
-        <a href={address('memories', id)} class:former={now || FORMER[status]}>
+        <a href={address('memories', id)} class={{ former: now || FORMER[status] }}>
           <Stored text={content.replace(/\s*\n\s*/g, ' ')} />
         </a>
         {#if FORMER[status]}<span class="tag">{FORMER[status]}</span>{/if}

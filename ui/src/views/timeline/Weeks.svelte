@@ -12,9 +12,9 @@
 
 <div class="weeks">
   {#each days as last, i}
-    <div class:current={i === current} style:height="{Math.sqrt(weeks[last] / highest) * 100}%" aria-hidden="true">
+    <div class={{ current: i === current }} style:height="{Math.sqrt(weeks[last] / highest) * 100}%" aria-hidden="true">
       {#if i && i < days.length - 2 && last.slice(0, 7) !== days[i - 1].slice(0, 7)}
-        <small class:odd={Number(last.slice(5, 7)) % 2}>{month.format(Date.parse(last))}</small>
+        <small class={{ odd: Number(last.slice(5, 7)) % 2 }}>{month.format(Date.parse(last))}</small>
       {/if}
     </div>
   {/each}
