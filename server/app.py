@@ -24,6 +24,7 @@ from .http.admin import HealthHandler, MetricsHandler, SnapshotHandler
 from .http.base import Handler
 from .http.body import DISCARD_BYTES_MAX
 from .http.changes import ChangesHandler
+from .http.console import ConsoleHandler
 from .http.home import HomeHandler, SchemaHandler
 from .http.items import (
     BatchHandler,
@@ -83,6 +84,7 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/window/\w+/api/feed", FeedHandler, base),
             (r"/window/\w+/api/query", StatementHandler, base),
             (r"/window/\w+/api/memory/(\w+)", OperationHandler, base),
+            (r"/window/\w+/api/console/(run|complete|schema|csv|json)", ConsoleHandler, base),
             (r"/window/\w+/(|(?:assets/)?\w[\w.-]*)", FileHandler, base),
         ],
         default_handler_class=NotFoundHandler,

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from importlib.resources import files
-from typing import Final
+from typing import Any, Final
 
 from msgspec import Struct
 
@@ -14,6 +14,7 @@ from memoradb.core.errors import MemoraDBError
 from .diagnosis import accepted, shifted
 from .print_expressions import print_map_key
 from .retag import retag
+from .script import split_script
 from .tables import load
 from .tokens import Token, tokenize
 
@@ -21,6 +22,14 @@ KEYWORDS: Final = frozenset(re.findall(r"(?m)^\w+", (files("memoradb.grammar") /
 
 _WORD: Final = re.compile(r"(?<![\w$.])[\w$.]*\Z")
 _BEFORE_LABEL: Final = frozenset((":", "|", "&", "!"))
+_NAMES: Final = (
+    "CALL db.labels()",
+    "CALL db.relationshipTypes()",
+    "CALL db.propertyKeys()",
+    "SHOW FUNCTIONS YIELD name",
+    "SHOW PROCEDURES YIELD name",
+)
+"""The statements that list the first fields of ``Names``."""
 
 
 class Names(Struct, frozen=True):
@@ -34,12 +43,18 @@ class Names(Struct, frozen=True):
     parameters: Sequence[str] = ()
 
 
+def read_names(execute: Callable[[str], Iterable[Any]], parameters: Sequence[str]) -> Names:
+    """Read a graph's names, given a function that runs a statement."""
+    return Names(*([row[0] for row in execute(query)] for query in _NAMES), parameters)
+
+
 def complete(text: str, names: Names) -> tuple[int, list[str]]:
     """Return how many characters to replace at the end of ``text``, and the words that could stand there.
 
     >>> complete("MATCH (p:pe", Names(labels=["Person", "City"])), complete("MATCH (p) ret", Names())
     ((2, ['Person']), (3, ['RETURN']))
     """
+    text = split_script(text)[1] + text[len(text.rstrip()) :]
     word = _WORD.findall(text)[0]
     try:
         tokens = tokenize(text[: len(text) - len(word)])

@@ -30,9 +30,9 @@ class HomeHandler(Handler):
     async def get(self) -> None:
         if sign_in(self, self.get_query_argument("token", "")):
             return
-        contents = await self.session.perform(_contents) if hasattr(self, "session") else []
+        held = await self.session.perform(contents) if hasattr(self, "session") else []
         url = f"{self.request.protocol}://{self.request.host}"
-        page = _template().generate(version=__version__, url=url, contents=contents, shown=NAMES_MAX)
+        page = _template().generate(version=__version__, url=url, contents=held, shown=NAMES_MAX)
         self.set_header("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; img-src data:")
         self.send_bytes(page, "text/html; charset=utf-8")
 
@@ -51,7 +51,7 @@ def _template() -> Template:
     return Template((files("memoradb.server.http") / "home.html").read_bytes())
 
 
-def _contents(access: Access) -> list[tuple[str, int, list[tuple[int, str]]]]:
+def contents(access: Access) -> list[tuple[str, int, list[tuple[int, str]]]]:
     """Return a title, the total, and the count for each name: first of nodes, then of relationships."""
     view = access.snapshot()
     labels = sorted(((view.statistics.nodes_with_label(name), name) for name in view.labels()), reverse=True)

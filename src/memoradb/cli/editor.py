@@ -19,7 +19,6 @@ from prompt_toolkit.key_binding import KeyBindings, KeyPressEvent
 from prompt_toolkit.lexers import Lexer
 
 from memoradb.memql.syntax.completion import KEYWORDS, Names, complete
-from memoradb.memql.syntax.script import split_script
 from memoradb.memql.syntax.tokens import RESERVED
 
 _PIECE: Final = re.compile(
@@ -57,7 +56,7 @@ class Completions(Completer):
         if text.startswith(":"):
             length, words = len(text), [command for command in self._commands if command.startswith(text)]
         else:
-            length, words = complete(split_script(text)[1] + text[len(text.rstrip()) :], self._names())
+            length, words = complete(text, self._names())
         return (Completion(word, -length) for word in words if word.isprintable())
 
 

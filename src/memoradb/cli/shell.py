@@ -12,7 +12,7 @@ import click
 
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.printable import printable
-from memoradb.memql.syntax.completion import Names
+from memoradb.memql.syntax.completion import Names, read_names
 from memoradb.memql.syntax.script import split_script
 
 from .output import show_notes, table_of
@@ -34,15 +34,6 @@ Tab completes, Ctrl-R searches the history, and Ctrl-C discards the current inpu
   :commit              make the transaction's changes durable
   :rollback            discard the transaction's changes
   :quit                exit the shell (or press Ctrl-D)"""
-
-_NAMES = (
-    "CALL db.labels()",
-    "CALL db.relationshipTypes()",
-    "CALL db.propertyKeys()",
-    "SHOW FUNCTIONS YIELD name",
-    "SHOW PROCEDURES YIELD name",
-)
-"""The statements that list the first fields of ``Names``."""
 
 
 class Shell:
@@ -92,8 +83,7 @@ class Shell:
 
     def _names(self) -> Names:
         try:
-            found = [[row[0] for row in self._runner.execute(query)] for query in _NAMES]
-            return Names(*found, parameters=list(self._parameters))
+            return read_names(self._runner.execute, list(self._parameters))
         except MemoraDBError:  # the next statement will report it
             return Names()
 

@@ -57,11 +57,12 @@ def _map(entries: dict[str, str]) -> str:
 
 def _element(labels: tuple[str, ...], properties: dict[str, Value]) -> str:
     names = "".join(f":{print_map_key(label)}" for label in labels)
-    shown = {key: _property(value) for key, value in properties.items()}
+    shown = {key: property_notation(value) for key, value in properties.items()}
     return f"{names} {_map(shown)}".lstrip() if shown else names
 
 
-def _property(value: Value) -> str:
+def property_notation(value: Value) -> str:
+    """Return a value like ``notation``, but only the length of an embedding."""
     items = value.elements if isinstance(value, Vector) else value
     if isinstance(items, (list, tuple)) and len(items) > NUMBERS_MAX and set(map(type, items)) == {float}:
         return f"<{len(items)} floats>"

@@ -30,10 +30,15 @@ _ARROW: Final = (
 )
 
 
+def drawable(graph: Graph) -> tuple[dict[int, Node], list[Relationship]]:
+    """Return as many of a graph's first elements as a picture can hold."""
+    nodes = dict(islice(graph.nodes.items(), NODES_MAX))
+    return nodes, [e for e in graph.relationships.values() if e.start in nodes and e.end in nodes][:RELATIONSHIPS_MAX]
+
+
 def picture(graph: Graph) -> str:
     """Return a picture of the first elements of a graph. Colours stand for labels, and tooltips show properties."""
-    nodes = dict(islice(graph.nodes.items(), NODES_MAX))
-    edges = [e for e in graph.relationships.values() if e.start in nodes and e.end in nodes][:RELATIONSHIPS_MAX]
+    nodes, edges = drawable(graph)
     places = _layout(list(nodes), edges)
     colours = dict(zip(dict.fromkeys(node.labels for node in nodes.values()), cycle(_COLOURS)))
     shapes = list(_arrows(edges, places))
@@ -42,7 +47,7 @@ def picture(graph: Graph) -> str:
         shapes.append(
             f'<circle cx="{at.real:.0f}" cy="{at.imag:.0f}" r="{_RADIUS}" fill="{fill}">{_tip(node)}</circle>'
         )
-        shapes.append(_text(at + (_RADIUS + 14) * 1j, _caption(node), 12))
+        shapes.append(_text(at + (_RADIUS + 14) * 1j, caption(node), 12))
     width = round(max(at.real for at in places.values())) + _MARGIN
     height = round(max(at.imag for at in places.values())) + _MARGIN
     if len(nodes) < len(graph.nodes) or len(edges) < len(graph.relationships):
@@ -90,7 +95,8 @@ def _arrows(edges: list[Relationship], places: dict[int, complex]) -> Iterator[s
             yield _text((start + end + 3 * (first + second)) / 8 - 3j, edge.type, 9)
 
 
-def _caption(node: Node) -> str:
+def caption(node: Node) -> str:
+    """Return the text that names a node in a picture."""
     named = (node.get(key) for key in ("name", "title", "content", "text", "id"))
     return cell(next((value for value in (*named, *node.labels) if value is not None), node.id))
 

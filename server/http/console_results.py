@@ -1,0 +1,103 @@
+"""Prepare a statement's result for the console. Values are sent as text, because JavaScript rounds large integers."""
+
+from __future__ import annotations
+
+import csv
+import io
+from collections.abc import Iterable, Iterator
+from itertools import chain, islice
+from typing import Any, Final
+
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.printable import printable
+from memoradb.core.values import Node, Value
+from memoradb.display.graphs import Graph
+from memoradb.display.notation import cell, property_notation
+from memoradb.display.picture import caption, drawable
+from memoradb.display.tables import PREVIEW_CHARACTERS, shortened
+from memoradb.memql.result import StatementResult
+
+from ..summary import summary_value
+from .values import json_pieces, json_value
+
+ROWS_MAX: Final = 1_000
+CELL_CHARACTERS: Final = 4_000
+TABLE_CHARACTERS: Final = 1_000_000
+"""What the console shows of a result. An export has all of it."""
+
+
+def shown(result: StatementResult) -> dict[str, Any]:
+    """Return the first rows as text, the graph that they contain, and the summary."""
+    rows: list[list[str | None]] = []
+    graph, room, numeric = Graph(), TABLE_CHARACTERS, set(range(len(result.columns)))
+    for row in islice(result.rows(), ROWS_MAX):
+        check_cancelled()
+        values = [_clipped(value, iter(range(CELL_CHARACTERS // 2))) for value in row]
+        graph.add(values)
+        numeric = {i for i in numeric if row[i] is None or type(row[i]) in (int, float)}
+        rows.append([None if value is None else shortened(cell(value), CELL_CHARACTERS) for value in values])
+        if (room := room - sum(map(len, filter(None, rows[-1])))) < 0:
+            break
+    nodes, edges = drawable(graph)
+    return {
+        "columns": [{"name": name, "numeric": i in numeric} for i, name in enumerate(result.columns)],
+        "rows": rows,
+        "graph": {
+            "nodes": list(map(_node, nodes.values())),
+            "edges": [{"id": str(e.id), "from": str(e.start), "to": str(e.end), "label": e.type} for e in edges],
+            "partial": len(nodes) < len(graph.nodes) or len(edges) < len(graph.relationships),
+        },
+        "summary": summary_value(result),
+    }
+
+
+def _clipped(value: Value, budget: Iterator[int]) -> Value:
+    """Drop what cannot fit into a cell, to save formatting it. Each list item and map entry uses up some budget."""
+    if isinstance(value, (str, bytes)):
+        return value[: CELL_CHARACTERS + 1]
+    if isinstance(value, list):
+        return [_clipped(item, budget) for item, _ in zip(value, budget, strict=False)]
+    if isinstance(value, dict):
+        return {key: _clipped(value[key], budget) for key, _ in zip(value, budget, strict=False)}
+    return value
+
+
+def _node(node: Node) -> dict[str, Any]:
+    check_cancelled()
+    texts = {key: shortened(property_notation(value), PREVIEW_CHARACTERS) for key, value in node.properties.items()}
+    return {
+        "id": str(node.id),
+        "label": shortened(caption(node), PREVIEW_CHARACTERS),
+        "group": ":".join(node.labels) or "No label",
+        "properties": [[key, printable(text)] for key, text in texts.items()],
+    }
+
+
+def json_file(result: StatementResult) -> Iterator[bytes]:
+    """Encode all rows as an array of objects."""
+    yield b"["
+    for number, row in enumerate(result.rows()):
+        yield b",\n" if number else b"\n"
+        yield from json_pieces(dict(zip(result.columns, row, strict=True)))
+    yield b"\n]\n"
+
+
+def csv_file(result: StatementResult) -> Iterator[bytes]:
+    """Encode all rows as CSV, with text in quotes."""
+    return chain([_csv_line(result.columns)], map(_csv_line, result.rows()))
+
+
+def _csv_line(row: Iterable[Value]) -> bytes:
+    line = io.StringIO()
+    csv.writer(line, quoting=csv.QUOTE_NONNUMERIC).writerow(map(_csv_field, row))
+    return line.getvalue().encode(errors="replace")
+
+
+def _csv_field(value: Value) -> Value:
+    """Write lists, maps and elements as JSON. An apostrophe keeps a spreadsheet from taking text for a formula."""
+    if isinstance(value, str):
+        return f"'{value}" if value.lstrip().startswith(("=", "+", "-", "@")) else value
+    if value is None or type(value) in (int, float):
+        return value
+    text = b"".join(json_pieces(value)).decode()
+    return json_value(value) if text.startswith('"') else text

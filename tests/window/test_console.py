@@ -1,0 +1,118 @@
+"""The console, on graphs without memories."""
+
+import csv
+import json
+
+import pytest
+from playwright.sync_api import Locator, Page, expect
+
+PEOPLE = "CREATE (:Person {name: 'Ada'})-[:KNOWS]->(:Person {name: '<img src=x>'})"
+
+
+def button(page: Page, name: str) -> Locator:
+    return page.get_by_role("button", name=name, exact=True)
+
+
+def editor(page: Page) -> Locator:
+    return page.get_by_role("textbox", name="Query")
+
+
+def run(page: Page, text: str) -> None:
+    editor(page).fill(text)
+    page.keyboard.press("Control+Enter")
+
+
+@pytest.fixture
+def ask(link, context):
+    """Sends one of the console's requests, without a page."""
+    base = context.request.get(link).url
+    return lambda action, text, **more: context.request.post(f"{base}api/console/{action}", data={"text": text, **more})
+
+
+def test_a_query_is_completed_checked_run_and_kept(db, window, axe) -> None:
+    db.execute(PEOPLE)
+    page = window("console")
+    editor(page).fill("MATCH (p:")
+    page.keyboard.type("p")
+    expect(page.get_by_role("option")).to_have_text(["Person"])
+    page.keyboard.press("Tab")
+    page.keyboard.insert_text(") /* 😀 */ RETRUN p")
+    expect(page.locator(".cm-lintRange-error")).to_have_text("RETRUN")
+    page.keyboard.press("Control+Enter")
+    expect(page.get_by_role("alert")).to_contain_text("Did you mean RETURN?")
+
+    button(page, "Parameters").click()
+    page.get_by_role("textbox", name="Parameters").fill("{big: 9007199254740993}")
+    query = "MATCH ()-->(p) UNWIND range(0, 50) AS i RETURN p, $big + i AS n"
+    run(page, query)
+    button(page, "Next").click()
+    expect(page.get_by_role("cell")).to_have_text(["(:Person {name: '<img src=x>'})", "9007199254741043"])
+    axe(page)
+    with page.expect_download() as download:
+        button(page, "Export JSON").click()
+    assert [row["n"] - 2**53 for row in json.loads(download.value.path().read_bytes())] == [*range(1, 52)]
+    button(page, "Plan").click()
+    button(page, "Run and measure").click()
+    expect(page.get_by_role("columnheader", name="Rows found")).to_be_visible()
+
+    button(page, "Save").click()
+    page.reload()
+    expect(editor(page)).to_have_text(query)
+    button(page, "History").click()
+    page.get_by_role("button", name="RETRUN").click()
+    expect(editor(page)).to_contain_text("MATCH (p:Person)")
+    button(page, "Saved").click()
+    expect(page.get_by_role("button", name="MATCH")).to_contain_text([query])
+
+
+def test_a_graph_grows_in_steps_and_a_statement_can_be_cancelled(db, window, axe) -> None:
+    db.execute("CREATE (h:Hub)-[:SELF]->(h) WITH h UNWIND range(2, 2000) AS i CREATE (h)-[:HAS]->(:Leaf)")
+    page = window("console?query=MATCH (n) DETACH DELETE n")
+    expect(editor(page)).to_contain_text("DELETE")
+    button(page, "Hub 1").click()
+    button(page, "Graph").click()
+    button(page, "Hub").press("Enter")
+    button(page, "Show more").click()
+    expect(page.get_by_text("18 of 2,000 relationships shown")).to_be_visible()
+    axe(page)
+    button(page, "Hide what it opened").click()
+    expect(button(page, "Leaf")).to_have_count(0)
+
+    run(page, "MATCH (a), (b), (c) WHERE id(a) * id(b) + id(c) < -rand() CREATE (:Never)")
+    page.get_by_role("button", name="Cancel").click()
+    expect(page.get_by_text("Cancelled.")).to_be_visible()
+    run(page, "CREATE ()")
+    expect(page.get_by_text("nodes created: 1")).to_be_visible()
+    assert "Never" not in str(list(db.execute("SHOW TRANSACTIONS")))
+
+
+def test_problems_have_their_place_in_a_script(ask) -> None:
+    script = "RETURN ';'; /* nothing */;\n// note\nprofile MATCH (n:Nobody) RETURN n;\nRETURN oops; RETURN 1"
+    for mode in ("", "EXPLAIN"):
+        answer = ask("run", script, mode=mode).json()
+        places = [problem["place"] for problem in answer["problems"]]
+        assert [(at["line"], script[at["from"] : at["to"]]) for at in places] == [(3, "Nobody"), (4, "oops")]
+        assert len(answer["results"]) == 2
+    for parameters in ("[1]", "{a:", "{} AS a LIMIT 0"):
+        assert "parameters" in ask("run", "RETURN 1", parameters=parameters).json()["detail"]
+
+
+def test_plans_exports_and_parameters_never_write(db, ask) -> None:
+    for mode in ("EXPLAIN", "PROFILE"):
+        assert ask("run", "CREATE (); /* c */ PROFILE CREATE ()", mode=mode).ok
+    assert not ask("csv", "CREATE (n) RETURN n").ok
+    assert not ask("run", "RETURN 1", parameters="{} AS a UNION CREATE () RETURN {} AS a").ok
+    assert db.execute("MATCH (n) RETURN count(n)").value() == 0
+
+
+def test_a_table_is_bounded_and_an_export_is_whole_and_holds_no_formula(ask) -> None:
+    texts = ["=1+1", " @x", 'a,"b"\nש', "x" * 100_000]
+    query = "UNWIND $texts + [-1, range(1, 9999), date('2020-01-02')] + range(1, 2000) AS v RETURN v AS `+v`"
+    parameters = json.dumps({"texts": texts})
+    rows = ask("run", query, parameters=parameters).json()["results"][0]["rows"]
+    assert len(rows) == 1000
+    assert [(len(text), text[-3:]) for (text,) in (rows[3], rows[5])] == [(4000, "...")] * 2
+    lines = ask("csv", query, parameters=parameters).text().splitlines(keepends=True)
+    fields = [field for (field,) in csv.reader(lines, quoting=csv.QUOTE_NONNUMERIC)]
+    assert fields[:6] == ["'+v", "'=1+1", "' @x", *texts[2:], -1]
+    assert fields[7:] == ["2020-01-02", *range(1, 2001)]

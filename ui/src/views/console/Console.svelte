@@ -1,0 +1,145 @@
+<!-- @component Write and run MemQL. A query from the address is only shown, so that following a link changes nothing. -->
+<script lang="ts">
+  import { getAbortSignal, onMount, untrack } from 'svelte';
+  import { inBackground, type Failure } from '../../lib/api';
+  import { keys } from '../../lib/keys.svelte';
+  import { load } from '../../lib/load.svelte';
+  import { go, route } from '../../lib/route.svelte';
+  import Answer from './Answer.svelte';
+  import { Editor } from './editor';
+  import { draft, history, isSame, saved } from './kept.svelte';
+  import Library from './Library.svelte';
+  import { run, schema, type Problem, type Query, type Result } from './requests';
+
+  const CHECK_AFTER_MS = 600;
+  const CANCELLED = 'Cancelled. What was already committed stays.';
+
+  let text = $state(draft.queries[0]?.text ?? '');
+  let parameters = $state(draft.queries[0]?.parameters ?? '');
+  let showsParameters = $state(!!draft.queries[0]?.parameters);
+  let answer = $state.raw<Query & { results: Result[]; problems: Problem[] }>();
+  let checked = $state.raw<Query & { problems: Problem[] }>();
+  let running = $state.raw<AbortController>();
+  let editor = $state.raw<Editor>();
+  let host: HTMLElement;
+
+  const names = load(schema);
+  const query = $derived({ text, parameters });
+  const isSaved = $derived(saved.queries.some((other) => isSame(other, query)));
+
+  onMount(() => {
+    editor = new Editor(host, { parameters: () => parameters, onchange: (typed) => (text = typed) });
+    return () => {
+      running?.abort();
+      editor?.destroy();
+    };
+  });
+  $effect(() => editor?.colour(names.value?.keywords ?? []));
+  $effect(() => editor?.show(text, [answer, checked].find((one) => one && isSame(one, query))?.problems ?? []));
+
+  $effect(() => {
+    const { query: text, parameters = '' } = route.params;
+    if (!text) return;
+    untrack(() => {
+      open({ text, parameters });
+      go('console', '', {}, true); // so that a reload shows the draft
+    });
+  });
+
+  // When typing pauses, the server plans the query without running it, to find its problems.
+  $effect(() => {
+    const [typed, signal] = [query, getAbortSignal()];
+    untrack(() => draft.add(typed));
+    const timer = setTimeout(async () => {
+      if (running || (answer && isSame(answer, typed))) return;
+      const found = await inBackground(() => run({ ...typed, mode: 'EXPLAIN' }, signal)).catch(() => undefined);
+      checked = found && { ...typed, ...found };
+    }, CHECK_AFTER_MS);
+    return () => clearTimeout(timer);
+  });
+
+  /** Replace the draft, which goes to the history if it is not there yet. */
+  function open(other: Query) {
+    if (text.trim() && !history.queries.some((one) => isSame(one, query))) history.add(query);
+    ({ text, parameters } = other);
+    showsParameters = !!parameters;
+    host.scrollIntoView({ block: 'nearest' });
+    editor?.focus();
+  }
+
+  async function start() {
+    if (running || !text.trim()) return;
+    const asked = query;
+    const { signal } = (running = new AbortController());
+    history.add(asked);
+    editor?.closeCompletion();
+    try {
+      answer = { ...asked, ...(await run(asked, signal)) };
+    } catch (error) {
+      const failure = error as Failure;
+      const message = signal.aborted ? CANCELLED : `${failure.message} ${failure.problem?.hint ?? ''}`;
+      answer = { ...asked, results: [], problems: [{ severity: signal.aborted ? 'info' : 'error', message }] };
+    }
+    running = undefined;
+  }
+
+  function onkeydown(event: KeyboardEvent) {
+    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) {
+      event.preventDefault();
+      start();
+    } else if (event.key === 'Escape' && !event.defaultPrevented) {
+      if (running) running.abort();
+      else if (event.target === host) host.closest('main')?.focus();
+    }
+  }
+  keys('Console', () => ({ 'e /': ['Edit the query', () => editor?.focus()] }));
+</script>
+
+<svelte:window {onkeydown} />
+
+<div class="console">
+  <div class="work">
+    <h1>Console</h1>
+    <p class="lead">Ask the graph in MemQL. Statements can also change it, and have no Undo here.</p>
+    <div class="field" bind:this={host}></div>
+    {#if showsParameters}
+      <textarea class="field" aria-label="Parameters" spellcheck="false" bind:value={parameters} placeholder={"{name: 'Ada', since: date('2020-01-01')}"}></textarea>
+    {/if}
+    <div class="actions">
+      <button class="main" onclick={start}>{running ? 'Running…' : 'Run'} <kbd>Ctrl Enter</kbd></button>
+      <button class="quiet" aria-expanded={showsParameters} onclick={() => (showsParameters = !showsParameters)}>Parameters</button>
+      <button class="quiet" disabled={isSaved || !text.trim()} onclick={() => saved.add(query)}>{isSaved ? 'Query saved' : 'Save'}</button>
+      {#if running}<button onclick={() => running?.abort()}>Cancel <kbd>Esc</kbd></button>{/if}
+    </div>
+    {#if answer}
+      {#each answer.problems as { severity, message, place }}
+        <p class="problem {severity === 'error' ? 'error' : 'note'}" role={severity === 'error' ? 'alert' : 'status'}>
+          {#if place && answer.text === text}<button class="link" onclick={() => editor?.focus(place)}>Line {place.line}</button>:{/if}
+          {#each message.split(/`([^`]+)`/) as part, i}{#if i % 2}<code>{part}</code>{:else}{part}{/if}{/each}
+        </p>
+      {/each}
+      {#each answer.results as result (result)}
+        <div class="answer">
+          {#if result.text !== answer.text.trim()}<code>{result.text.slice(0, 300)}</code>{/if}
+          <Answer {result} parameters={answer.parameters} />
+        </div>
+      {/each}
+    {:else if !text}
+      <p class="empty">Write a query, or choose something in the schema to see examples of it.</p>
+    {/if}
+  </div>
+  <Library names={names.value} onopen={open} onrun={(text) => { open({ text, parameters }); start(); }} />
+</div>
+
+<style>
+  .console { display: grid; grid-template: 100% / minmax(0, 1fr) 250px; height: 100%; }
+  .work { padding: 22px 24px; overflow: auto; }
+  .field { margin-top: 10px; border: 1px solid var(--edge); border-radius: 6px; }
+  .field:focus-within { outline: 2px solid var(--link); outline-offset: -1px; }
+  textarea { display: block; width: 100%; padding: 10px 12px; background: none; font-family: var(--mono); resize: vertical; }
+  .actions { display: flex; flex-wrap: wrap; gap: 4px; margin-top: 10px; }
+  .problem { margin: 10px 0 0; overflow-wrap: anywhere; }
+  .answer { margin-top: 16px; border-top: 1px solid var(--line); container-type: inline-size; }
+  .answer > code { display: block; padding-top: 8px; color: var(--faint); overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+  @media (max-width: 900px) { .console { display: block; } .work { padding: 16px; } }
+</style>

@@ -1,0 +1,84 @@
+<!-- @component A result's graph. Choosing a node shows its properties and adds a few of its relationships. -->
+<script lang="ts">
+  import Graph from '../../graph/Graph.svelte';
+  import { count } from '../../lib/words';
+  import { results, type Elements } from './requests';
+
+  let { graph }: { graph: Elements } = $props();
+
+  const STEP = 9;
+  const NODES_MAX = 300;
+  const NEIGHBOURS = `
+    MATCH (n) WHERE id(n) = $id RETURN n, COUNT { (n)--() };
+    MATCH (n)-[r]-(m) WHERE id(n) = $id AND NOT id(r) IN $shown RETURN n, r, m LIMIT ${STEP}`;
+
+  let added = $state.raw<(Elements & { by: string })[]>([]);
+  let degrees = $state<Record<string, number>>({});
+  let chosen = $state<string>();
+  let failure = $state('');
+
+  const distinct = <T extends { id: string }>(items: T[]) => [...new Map(items.map((item) => [item.id, item])).values()];
+  const nodes = $derived(distinct([graph, ...added].flatMap((part) => part.nodes)));
+  const edges = $derived(distinct([graph, ...added].flatMap((part) => part.edges)));
+  const node = $derived(nodes.find(({ id }) => id === chosen));
+  const edgesOf = (id: string) => edges.filter(({ from, to }) => from === id || to === id).map((edge) => edge.id);
+  const isOpen = (id: string) => added.some(({ by }) => by === id);
+
+  function choose(id: string) {
+    chosen = id;
+    failure = '';
+    if (!isOpen(id)) grow(id);
+  }
+
+  async function grow(id: string) {
+    try {
+      const [own, near] = await results({ text: NEIGHBOURS, parameters: `{"id": ${id}, "shown": [${edgesOf(id)}]}` });
+      if (!own.rows.length) throw new Error('This node no longer exists.');
+      degrees[id] = Number(own.rows[0][1]);
+      if (nodes.length >= NODES_MAX) throw new Error('The picture is full. Hide something to see more.');
+      added = [...added, { ...(near.rows.length ? near : own).graph, by: id }];
+      failure = '';
+    } catch (error) {
+      failure = (error as Error).message;
+    }
+  }
+</script>
+
+{#if nodes.length}
+  <div class="explorer">
+    <Graph label="The result as a graph" {nodes} {edges} {chosen} directed onchoose={choose} />
+    <!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
+    <div class="about" role="group" aria-label="Chosen node" tabindex="0">
+      {#if node}
+        {@const shown = edgesOf(node.id).length}
+        <b>{node.group}</b>
+        <p role="status">
+          {#if failure}{failure}{:else if node.id in degrees}{shown} of {count(degrees[node.id], 'relationship')} shown{/if}
+        </p>
+        {#if shown < degrees[node.id]}<button onclick={() => grow(node.id)}>Show more</button>{/if}
+        {#if added.some((part) => part.by === chosen && part.edges.length)}
+          <button onclick={() => (added = added.filter(({ by }) => by !== chosen))}>Hide what it opened</button>
+        {/if}
+        <dl>{#each node.properties as [key, text]}<dt>{key}</dt><dd dir="auto">{text}</dd>{/each}</dl>
+      {:else}
+        <p>Choose a node to see its properties and neighbours.</p>
+        {#if graph.partial}<p>Only the first part of the result is drawn.</p>{/if}
+      {/if}
+    </div>
+  </div>
+{:else}
+  <p>These rows hold no nodes. To see a graph, return nodes, relationships or paths.</p>
+{/if}
+
+<style>
+  .explorer { display: grid; grid-template: max(380px, 100vh - 360px) / 1fr 220px; border: 1px solid var(--line); border-radius: 10px; }
+  .about { padding: 12px; border-left: 1px solid var(--line); overflow: auto; overflow-wrap: anywhere; }
+  p, button { margin: 4px 0; }
+  p { color: var(--soft); }
+  dt { margin-top: 8px; color: var(--faint); font-size: 12px; }
+  dd { font: 12px/1.5 var(--mono); }
+  @container (width < 640px) {
+    .explorer { grid-template: 380px auto / 1fr; }
+    .about { border-left: 0; border-top: 1px solid var(--line); }
+  }
+</style>

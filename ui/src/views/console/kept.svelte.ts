@@ -1,0 +1,40 @@
+// What the browser keeps for each store: history and saved queries, and each tab's draft.
+
+import { say } from '../../lib/changes.svelte';
+import type { Query } from './requests';
+
+export const isSame = (a: Query, b: Query) => a.text === b.text && a.parameters === b.parameters;
+
+/** Distinct queries, newest first. */
+export class Kept {
+  queries = $state.raw<Query[]>([]);
+  #key: string;
+
+  constructor(private storage: Storage, name: string, private limit = Infinity) {
+    this.#key = location.pathname + name;
+    const read = () => (this.queries = JSON.parse(storage.getItem(this.#key) ?? '[]'));
+    addEventListener('storage', read); // another tab has written
+    read();
+  }
+
+  add(query: Query) {
+    this.#write([query, ...this.queries.filter((other) => !isSame(other, query))].slice(0, this.limit));
+  }
+
+  remove(query: Query) {
+    this.#write(this.queries.filter((other) => !isSame(other, query)));
+  }
+
+  #write(queries: Query[]) {
+    try {
+      this.storage.setItem(this.#key, JSON.stringify(queries));
+      this.queries = queries;
+    } catch {
+      say('The browser has no room to keep this query. Remove some from the history.');
+    }
+  }
+}
+
+export const history = new Kept(localStorage, 'history', 100);
+export const saved = new Kept(localStorage, 'saved');
+export const draft = new Kept(sessionStorage, 'draft', 1);

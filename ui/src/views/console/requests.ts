@@ -1,0 +1,56 @@
+// The console's requests, which server/http/console.py answers.
+
+import type { GraphEdge, GraphNode } from '../../graph/layout';
+import { post } from '../../lib/api';
+
+export interface Query { text: string; parameters: string; mode?: 'EXPLAIN' | 'PROFILE' }
+
+export interface Place { from: number; to: number; line: number }
+
+export interface Problem { severity: 'error' | 'warning' | 'info'; message: string; place?: Place | null }
+
+export interface Elements {
+  nodes: (GraphNode & { properties: [string, string][] })[];
+  edges: (GraphEdge & { id: string })[];
+  partial: boolean;
+}
+
+export interface Operator {
+  operator: string; details: string; depth: number; rows_estimated?: number | null; rows?: number; time_ms?: number; children: Operator[];
+}
+
+export interface Result {
+  /** The statement. */
+  text: string;
+  columns: { name: string; numeric: boolean }[];
+  /** The first rows; the summary counts all. */
+  rows: (string | null)[][];
+  graph: Elements;
+  summary: { query_type: string; rows: number; time_ms: number; counters: Record<string, number>; plan_tree?: Operator };
+}
+
+export interface Names { labels: [string, number][]; types: [string, number][]; keys: string[]; keywords: string[] }
+
+const action = <Answer>(name: string) => async (query?: Query, signal?: AbortSignal): Promise<Answer> =>
+  JSON.parse(await post(`console/${name}`, JSON.stringify(query ?? {}), signal));
+
+export const run = action<{ results: Result[]; problems: Problem[] }>('run');
+export const complete = action<{ from: number; words: string[] }>('complete');
+export const schema = action<Names>('schema');
+
+/** Run a script like `run`, but throw if a statement fails. */
+export async function results(query: Query, signal?: AbortSignal): Promise<Result[]> {
+  const answer = await run(query, signal);
+  const error = answer.problems.find(({ severity }) => severity === 'error');
+  if (error) throw new Error(error.message);
+  return answer.results;
+}
+
+/** Run a reading statement again, and download all its rows. */
+export async function download(query: Query, format: string): Promise<void> {
+  const text = await post(`console/${format}`, JSON.stringify(query));
+  const mark = format === 'csv' ? '\ufeff' : ''; // spreadsheets recognise UTF-8 by it
+  const href = URL.createObjectURL(new Blob([mark, text]));
+  Object.assign(document.createElement('a'), { href, download: `result.${format}` }).click();
+  URL.revokeObjectURL(href);
+}
