@@ -10,7 +10,9 @@
   let { result, parameters }: { result: Result; parameters: string } = $props();
 
   const { text, columns, rows, graph, summary } = $derived(result);
-  const changes = $derived(Object.entries(summary.counters).map(([name, n]) => `${name.replaceAll('_', ' ')}: ${figure(n)}`));
+  const changes = $derived(
+    Object.entries(summary.counters).map(([name, n]) => `${name.replaceAll('_', ' ')}: ${figure(n)}`),
+  );
   const canExport = $derived(summary.query_type === 'r' && rows.length > 0);
   let tab = $derived(summary.plan_tree ? 'Plan' : graph.edges.length ? 'Graph' : 'Table');
   let exporting = $state(false);
@@ -23,12 +25,16 @@
 </script>
 
 <div class="tabs">
-  {#each ['Table', 'Graph', 'Plan'] as name}<button aria-pressed={tab === name} onclick={() => (tab = name)}>{name}</button>{/each}
+  {#each ['Table', 'Graph', 'Plan'] as name}<button aria-pressed={tab === name} onclick={() => (tab = name)}>
+      {name}
+    </button>{/each}
   <span class="space"></span>
   <small role="status">{count(summary.rows, 'row')} in {summary.time_ms.toFixed(1)} ms</small>
   {#if canExport}
     <span>
-    {#each ['csv', 'json'] as format}<button disabled={exporting} onclick={() => save(format)}>Export {format.toUpperCase()}</button>{/each}
+      {#each ['csv', 'json'] as format}<button disabled={exporting} onclick={() => save(format)}>
+          Export {format.toUpperCase()}
+        </button>{/each}
     </span>
   {/if}
 </div>
@@ -40,13 +46,20 @@
 {:else if rows.length}
   <Table label="Rows" {columns} {rows} />
   {#if rows.length < summary.rows}
-    <small>The table holds the first {count(rows.length, 'row')}. {#if canExport}An export has all.{/if}</small>
+    <small>
+      The table holds the first {count(rows.length, 'row')}. {#if canExport}An export has all.{/if}
+    </small>
   {/if}
 {:else if !changes.length}
   <p class="none">No rows.</p>
 {/if}
 
 <style>
-  .tabs { flex-wrap: wrap; padding: 8px 0; }
-  .tabs small { margin-right: 8px; }
+  .tabs {
+    flex-wrap: wrap;
+    padding: 8px 0;
+  }
+  .tabs small {
+    margin-right: 8px;
+  }
 </style>

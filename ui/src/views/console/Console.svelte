@@ -103,18 +103,29 @@
     <p class="lead">Ask the graph in MemQL. Statements can also change it, and have no Undo here.</p>
     <div class="field" bind:this={host}></div>
     {#if showsParameters}
-      <textarea class="field" aria-label="Parameters" spellcheck="false" bind:value={parameters} placeholder={"{name: 'Ada', since: date('2020-01-01')}"}></textarea>
+      <textarea
+        class="field"
+        aria-label="Parameters"
+        spellcheck="false"
+        bind:value={parameters}
+        placeholder={"{name: 'Ada', since: date('2020-01-01')}"}></textarea>
     {/if}
     <div class="actions">
       <button class="main" onclick={start}>{running ? 'Running…' : 'Run'} <kbd>Ctrl Enter</kbd></button>
-      <button class="quiet" aria-expanded={showsParameters} onclick={() => (showsParameters = !showsParameters)}>Parameters</button>
-      <button class="quiet" disabled={isSaved || !text.trim()} onclick={() => saved.add(query)}>{isSaved ? 'Query saved' : 'Save'}</button>
+      <button class="quiet" aria-expanded={showsParameters} onclick={() => (showsParameters = !showsParameters)}>
+        Parameters
+      </button>
+      <button class="quiet" disabled={isSaved || !text.trim()} onclick={() => saved.add(query)}>
+        {isSaved ? 'Query saved' : 'Save'}
+      </button>
       {#if running}<button onclick={() => running?.abort()}>Cancel <kbd>Esc</kbd></button>{/if}
     </div>
     {#if answer}
       {#each answer.problems as { severity, message, place }}
         <p class="problem {severity === 'error' ? 'error' : 'note'}" role={severity === 'error' ? 'alert' : 'status'}>
-          {#if place && answer.text === text}<button class="link" onclick={() => editor?.focus(place)}>Line {place.line}</button>:{/if}
+          {#if place && answer.text === text}<button class="link" onclick={() => editor?.focus(place)}>
+              Line {place.line}
+            </button>:{/if}
           {#each message.split(/`([^`]+)`/) as part, i}{#if i % 2}<code>{part}</code>{:else}{part}{/if}{/each}
         </p>
       {/each}
@@ -128,18 +139,72 @@
       <p class="empty">Write a query, or choose something in the schema to see examples of it.</p>
     {/if}
   </div>
-  <Library names={names.value} onopen={open} onrun={(text) => { open({ text, parameters }); start(); }} />
+  <Library
+    names={names.value}
+    onopen={open}
+    onrun={(text) => {
+      open({ text, parameters });
+      start();
+    }}
+  />
 </div>
 
 <style>
-  .console { display: grid; grid-template: 100% / minmax(0, 1fr) 250px; height: 100%; }
-  .work { padding: 22px 24px; overflow: auto; }
-  .field { margin-top: 10px; border: 1px solid var(--edge); border-radius: 6px; }
-  .field:focus-within { outline: 2px solid var(--link); outline-offset: -1px; }
-  textarea { display: block; width: 100%; padding: 10px 12px; background: none; font-family: var(--mono); resize: vertical; }
-  .actions { display: flex; flex-wrap: wrap; gap: 4px; margin-top: 10px; }
-  .problem { margin: 10px 0 0; overflow-wrap: anywhere; }
-  .answer { margin-top: 16px; border-top: 1px solid var(--line); container-type: inline-size; }
-  .answer > code { display: block; padding-top: 8px; color: var(--faint); overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
-  @media (max-width: 900px) { .console { display: block; } .work { padding: 16px; } }
+  .console {
+    display: grid;
+    grid-template: 100% / minmax(0, 1fr) 250px;
+    height: 100%;
+  }
+  .work {
+    padding: 22px 24px;
+    overflow: auto;
+  }
+  .field {
+    margin-top: 10px;
+    border: 1px solid var(--edge);
+    border-radius: 6px;
+  }
+  .field:focus-within {
+    outline: 2px solid var(--link);
+    outline-offset: -1px;
+  }
+  textarea {
+    display: block;
+    width: 100%;
+    padding: 10px 12px;
+    background: none;
+    font-family: var(--mono);
+    resize: vertical;
+  }
+  .actions {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 4px;
+    margin-top: 10px;
+  }
+  .problem {
+    margin: 10px 0 0;
+    overflow-wrap: anywhere;
+  }
+  .answer {
+    margin-top: 16px;
+    border-top: 1px solid var(--line);
+    container-type: inline-size;
+  }
+  .answer > code {
+    display: block;
+    padding-top: 8px;
+    color: var(--faint);
+    overflow: hidden;
+    text-overflow: ellipsis;
+    white-space: nowrap;
+  }
+  @media (max-width: 900px) {
+    .console {
+      display: block;
+    }
+    .work {
+      padding: 16px;
+    }
+  }
 </style>

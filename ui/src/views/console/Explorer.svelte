@@ -17,7 +17,9 @@
   let chosen = $state<string>();
   let failure = $state('');
 
-  const distinct = <T extends { id: string }>(items: T[]) => [...new Map(items.map((item) => [item.id, item])).values()];
+  const distinct = <T extends { id: string }>(items: T[]) => [
+    ...new Map(items.map((item) => [item.id, item])).values(),
+  ];
   const nodes = $derived(distinct([graph, ...added].flatMap((part) => part.nodes)));
   const edges = $derived(distinct([graph, ...added].flatMap((part) => part.edges)));
   const node = $derived(nodes.find(({ id }) => id === chosen));
@@ -59,7 +61,10 @@
         {#if added.some((part) => part.by === chosen && part.edges.length)}
           <button onclick={() => (added = added.filter(({ by }) => by !== chosen))}>Hide what it opened</button>
         {/if}
-        <dl>{#each node.properties as [key, text]}<dt>{key}</dt><dd dir="auto">{text}</dd>{/each}</dl>
+        <dl>
+          {#each node.properties as [key, text]}<dt>{key}</dt>
+            <dd dir="auto">{text}</dd>{/each}
+        </dl>
       {:else}
         <p>Choose a node to see its properties and neighbours.</p>
         {#if graph.partial}<p>Only the first part of the result is drawn.</p>{/if}
@@ -71,14 +76,40 @@
 {/if}
 
 <style>
-  .explorer { display: grid; grid-template: max(380px, 100vh - 360px) / 1fr 220px; border: 1px solid var(--line); border-radius: 10px; }
-  .about { padding: 12px; border-left: 1px solid var(--line); overflow: auto; overflow-wrap: anywhere; }
-  p, button { margin: 4px 0; }
-  p { color: var(--soft); }
-  dt { margin-top: 8px; color: var(--faint); font-size: 12px; }
-  dd { font: 12px/1.5 var(--mono); }
+  .explorer {
+    display: grid;
+    grid-template: max(380px, 100vh - 360px) / 1fr 220px;
+    border: 1px solid var(--line);
+    border-radius: 10px;
+  }
+  .about {
+    padding: 12px;
+    border-left: 1px solid var(--line);
+    overflow: auto;
+    overflow-wrap: anywhere;
+  }
+  p,
+  button {
+    margin: 4px 0;
+  }
+  p {
+    color: var(--soft);
+  }
+  dt {
+    margin-top: 8px;
+    color: var(--faint);
+    font-size: 12px;
+  }
+  dd {
+    font: 12px/1.5 var(--mono);
+  }
   @container (width < 640px) {
-    .explorer { grid-template: 380px auto / 1fr; }
-    .about { border-left: 0; border-top: 1px solid var(--line); }
+    .explorer {
+      grid-template: 380px auto / 1fr;
+    }
+    .about {
+      border-left: 0;
+      border-top: 1px solid var(--line);
+    }
   }
 </style>

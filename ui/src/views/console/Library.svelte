@@ -5,7 +5,8 @@
   import { history, saved, type Kept } from './kept.svelte';
   import type { Names, Query } from './requests';
 
-  let { names, onopen, onrun }: { names?: Names; onopen: (query: Query) => void; onrun: (text: string) => void } = $props();
+  let { names, onopen, onrun }: { names?: Names; onopen: (query: Query) => void; onrun: (text: string) => void } =
+    $props();
 
   const NAMES_MAX = 200;
   let tab = $state('Schema');
@@ -27,7 +28,9 @@
 {#snippet list(kept: Kept, empty: string)}
   {#each kept.queries as query}
     <div class="query">
-      <button class="quiet row" onclick={() => onopen(query)}><code>{`${query.text}\n${query.parameters}`.slice(0, 300)}</code></button>
+      <button class="quiet row" onclick={() => onopen(query)}>
+        <code>{`${query.text}\n${query.parameters}`.slice(0, 300)}</code>
+      </button>
       <button class="quiet only" aria-label="Remove" onclick={() => kept.remove(query)}><Icon name="close" /></button>
     </div>
   {:else}
@@ -37,7 +40,9 @@
 
 <section aria-label="Schema and queries">
   <div class="tabs">
-    {#each ['Schema', 'History', 'Saved'] as name}<button aria-pressed={tab === name} onclick={() => (tab = name)}>{name}</button>{/each}
+    {#each ['Schema', 'History', 'Saved'] as name}<button aria-pressed={tab === name} onclick={() => (tab = name)}>
+        {name}
+      </button>{/each}
   </div>
   {#if tab === 'History'}
     {@render list(history, 'The queries that you run appear here.')}
@@ -57,12 +62,47 @@
 </section>
 
 <style>
-  section { padding: 22px 12px; overflow: auto; box-shadow: -1px -1px var(--line); }
-  .tabs { margin-bottom: 8px; }
-  h2 { padding: 14px 11px 2px; font-size: 13px; }
-  p { padding: 4px 11px; font-size: 13px; overflow-wrap: anywhere; }
-  .row { display: flex; width: 100%; min-width: 0; min-height: 28px; padding-block: 3px; justify-content: space-between; font-size: 13px; text-align: start; }
-  span { overflow: hidden; text-overflow: ellipsis; }
-  .query { display: flex; align-items: start; padding: 4px 0; border-top: 1px solid var(--line); }
-  code { max-height: 4lh; overflow: hidden; white-space: pre-wrap; overflow-wrap: anywhere; }
+  section {
+    padding: 22px 12px;
+    overflow: auto;
+    box-shadow: -1px -1px var(--line);
+  }
+  .tabs {
+    margin-bottom: 8px;
+  }
+  h2 {
+    padding: 14px 11px 2px;
+    font-size: 13px;
+  }
+  p {
+    padding: 4px 11px;
+    font-size: 13px;
+    overflow-wrap: anywhere;
+  }
+  .row {
+    display: flex;
+    width: 100%;
+    min-width: 0;
+    min-height: 28px;
+    padding-block: 3px;
+    justify-content: space-between;
+    font-size: 13px;
+    text-align: start;
+  }
+  span {
+    overflow: hidden;
+    text-overflow: ellipsis;
+  }
+  .query {
+    display: flex;
+    align-items: start;
+    padding: 4px 0;
+    border-top: 1px solid var(--line);
+  }
+  code {
+    max-height: 4lh;
+    overflow: hidden;
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
+  }
 </style>

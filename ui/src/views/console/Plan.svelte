@@ -20,9 +20,15 @@
     const names = ['Operator', 'Details', 'Rows expected', ...(root.rows === undefined ? [] : ['Rows found', 'ms'])];
     const rows = flat(root).map((step) => [
       (step.depth ? '└ '.padStart(step.depth + 1) : '') + step.operator,
-      step.details, whole(step.rows_estimated), whole(step.rows), step.time_ms?.toFixed(2) ?? '',
+      step.details,
+      whole(step.rows_estimated),
+      whole(step.rows),
+      step.time_ms?.toFixed(2) ?? '',
     ]);
-    return { columns: names.map((name, i) => ({ name, numeric: i > 1 })), rows: rows.map((row) => row.slice(0, names.length)) };
+    return {
+      columns: names.map((name, i) => ({ name, numeric: i > 1 })),
+      rows: rows.map((row) => row.slice(0, names.length)),
+    };
   }
 </script>
 
@@ -41,5 +47,8 @@
 {/await}
 
 <style>
-  p { padding: 12px; color: var(--soft); }
+  p {
+    padding: 12px;
+    color: var(--soft);
+  }
 </style>

@@ -14,7 +14,11 @@
   <!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
   <div class="rows" role="group" aria-label={label} tabindex="0">
     <table>
-      <thead><tr>{#each columns as { name, numeric }}<th scope="col" class:numeric>{name}</th>{/each}</tr></thead>
+      <thead>
+        <tr>
+          {#each columns as { name, numeric }}<th scope="col" class:numeric>{name}</th>{/each}
+        </tr>
+      </thead>
       <tbody>
         {#each rows.slice(start, start + PAGE) as row, r}
           <tr>
@@ -26,7 +30,9 @@
                 {:else}
                   <div dir="auto">{unfolded[key] ? text : text.slice(0, FOLDED_CHARACTERS)}</div>
                   {#if text.length > FOLDED_CHARACTERS}
-                    <button class="link" onclick={() => (unfolded[key] = !unfolded[key])}>{unfolded[key] ? 'Less' : 'More'}</button>
+                    <button class="link" onclick={() => (unfolded[key] = !unfolded[key])}>
+                      {unfolded[key] ? 'Less' : 'More'}
+                    </button>
                   {/if}
                 {/if}
               </td>
@@ -46,13 +52,50 @@
 {/if}
 
 <style>
-  .rows { overflow: auto; max-height: max(320px, 100vh - 400px); }
-  table { border-collapse: collapse; }
-  th, td { padding: 8px 12px; box-shadow: inset 0 -1px var(--line); text-align: start; vertical-align: baseline; }
-  th { position: sticky; top: 0; background: var(--paper); color: var(--soft); font-size: 12px; font-weight: 600; white-space: nowrap; }
-  td div { width: max-content; max-width: min(64ch, 75vw); font: 13px/1.5 var(--mono); white-space: pre-wrap; overflow-wrap: anywhere; }
-  .numeric { text-align: end; }
-  .numeric div { margin-left: auto; }
-  i { color: var(--faint); }
-  .pages { display: flex; align-items: center; gap: 8px; padding-top: 8px; color: var(--soft); }
+  .rows {
+    overflow: auto;
+    max-height: max(320px, 100vh - 400px);
+  }
+  table {
+    border-collapse: collapse;
+  }
+  th,
+  td {
+    padding: 8px 12px;
+    box-shadow: inset 0 -1px var(--line);
+    text-align: start;
+    vertical-align: baseline;
+  }
+  th {
+    position: sticky;
+    top: 0;
+    background: var(--paper);
+    color: var(--soft);
+    font-size: 12px;
+    font-weight: 600;
+    white-space: nowrap;
+  }
+  td div {
+    width: max-content;
+    max-width: min(64ch, 75vw);
+    font: 13px/1.5 var(--mono);
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
+  }
+  .numeric {
+    text-align: end;
+  }
+  .numeric div {
+    margin-left: auto;
+  }
+  i {
+    color: var(--faint);
+  }
+  .pages {
+    display: flex;
+    align-items: center;
+    gap: 8px;
+    padding-top: 8px;
+    color: var(--soft);
+  }
 </style>

@@ -1,6 +1,12 @@
 /** CodeMirror, set up for MemQL. The server knows the grammar; this file only colours words. */
 
-import { acceptCompletion, autocompletion, closeCompletion, moveCompletionSelection, type CompletionContext } from '@codemirror/autocomplete';
+import {
+  acceptCompletion,
+  autocompletion,
+  closeCompletion,
+  moveCompletionSelection,
+  type CompletionContext,
+} from '@codemirror/autocomplete';
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { bracketMatching, HighlightStyle, StreamLanguage, syntaxHighlighting } from '@codemirror/language';
 import { setDiagnostics } from '@codemirror/lint';
@@ -9,7 +15,12 @@ import { EditorView, keymap, lineNumbers, placeholder } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
 import { complete, type Place, type Problem } from './requests';
 
-const CLOSERS: Record<string, RegExp> = { "'": /^(?:[^'\\]|\\.)*'/, '"': /^(?:[^"\\]|\\.)*"/, '`': /^[^`]*`/, '/*': /^.*?\*\// };
+const CLOSERS: Record<string, RegExp> = {
+  "'": /^(?:[^'\\]|\\.)*'/,
+  '"': /^(?:[^"\\]|\\.)*"/,
+  '`': /^[^`]*`/,
+  '/*': /^.*?\*\//,
+};
 
 const language = (keywords: Set<string>) =>
   StreamLanguage.define({
@@ -36,7 +47,12 @@ const colours = HighlightStyle.define([
 ]);
 
 // CodeMirror's own underlines are `data:` pictures, which the content policy forbids.
-const underline = (colour: string) => ({ backgroundImage: 'none', textDecoration: `underline wavy ${colour}`, textDecorationSkipInk: 'none', textUnderlineOffset: '3px' });
+const underline = (colour: string) => ({
+  backgroundImage: 'none',
+  textDecoration: `underline wavy ${colour}`,
+  textDecorationSkipInk: 'none',
+  textUnderlineOffset: '3px',
+});
 
 const theme = EditorView.theme({
   '&': { maxHeight: '40vh' },
@@ -45,7 +61,12 @@ const theme = EditorView.theme({
   '.cm-content': { minHeight: '110px', padding: '10px 0', caretColor: 'var(--ink)' },
   '.cm-gutters': { background: 'none', border: 'none', color: 'var(--faint)', padding: '0 4px' },
   '.cm-placeholder': { color: 'var(--faint)' },
-  '.cm-tooltip': { background: 'var(--paper)', border: '1px solid var(--edge)', borderRadius: '6px', overflow: 'hidden' },
+  '.cm-tooltip': {
+    background: 'var(--paper)',
+    border: '1px solid var(--edge)',
+    borderRadius: '6px',
+    overflow: 'hidden',
+  },
   '.cm-tooltip.cm-tooltip-autocomplete > ul > li': { font: '13px var(--mono)', padding: '4px 10px' },
   '.cm-tooltip-autocomplete ul li[aria-selected]': { background: 'var(--current)', color: 'var(--ink)' },
   '.cm-lintRange-error': underline('var(--bad)'),
@@ -64,7 +85,9 @@ export class Editor {
   constructor(host: HTMLElement, { parameters, onchange }: Options) {
     async function completions(context: CompletionContext) {
       if (!context.explicit && !context.matchBefore(/[\p{L}\w$.:]/u)) return null;
-      const found = await complete({ text: context.state.sliceDoc(0, context.pos), parameters: parameters() }).catch(() => null);
+      const found = await complete({ text: context.state.sliceDoc(0, context.pos), parameters: parameters() }).catch(
+        () => null,
+      );
       return found && { from: found.from, options: found.words.map((label) => ({ label })), filter: false };
     }
     // In a shadow root CodeMirror uses constructed style sheets, which the content policy allows.
@@ -83,7 +106,10 @@ export class Editor {
         // Nothing is preselected, so that Enter after a finished word starts a new line.
         autocompletion({ override: [completions], icons: false, selectOnOpen: false, interactionDelay: 0 }),
         keymap.of([
-          { key: 'Tab', run: (view) => acceptCompletion(view) || (moveCompletionSelection(true)(view) && acceptCompletion(view)) },
+          {
+            key: 'Tab',
+            run: (view) => acceptCompletion(view) || (moveCompletionSelection(true)(view) && acceptCompletion(view)),
+          },
           ...defaultKeymap.filter(({ key }) => key !== 'Mod-Enter'),
           ...historyKeymap,
         ]),
@@ -114,7 +140,9 @@ export class Editor {
     this.#view.focus();
   }
 
-  closeCompletion() { closeCompletion(this.#view); }
+  closeCompletion() {
+    closeCompletion(this.#view);
+  }
 
   destroy() {
     this.#view.destroy();

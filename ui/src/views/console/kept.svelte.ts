@@ -10,7 +10,11 @@ export class Kept {
   queries = $state.raw<Query[]>([]);
   #key: string;
 
-  constructor(private storage: Storage, name: string, private limit = Infinity) {
+  constructor(
+    private storage: Storage,
+    name: string,
+    private limit = Infinity,
+  ) {
     this.#key = location.pathname + name;
     const read = () => (this.queries = JSON.parse(storage.getItem(this.#key) ?? '[]'));
     addEventListener('storage', read); // another tab has written

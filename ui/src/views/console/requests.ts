@@ -3,11 +3,23 @@
 import type { GraphEdge, GraphNode } from '../../graph/layout';
 import { post } from '../../lib/api';
 
-export interface Query { text: string; parameters: string; mode?: 'EXPLAIN' | 'PROFILE' }
+export interface Query {
+  text: string;
+  parameters: string;
+  mode?: 'EXPLAIN' | 'PROFILE';
+}
 
-export interface Place { from: number; to: number; line: number }
+export interface Place {
+  from: number;
+  to: number;
+  line: number;
+}
 
-export interface Problem { severity: 'error' | 'warning' | 'info'; message: string; place?: Place | null }
+export interface Problem {
+  severity: 'error' | 'warning' | 'info';
+  message: string;
+  place?: Place | null;
+}
 
 export interface Elements {
   nodes: (GraphNode & { properties: [string, string][] })[];
@@ -16,7 +28,13 @@ export interface Elements {
 }
 
 export interface Operator {
-  operator: string; details: string; depth: number; rows_estimated?: number | null; rows?: number; time_ms?: number; children: Operator[];
+  operator: string;
+  details: string;
+  depth: number;
+  rows_estimated?: number | null;
+  rows?: number;
+  time_ms?: number;
+  children: Operator[];
 }
 
 export interface Result {
@@ -26,13 +44,26 @@ export interface Result {
   /** The first rows; the summary counts all. */
   rows: (string | null)[][];
   graph: Elements;
-  summary: { query_type: string; rows: number; time_ms: number; counters: Record<string, number>; plan_tree?: Operator };
+  summary: {
+    query_type: string;
+    rows: number;
+    time_ms: number;
+    counters: Record<string, number>;
+    plan_tree?: Operator;
+  };
 }
 
-export interface Names { labels: [string, number][]; types: [string, number][]; keys: string[]; keywords: string[] }
+export interface Names {
+  labels: [string, number][];
+  types: [string, number][];
+  keys: string[];
+  keywords: string[];
+}
 
-const action = <Answer>(name: string) => async (query?: Query, signal?: AbortSignal): Promise<Answer> =>
-  JSON.parse(await post(`console/${name}`, JSON.stringify(query ?? {}), signal));
+const action =
+  <Answer>(name: string) =>
+  async (query?: Query, signal?: AbortSignal): Promise<Answer> =>
+    JSON.parse(await post(`console/${name}`, JSON.stringify(query ?? {}), signal));
 
 export const run = action<{ results: Result[]; problems: Problem[] }>('run');
 export const complete = action<{ from: number; words: string[] }>('complete');
