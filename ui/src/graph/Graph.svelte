@@ -15,8 +15,7 @@
   let { label, nodes, edges, chosen, directed = false, onchoose }: Props = $props();
 
   const COLOURS = ['#4e79a7', '#d9771a', '#59a14f', '#e15759', '#b07aa1', '#4a9b95', '#9c755f'];
-  const LABEL_CHARACTERS = 22;
-  const LABELLED_EDGES_MAX = 24;
+  const CHARACTER_PIXELS = 7.4;
   const FITTED = { x: 0, y: 0, zoom: 1 };
   const arrow = $props.id();
 
@@ -27,6 +26,7 @@
   let previous = new Map<string, Point>();
 
   const places = $derived((previous = layout(nodes, edges, previous)));
+  const labelLength = $derived(width * camera.zoom < 480 ? 14 : 20);
   const groups = $derived([...new Set(nodes.flatMap((node) => node.group ?? []))]);
   const colour = (group = '') => COLOURS[groups.indexOf(group) % COLOURS.length];
   const isNear = (edge: GraphEdge) => edge.from === chosen || edge.to === chosen;
@@ -40,7 +40,7 @@
   }
 
   const circles = $derived.by(() => {
-    const [x, y] = [fit('x', width - 140, 190), fit('y', height - 110, 130)];
+    const [x, y] = [fit('x', width - labelLength * CHARACTER_PIXELS, 190), fit('y', height - 110, 130)];
     return new Map(nodes.map((node) => [node.id, { ...node, radius: node.radius ?? 9, x: x(node.id), y: y(node.id) }]));
   });
 
@@ -53,23 +53,28 @@
     });
   });
 
-  /** The nodes whose label would cover an earlier one. They show it when pointed at or zoomed into. */
+  /** The nodes and edges whose label would cover something. Zooming in reveals it, as does pointing at a node. */
   const crowded = $derived.by(() => {
+    const all = [...circles.values()].sort((a, b) => Number(b.id === chosen) - Number(a.id === chosen));
     const taken: (Point & { half: number })[] = [];
-    const hidden = new Set<string>();
-    for (const node of [...circles.values()].sort((a, b) => Number(b.id === chosen) - Number(a.id === chosen))) {
-      const box = { x: node.x, y: node.y + node.radius, half: 3.4 * short(node.label).length };
-      if (taken.some(({ x, y, half }) => Math.abs(x - box.x) < half + box.half && Math.abs(y - box.y) < 14))
-        hidden.add(node.id);
-      else taken.push(box);
+    function claim(x: number, y: number, text = '') {
+      const half = (CHARACTER_PIXELS * short(text).length) / 2;
+      const isFree = taken.every((box) => Math.abs(box.x - x) > box.half + half || Math.abs(box.y - y) > 13);
+      if (isFree) taken.push({ x, y, half });
+      return isFree;
     }
-    return hidden;
+    const hidden = all.filter((node) => !claim(node.x, node.y + node.radius + 13, node.label));
+    taken.push(...all.map(({ x, y, radius }) => ({ x, y, half: radius })));
+    return new Set([...hidden, ...lines.filter((line) => !claim(line.x, line.y, line.label))]);
   });
 
   function short(text: string) {
-    const characters = [...text.slice(0, 4 * LABEL_CHARACTERS)];
-    return characters.length > LABEL_CHARACTERS ? `${characters.slice(0, LABEL_CHARACTERS - 1).join('')}…` : text;
+    const characters = [...text.slice(0, 4 * labelLength)];
+    return characters.length > labelLength ? `${characters.slice(0, labelLength - 1).join('')}…` : text;
   }
+
+  /** Return a node's accessible name. It must contain the visible label, by which voice control finds it. */
+  const name = ({ label, description = label }: GraphNode) => description.replace(label, () => short(label));
 
   function zoom(factor: number) {
     camera = { x: camera.x * factor, y: camera.y * factor, zoom: camera.zoom * factor };
@@ -95,7 +100,7 @@
   <svg
     role="group"
     aria-label={label}
-    class:zoomed={camera.zoom > 1}
+    class={{ zoomed: camera.zoom > 1 }}
     onpointerdown={({ x, y }) => (pointer = { x, y })}
     onpointermove={pan}
   >
@@ -105,20 +110,19 @@
     <g transform="translate({width / 2 + camera.x} {height / 2 + camera.y})">
       <g class="edges" aria-hidden="true" marker-end={directed ? `url(#${arrow})` : undefined}>
         {#each lines as line}
-          <path d={line.path} stroke-width={line.width} class:near={isNear(line)} />
-          {#if line.label && lines.length <= LABELLED_EDGES_MAX * camera.zoom ** 2}
+          <path d={line.path} stroke-width={line.width} class={{ near: isNear(line) }} />
+          {#if line.label && !crowded.has(line)}
             <text x={line.x} y={line.y + 3}>{short(line.label)}</text>
           {/if}
         {/each}
       </g>
       {#each circles.values() as node (node.id)}
         <g
-          class="node"
-          class:crowded={crowded.has(node.id)}
+          class={{ node: true, crowded: crowded.has(node) }}
           transform="translate({node.x} {node.y})"
           role="button"
           tabindex="0"
-          aria-label={node.description ?? node.label}
+          aria-label={name(node)}
           aria-pressed={node.id === chosen}
           onclick={() => onchoose(node.id)}
           onkeydown={(event) => press(event, node.id)}
@@ -133,7 +137,7 @@
     </g>
   </svg>
   <div class="legend">
-    {#each groups as group}<span><i style:background={colour(group)}></i> {short(group)}</span>{/each}
+    {#each groups as group}<span><i style:background={colour(group)}></i> {group.slice(0, 40)}</span>{/each}
   </div>
   <div class="zoom">
     <button aria-label="Zoom in" onclick={() => zoom(1.5)}>+</button>

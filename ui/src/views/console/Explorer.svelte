@@ -52,7 +52,7 @@
     <!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
     <div class="about" role="group" aria-label="Chosen node" tabindex="0">
       {#if node}
-        {@const shown = edgesOf(node.id).length}
+        {const shown = $derived(edgesOf(node.id).length)}
         <b>{node.group}</b>
         <p role="status">
           {#if failure}{failure}{:else if node.id in degrees}{shown} of {count(degrees[node.id], 'relationship')} shown{/if}

@@ -16,19 +16,21 @@
     <table>
       <thead>
         <tr>
-          {#each columns as { name, numeric }}<th scope="col" class:numeric>{name}</th>{/each}
+          {#each columns as { name, numeric }}<th scope="col" class={{ numeric }}>{name}</th>{/each}
         </tr>
       </thead>
       <tbody>
         {#each rows.slice(start, start + PAGE) as row, r}
           <tr>
             {#each row as text, c}
-              {@const key = `${start + r} ${c}`}
-              <td class:numeric={columns[c].numeric}>
+              {const key = $derived(`${start + r} ${c}`)}
+              <td class={{ numeric: columns[c].numeric }}>
                 {#if text === null}
                   <i>null</i>
                 {:else}
-                  <div dir="auto">{unfolded[key] ? text : text.slice(0, FOLDED_CHARACTERS)}</div>
+                  <div dir="auto" class={{ long: text.length > 32 }}>
+                    {unfolded[key] ? text : text.slice(0, FOLDED_CHARACTERS)}
+                  </div>
                   {#if text.length > FOLDED_CHARACTERS}
                     <button class="link" onclick={() => (unfolded[key] = !unfolded[key])}>
                       {unfolded[key] ? 'Less' : 'More'}
@@ -76,17 +78,17 @@
     white-space: nowrap;
   }
   td div {
-    width: max-content;
-    max-width: min(64ch, 75vw);
     font: 13px/1.5 var(--mono);
+    white-space: pre;
+  }
+  td .long {
+    min-width: 28ch;
+    max-width: 100ch;
     white-space: pre-wrap;
     overflow-wrap: anywhere;
   }
   .numeric {
     text-align: end;
-  }
-  .numeric div {
-    margin-left: auto;
   }
   i {
     color: var(--faint);

@@ -73,6 +73,13 @@ const theme = EditorView.theme({
   '.cm-lintRange-warning, .cm-lintRange-info': underline('var(--edge)'),
 });
 
+/** Replace selected text in place of Chrome, which would keep its colour by an inline style, against the policy. */
+function typeOverSelection(event: InputEvent, view: EditorView): boolean {
+  if (event.inputType !== 'insertText' || !event.data || view.state.selection.main.empty) return false;
+  view.dispatch(view.state.replaceSelection(event.data), { userEvent: 'input.type' });
+  return true;
+}
+
 interface Options {
   parameters: () => string;
   onchange: (text: string) => void;
@@ -113,6 +120,7 @@ export class Editor {
           ...defaultKeymap.filter(({ key }) => key !== 'Mod-Enter'),
           ...historyKeymap,
         ]),
+        EditorView.domEventHandlers({ beforeinput: typeOverSelection }),
         EditorView.lineWrapping,
         EditorView.contentAttributes.of({ 'aria-label': 'Query', tabindex: '0' }),
         EditorView.updateListener.of((update) => update.docChanged && onchange(update.state.doc.toString())),
