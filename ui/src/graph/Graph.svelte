@@ -41,7 +41,12 @@
 
   const circles = $derived.by(() => {
     const [x, y] = [fit('x', width - labelLength * CHARACTER_PIXELS, 190), fit('y', height - 110, 130)];
-    return new Map(nodes.map((node) => [node.id, { ...node, radius: node.radius ?? 9, x: x(node.id), y: y(node.id) }]));
+    return new Map(
+      nodes.map((node) => [
+        node.id,
+        { ...node, radius: node.radius ?? (nodes.length > 50 ? 6 : 9), x: x(node.id), y: y(node.id) },
+      ]),
+    );
   });
 
   const lines = $derived.by(() => {
@@ -56,15 +61,14 @@
   /** The nodes and edges whose label would cover something. Zooming in reveals it, as does pointing at a node. */
   const crowded = $derived.by(() => {
     const all = [...circles.values()].sort((a, b) => Number(b.id === chosen) - Number(a.id === chosen));
-    const taken: (Point & { half: number })[] = [];
+    const taken = all.map(({ x, y, radius }) => ({ x, y, half: radius }));
     function claim(x: number, y: number, text = '') {
       const half = (CHARACTER_PIXELS * short(text).length) / 2;
       const isFree = taken.every((box) => Math.abs(box.x - x) > box.half + half || Math.abs(box.y - y) > 13);
       if (isFree) taken.push({ x, y, half });
       return isFree;
     }
-    const hidden = all.filter((node) => !claim(node.x, node.y + node.radius + 13, node.label));
-    taken.push(...all.map(({ x, y, radius }) => ({ x, y, half: radius })));
+    const hidden = all.filter((node) => !claim(node.x, node.y + node.radius + 13, node.label) && node.id !== chosen);
     return new Set([...hidden, ...lines.filter((line) => !claim(line.x, line.y, line.label))]);
   });
 

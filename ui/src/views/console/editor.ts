@@ -75,7 +75,13 @@ const theme = EditorView.theme({
 
 /** Replace selected text in place of Chrome, which would keep its colour by an inline style, against the policy. */
 function typeOverSelection(event: InputEvent, view: EditorView): boolean {
-  if (event.inputType !== 'insertText' || !event.data || view.state.selection.main.empty) return false;
+  const selection = (view.root as Document).getSelection?.(); // the editor's state may lag behind it
+  if (event.inputType !== 'insertText' || !event.data || selection?.type !== 'Range') return false;
+  const range = selection.getRangeAt(0);
+  if (view.state.selection.main.empty) {
+    const anchor = view.posAtDOM(range.startContainer, range.startOffset);
+    view.dispatch({ selection: { anchor, head: view.posAtDOM(range.endContainer, range.endOffset) } });
+  }
   view.dispatch(view.state.replaceSelection(event.data), { userEvent: 'input.type' });
   return true;
 }
