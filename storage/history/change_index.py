@@ -3,6 +3,8 @@
 The log is divided into blocks of ``BLOCK`` positions. The first read of a block stores the ids it changed in bitmaps of
 a few kilobytes, which are persisted in groups. Missing or damaged files are rebuilt from the log. Ids are stored modulo
 2^32, so the index has false positives but no false negatives.
+
+Blocks that were read, including the unfinished last one, are also indexed in memory by spans of ``SPAN_BYTES``.
 """
 
 from __future__ import annotations
@@ -32,6 +34,10 @@ BLOCK: Final = 4_096
 """Number of log positions per block."""
 FILE_BLOCKS: Final = 64
 """Number of blocks per index file."""
+SPAN_BYTES: Final = 64 * 1024
+"""Bytes of encoded changesets after which a span ends."""
+_SPANNED_BLOCKS_MAX: Final = 64
+"""Number of blocks whose spans are kept."""
 _MASK: Final = 0xFFFFFFFF
 _MAGIC: Final = b"MEMORTCH"
 _HEAD: Final = struct.Struct("<8sII")
@@ -62,6 +68,8 @@ class ChangeIndex:
         self._vfs = vfs
         self._directory = directory
         self._known: dict[int, ChangedIds] = {}
+        self._spans: dict[int, dict[int, tuple[int, ChangedIds]]] = {}
+        """By block, and by the position that a span follows: its last position and its ids."""
         self._looked: set[int] = set()
         """Numbers of the index files for which a load was already attempted."""
         self._lock = threading.Lock()
@@ -76,11 +84,41 @@ class ChangeIndex:
             end = min((block + 1) * BLOCK, upto)
             known = self._block(block)
             if known is None or known.names(element, identity):
-                entries = list(self._records.entries(after, end))
-                if known is None and (after, end) == (block * BLOCK, (block + 1) * BLOCK):
-                    self._learn(block, changed_ids(entries))
-                yield from matching(entries, element, identity)
+                learns = known is None and (after, end) == (block * BLOCK, (block + 1) * BLOCK)
+                yield from self._search_block(element, identity, after, end, learns)
             after = end
+
+    def _search_block(self, element: Element, identity: int, after: int, upto: int, learns: bool) -> list[Entry]:
+        """Return an element's entries in part of one block, and index the spans that are read for the first time."""
+        block = after // BLOCK
+        with self._lock:
+            spans = self._spans[block] = self._spans.pop(block, {})
+            if len(self._spans) > _SPANNED_BLOCKS_MAX:
+                del self._spans[next(iter(self._spans))]
+        candidates: list[Entry] = []
+        parts: list[ChangedIds] = []
+        while after < upto and after in spans:
+            end, ids = spans[after]
+            parts.append(ids)
+            if ids.names(element, identity):
+                candidates += self._records.entries(after, min(end, upto))
+            after = end
+        rest: list[Entry] = []
+        size = 0
+        for entry in self._records.entries(after, upto):
+            rest.append(entry)
+            size += len(entry.payload) if isinstance(entry.payload, bytes) else 0
+            if size >= SPAN_BYTES:
+                parts.append(ids := changed_ids(rest))
+                spans[after] = entry.position, ids
+                if ids.names(element, identity):
+                    candidates += rest
+                after, rest, size = entry.position, [], 0
+        if learns:
+            parts.append(changed_ids(rest))
+            nodes, relationships = [ids.nodes for ids in parts], [ids.relationships for ids in parts]
+            self._learn(block, ChangedIds(BitMap.union(*nodes), BitMap.union(*relationships)))
+        return matching(candidates + rest, element, identity)
 
     def _block(self, block: int) -> ChangedIds | None:
         with self._lock:

@@ -160,3 +160,26 @@ def test_blocks_that_have_nothing_of_an_element_are_not_read_and_files_keep_what
         assert [e.position for e in blocks.entries_of(Element.NODE, 3, 0, 65)] == [4, 65]
         assert reads == ([(0, 8), (8, 16), (16, 24), (24, 32), (64, 65)] if damage else [(0, 8), (64, 65)])
     engine.close()
+
+
+@pytest.mark.usefixtures("small_blocks")
+def test_a_second_search_reads_only_the_spans_that_name_the_element(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.storage.history.change_index.SPAN_BYTES", 1_000)
+    engine = Engine.open(workload.PATH, vfs=MemoryVfs(), new_uuid=lambda: workload.UUID, background=False)
+    for _ in range(13):
+        commit(engine, lambda view: view.create_nodes(1, [], {"x": lift(["x" * 600])}))
+    commit(engine, lambda view: view.set_property(Element.NODE, slots(3), "x", lift(["y" * 600])))
+    read: list[int] = []
+
+    class Counted:
+        def entries(self, after: int, upto: int) -> object:
+            read.extend(range(after + 1, upto + 1))
+            return engine.history._records.entries(after, upto)
+
+    index = ChangeIndex(Counted())  # pyright: ignore[reportArgumentType]
+    for after, upto in ((0, 5), (0, 14), (0, 3), (0, 13), (3, 14), (4, 14), (0, 14)):
+        read.clear()
+        found = [entry.position for entry in index.entries_of(Element.NODE, 3, after, upto)]
+        assert found == [position for position in (4, 14) if after < position <= upto]
+    assert read == [3, 4, 13, 14]
+    engine.close()
