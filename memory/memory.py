@@ -10,6 +10,8 @@ from .operations.activity import activity, undoSince
 from .operations.browse import concepts, explore, recent, statistics
 from .operations.change import forget, undo, update
 from .operations.curate import lock, merge, pin, revive
+from .operations.inspecting import history, inspect
+from .operations.listing import browse
 from .operations.questions import askAgain, questions, recordQuestions
 from .operations.recall import context, recall, similar
 from .operations.sessions import timeline, undoSession
@@ -48,6 +50,9 @@ class Memory:
     pin = pin
     lock = lock
     revive = revive
+    browse = browse
+    inspect = inspect
+    history = history
     questions = questions
     askAgain = askAgain
     recordQuestions = recordQuestions

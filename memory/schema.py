@@ -117,6 +117,8 @@ TEXT_OPTIONS: Final[dict[str, Any]] = {
 VECTOR_INDEX: Final = "memory_embedding"
 STALE_VECTORS: Final = {"embedder": None, "next_embedder": None}
 """Set along with a new text, so that an embedder that starts later knows to embed it."""
+BOOKKEEPING: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder", "version", "checked_at"))
+"""Properties that the history does not show, and undo neither compares nor restores."""
 
 SCHEMA: Final = {
     "memory_id": "CREATE CONSTRAINT memory_id IF NOT EXISTS FOR (m:Memory) REQUIRE m.id IS UNIQUE",

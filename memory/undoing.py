@@ -20,7 +20,7 @@ from memoradb.storage.view import Element
 
 from .call import Call
 from .facts import Topic, is_functional, settle_again
-from .schema import FORGOTTEN, STALE_VECTORS, MemoryType
+from .schema import BOOKKEEPING, FORGOTTEN, STALE_VECTORS, MemoryType
 from .writes import check_lock
 
 NOTE: Final = "memory.undoes"
@@ -28,8 +28,6 @@ NOTE: Final = "memory.undoes"
 TYPE: Final = "type"
 """Pseudo-property that represents a memory's type label."""
 
-BOOKKEEPING: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder", "version", "checked_at"))
-"""Bookkeeping properties, which undo neither compares nor restores."""
 _DERIVED: Final = frozenset(("valid_to", "ended_by"))
 """Properties that ``facts.settle`` derives for functional predicates, as it does most statuses."""
 _LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES")

@@ -80,6 +80,18 @@ RETURN size(ids) AS locked""",
 MATCH (m:Memory {status: 'archived'})
 CALL memory.revive(m.id) YIELD ids
 RETURN size(ids) AS revived""",
+    "browse": """\
+CALL memory.browse({search: 'office'})
+YIELD total, counts
+RETURN total, counts.state""",
+    "inspect": """\
+MATCH (m:Memory {content: 'Ada works at the office'})
+CALL memory.inspect(m.id) YIELD about, neighbours
+RETURN about, neighbours[0].memory.content AS nearest""",
+    "history": """\
+MATCH (m:Memory {content: 'Ada works at the office'})
+CALL memory.history(m.id, {limit: 1}) YIELD revisions
+RETURN revisions[0].after AS change, revisions[0].reason AS reason""",
     "questions": """\
 CALL memory.questions({client: 'Phone'})
 YIELD question, total""",

@@ -1,0 +1,145 @@
+"""``inspect`` and ``history``: everything about one memory."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from typing import Annotated, Any, Final
+
+from msgspec import Struct
+
+from memoradb.core.temporal import DateTime
+
+from ..call import Call
+from ..operation import Limit, operation
+from ..schema import BOOKKEEPING
+from ..similar import similar_to
+from ..writes import no_memory
+from .listing import EXCERPT, IS_MEMORY, LISTED, Listed, listed, with_values
+
+_AROUND_MAX: Final = 20
+"""Maximum topics, and linked memories, of one memory."""
+_CHANGE_MAX: Final = 3_000
+"""Maximum characters of a text in a revision."""
+_ONE: Final = f"""\
+MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}
+OPTIONAL MATCH (m)-[:IN_SESSION]->(s)
+RETURN m.content AS text, s.id AS session, s.title AS title,
+  COLLECT {{ MATCH (m)-[:ABOUT]->(n) WHERE n.name IS NOT NULL RETURN DISTINCT n.name LIMIT {_AROUND_MAX} }} AS about,
+  m {{.subject, .predicate, .object, .valid_from, .valid_to, .ended_by, .importance, .confidence}} AS details,
+  {LISTED}
+LIMIT 1"""
+_EARLIER, _LATER = (
+    f"MATCH p = (:Memory {{id: $id}}){step}(m:Memory) WHERE {IS_MEMORY}\n"
+    f"WITH m ORDER BY length(p) LIMIT 3\nRETURN {LISTED}"
+    for step in ("<-[:NEXT*1..3]-", "-[:NEXT*1..3]->")
+)
+_LINKED: Final = f"""\
+MATCH (:Memory {{id: $id}})-[r:!NEXT]-(m:Memory) WHERE {IS_MEMORY}
+WITH r, m ORDER BY id(r) DESC LIMIT {_AROUND_MAX}
+RETURN toLower(type(r)), startNode(r) = m, {LISTED}"""
+_SIMILAR: Final = f"UNWIND $ids AS other MATCH (m:Memory {{id: other}})\nRETURN {LISTED}"
+_HISTORY: Final = """\
+MATCH (m:Memory {id: $id})
+CALL db.history(m) YIELD change, transaction, time, principal, tool, reason, before, after, labels
+RETURN change, transaction, time, principal, tool, reason, before, after, labels"""
+
+_Id = Annotated[str, "The memory's id."]
+
+
+class Neighbour(Struct):
+    """A memory that is linked to another one, or worded like it."""
+
+    memory: Annotated[Listed, "The neighbour."]
+    relation: Annotated[str | None, "The relationship type; null if only the wording is similar."] = None
+    incoming: Annotated[bool, "Whether the relationship starts at the neighbour."] = False
+
+
+class Inspected(Struct):
+    """The result of ``inspect``."""
+
+    memory: Annotated[Listed, "The memory, as `browse` lists it."]
+    text: Annotated[str, "Its whole text."]
+    session: Annotated[str | None, "The conversation it belongs to."]
+    title: Annotated[str | None, "That conversation's title."]
+    about: Annotated[list[str], "Up to 20 people, things and topics it is about."]
+    details: Annotated[dict[str, Any], "Its fact, validity, importance and confidence."]
+    conversation: Annotated[list[Listed], "The memory, and up to three before and after it."]
+    neighbours: Annotated[list[Neighbour], "The 20 memories linked to it last, then similar ones."]
+    memql: Annotated[str, "The statement that reads the memory."]
+
+
+@operation()
+def inspect(call: Call, id: _Id) -> Inspected:
+    """Read one memory of any space or status, with its conversation and neighbours."""
+    rows = call.rows(_ONE, id=id)
+    if not rows:
+        raise no_memory(id)
+    text, session, title, about, details, *own = rows[0]
+    memory = listed(own)
+    conversation = [listed(row) for row in (*reversed(call.rows(_EARLIER, id=id)), own, *call.rows(_LATER, id=id))]
+    neighbours = [Neighbour(listed(row), relation, incoming) for relation, incoming, *row in call.rows(_LINKED, id=id)]
+    shown = {id, *(neighbour.memory.id for neighbour in neighbours)}
+    similar = [other.id for other in similar_to(call, text, memory.space, 5) if other.id not in shown]
+    neighbours += [Neighbour(listed(row)) for row in call.rows(_SIMILAR, ids=similar)]
+    memql = with_values(_ONE, {"id": id})
+    return Inspected(memory, text, session, title, about, details, conversation, neighbours, memql)
+
+
+class Revision(Struct):
+    """One transaction's change to a memory."""
+
+    change: Annotated[str, "created, changed, or kept for the start of the retained history."]
+    transaction: Annotated[int | None, "The number for `undo`."]
+    at: Annotated[DateTime | None, "When it was made."]
+    client: Annotated[str | None, "Who made it."]
+    tool: Annotated[str | None, "The operation."]
+    reason: Annotated[str | None, "Why it was made."]
+    before: Annotated[dict[str, Any], "The old values of the changed properties."]
+    after: Annotated[dict[str, Any], "Their new values."]
+
+
+class History(Struct):
+    """The result of ``history``."""
+
+    revisions: Annotated[list[Revision], "The changes, newest first. Long texts are cut to the part that changed."]
+    total: Annotated[int, "Number of all revisions."]
+    memql: Annotated[str, "The statement that reads the history."]
+
+
+@operation()
+def history(call: Call, id: _Id, *, limit: Limit = 20) -> History:
+    """List how a memory changed, by whom, when and why."""
+    rows = call.rows(_HISTORY, id=id)
+    if not rows:
+        raise no_memory(id)
+    revisions: list[Revision] = []
+    earlier_type = None
+    for change, transaction, at, client, tool, reason, old, new, labels in rows:
+        before, after = ({k: v for k, v in one.items() if k not in BOOKKEEPING and k != "key"} for one in (old, new))
+        type = next((label.lower() for label in labels if label != "Memory"), None)
+        if type != earlier_type:
+            before["type"], after["type"], earlier_type = earlier_type, type, type
+        if before or after or "version" in new:  # a change of topics shows only in the version
+            revisions.append(Revision(change, transaction, at, client, tool, reason, before, after))
+    newest = revisions[::-1][:limit]
+    for revision in newest:
+        _cut_texts([values for values in (revision.before, revision.after) if isinstance(values.get("content"), str)])
+    return History(newest, len(revisions), with_values(_HISTORY, {"id": id}))
+
+
+def _shared_start(one: str, other: str) -> int:
+    """Return the length of the longest common prefix."""
+    return bisect_left(range(len(one)), True, key=lambda last: not other.startswith(one[: last + 1]))
+
+
+def _cut_texts(versions: list[dict[str, Any]]) -> None:
+    """Shorten each ``content`` to the part in which they differ, with some text around it."""
+    texts: list[str] = [values["content"] for values in versions]
+    start = same_end = 0
+    if len(texts) == 2:
+        same_start = _shared_start(*texts)
+        same_end = _shared_start(*(text[same_start:][::-1] for text in texts))
+        start = max(0, same_start - EXCERPT)
+    for values, text in zip(versions, texts, strict=True):
+        end = min(len(text) - same_end + EXCERPT, start + _CHANGE_MAX)
+        values["content"] = "…" * (start > 0) + text[start:end] + "…" * (end < len(text))

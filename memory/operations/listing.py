@@ -1,0 +1,187 @@
+"""``browse``: one page of all memories, with counts for each filter. It serves the window's list."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from typing import Annotated, Any, Final, TypedDict, Unpack
+
+from msgspec import Struct
+
+from memoradb.core.temporal import DateTime
+
+from ..call import Call
+from ..exploring import named_nodes
+from ..fields import Choice, to_value
+from ..operation import Limit, Skip, operation
+from ..schema import CURRENT, TEXT_INDEX, Grade, MemoryType, Status
+from ..telling import Moment
+
+EXCERPT: Final = 300
+"""Leading characters of a memory that lists show."""
+_WORDS_MAX: Final = 32
+"""Leading words of a search that count."""
+_PUNCTUATION: Final = re.compile(r"""[-+!?*~^:&|/\\"(){}\[\]]""")
+"""Characters that a full-text query would read as operators."""
+_FACETS: Final = {"client": "", "source": "", "space": "", "trust": 3}
+"""The properties whose values are counted, each with the value that stands for null."""
+_STATUS: Final = "coalesce(m.status, 'active')"
+_ORDERS: Final = {
+    "best": "score DESC, id(m) DESC",
+    "newest": "m.at DESC, id(m) DESC",
+    "oldest": "m.at, id(m)",
+    "importance": "coalesce(m.importance, 3) DESC, id(m) DESC",
+    "trust": "coalesce(m.trust, 3), id(m) DESC",
+}
+LISTED: Final = f"""\
+m.id AS id, left(m.content, {EXCERPT}) AS content, m.at AS at, m.status AS status, m.source AS source,
+  m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role, m.space AS space,
+  m.pinned AS pinned, m.locked AS locked, m.version AS version"""
+"""The columns that ``listed`` expects, for memories bound to ``m``."""
+IS_MEMORY: Final = "m.id IS NOT NULL AND m.content STARTS WITH ''"
+"""Excludes nodes that have the label, but no id or no text."""
+
+
+class Order(Choice):
+    """The order of a list."""
+
+    NAMES = tuple(_ORDERS)
+
+
+class State(Choice):
+    """A status, a flag, or a group of statuses."""
+
+    NAMES = ("current", "all", "pinned", "locked", *Status.NAMES)
+
+
+class Filters(TypedDict, total=False):
+    """The filters of ``browse``."""
+
+    client: Annotated[str | None, "Only those that this client stored; empty for an unknown one."]
+    source: Annotated[str | None, "Only those of this source; empty for none."]
+    space: Annotated[str | None, "Only those of this space; empty for none."]
+    trust: Annotated[Grade | int | str | None, "Only those with exactly this trust."]
+    type: Annotated[MemoryType | str | None, "Only those of this type."]
+    about: Annotated[str | None, "Only those about this topic, person or thing."]
+    session: Annotated[str | None, "Only those of this session."]
+    since: Annotated[Moment | None, "Only those from this time or later."]
+
+
+class Listed(Struct):
+    """A memory in a list."""
+
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "The start of its text."]
+    at: Annotated[DateTime | None, "When it was said."] = None
+    status: Annotated[str, "Its status."] = "active"
+    source: Annotated[str | None, "The source of the information."] = None
+    trust: Annotated[int, "Reliability of the source, from 1 to 5."] = 3
+    client: Annotated[str | None, "The client that stored it."] = None
+    speaker: Annotated[str | None, "Who said it."] = None
+    role: Annotated[str | None, "Whether a person or an assistant said it."] = None
+    space: Annotated[str | None, "The space it belongs to."] = None
+    pinned: Annotated[bool, "Whether it is pinned."] = False
+    locked: Annotated[bool, "Whether it is locked."] = False
+    version: Annotated[int, "The value for `expected`."] = 1
+
+
+class Page(Struct):
+    """The result of ``browse``."""
+
+    memories: Annotated[list[Listed], "The memories of this page."]
+    total: Annotated[int, "Number of memories on all pages."]
+    counts: Annotated[
+        dict[str, dict[str, int]], "For state, client, source, space and trust: the total that each value would give."
+    ]
+    memql: Annotated[str, "The statement that reads this page."]
+
+
+@operation()
+def browse(
+    call: Call,
+    *,
+    search: Annotated[str | None, "Words to find: all of them or, if no memory has all, any."] = None,
+    state: Annotated[State | str, "Only those in this state."] = "current",
+    order: Annotated[Order | str, "Without `search`, best means newest. By trust, the lowest comes first."] = "best",
+    limit: Limit = 50,
+    skip: Skip = 0,
+    **filters: Unpack[Filters],
+) -> Page:
+    """List the memories of all spaces page by page, with counts for the filters."""
+    given: dict[str, Any] = {name: to_value(value) for name, value in filters.items() if value is not None}
+    parameters = given | {"skip": skip, "limit": limit}
+    conditions = [IS_MEMORY]
+    if "type" in given:
+        conditions.append(f"m:{given['type'].capitalize()}")
+    if "since" in given:
+        conditions.append("m.at >= datetime($since)")
+        parameters["since"] = str(given["since"])
+    if "session" in given:
+        conditions.append("EXISTS { (m)-[:IN_SESSION]->(:Session {id: $session}) }")
+    if "about" in given:
+        conditions.append("EXISTS { (m)-[:ABOUT]->(topic) WHERE id(topic) IN $about }")
+        parameters["about"] = named_nodes(call, given["about"])
+
+    match, searches = "MATCH (m:Memory)", _searches(call, search or "")
+    if searches:
+        match += f" SEARCH m IN (FULLTEXT INDEX {TEXT_INDEX} FOR $search SYNTAX) SCORE AS score"
+    elif search:
+        conditions.append("toLower(m.content) CONTAINS toLower($search)")
+    keys = ", ".join(f"m.{name}" for name in ("status", "pinned", "locked", *_FACETS))
+    groups: list[tuple[Any, ...]] = []
+    for text in searches or [search]:
+        parameters["search"] = text
+        if groups := call.rows(f"{match}\nWHERE {' AND '.join(conditions)}\nRETURN count(*), {keys}", **parameters):
+            break
+    counts = _counts(groups, {"state": state} | {name: str(given[name]) for name in _FACETS if name in given})
+
+    conditions += [f"coalesce(m.{name}, {null!r}) = ${name}" for name, null in _FACETS.items() if name in given]
+    if state in ("pinned", "locked"):
+        conditions.append(f"m.{state} = true")
+    elif state != "all":
+        conditions.append(f"{_STATUS} IN {list(CURRENT) if state == 'current' else [state]}")
+    where = "\n  AND ".join(conditions)
+    ordering = _ORDERS["newest" if order == "best" and not searches else order]
+    text = f"{match}\nWHERE {where}\nWITH m ORDER BY {ordering} SKIP $skip LIMIT $limit\nRETURN {LISTED}"
+    memories = [listed(row) for row in call.rows(text, **parameters)]
+    return Page(memories, counts["state"].get(state, 0), counts, with_values(text, parameters))
+
+
+def _searches(call: Call, search: str) -> list[str]:
+    """Return the full-text queries to try in turn, or none if the index cannot serve the search."""
+    words = [word for word in _PUNCTUATION.sub(" ", search.lower()).split() if re.search(r"\w", word)][:_WORDS_MAX]
+    if not words or all(index.name != TEXT_INDEX for index in call.context.view.indexes()):
+        return []
+    if len(words[-1]) >= 3:  # it may still be being typed
+        words[-1] = f"({words[-1]} {words[-1]}*)"
+    # A required term must be among a memory's own words, not only its neighbours'.
+    return [" ".join(f"+{word}" for word in words), f"+({' '.join(words)})"]
+
+
+def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, dict[str, int]]:
+    """Count each filter's values among the groups that pass all the other filters."""
+    counts = {name: Counter[str]() for name in ("state", *_FACETS)}
+    for count, status, pinned, locked, *facets in groups:
+        status = str(status or "active")
+        states = {"all": True, status: True, "current": status in CURRENT, "pinned": pinned, "locked": locked}
+        values = {"state": [state for state, holds in states.items() if holds is True]}
+        values |= {name: [str(value or null)] for (name, null), value in zip(_FACETS.items(), facets, strict=True)}
+        failed = {name for name, value in chosen.items() if value not in values[name]}
+        for name, counter in counts.items():
+            if failed <= {name}:
+                counter.update(dict.fromkeys(values[name], count))
+    return {name: dict(counter.most_common()) for name, counter in counts.items()}
+
+
+def listed(row: Any) -> Listed:
+    """Convert the columns of ``LISTED``."""
+    values = zip(Listed.__struct_fields__, row, strict=True)
+    return Listed(**{name: value for name, value in values if value is not None})
+
+
+def with_values(text: str, parameters: dict[str, Any]) -> str:
+    """Replace a statement's parameters with literals, so that it runs as it is."""
+    from memoradb.memql.syntax.print_expressions import print_string  # declarations must load without the parser
+
+    literals = {name: (print_string if isinstance(value, str) else str)(value) for name, value in parameters.items()}
+    return re.sub(r"\$(\w+)", lambda found: literals[found[1]], text)
