@@ -13,7 +13,8 @@ from memoradb.core.origin import Origin
 from memoradb.storage.view import Element, GraphView
 
 from .question_log import ITEMS_MAX, excerpt
-from .undoing import BOOKKEEPING, undone_by
+from .schema import BOOKKEEPING
+from .undoing import undone_by
 
 if TYPE_CHECKING:
     from memoradb.memql.past import Commit

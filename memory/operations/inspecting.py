@@ -23,7 +23,7 @@ _CHANGE_MAX: Final = 3_000
 _ONE: Final = f"""\
 MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}
 OPTIONAL MATCH (m)-[:IN_SESSION]->(s)
-RETURN m.content AS text, s.id AS session, s.title AS title,
+RETURN coalesce(toStringOrNull(m.content), '') AS text, s.id AS session, s.title AS title,
   COLLECT {{ MATCH (m)-[:ABOUT]->(n) WHERE n.name IS NOT NULL RETURN DISTINCT n.name LIMIT {_AROUND_MAX} }} AS about,
   m {{.subject, .predicate, .object, .valid_from, .valid_to, .ended_by, .importance, .confidence}} AS details,
   {LISTED}

@@ -34,11 +34,11 @@ _ORDERS: Final = {
     "trust": "coalesce(m.trust, 3), id(m) DESC",
 }
 LISTED: Final = f"""\
-m.id AS id, left(m.content, {EXCERPT}) AS content, m.at AS at, m.status AS status, m.source AS source,
-  m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role, m.space AS space,
-  m.pinned AS pinned, m.locked AS locked, m.version AS version"""
+m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at, m.status AS status,
+  m.source AS source, m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role,
+  m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version"""
 """The columns that ``listed`` expects, for memories bound to ``m``."""
-IS_MEMORY: Final = "m.id IS NOT NULL AND m.content STARTS WITH ''"
+IS_MEMORY: Final = "m.id IS NOT NULL AND m.content IS NOT NULL"
 """Excludes nodes that have the label, but no id or no text."""
 
 
@@ -110,28 +110,31 @@ def browse(
     """List the memories of all spaces page by page, with counts for the filters."""
     given: dict[str, Any] = {name: to_value(value) for name, value in filters.items() if value is not None}
     parameters = given | {"skip": skip, "limit": limit}
-    conditions = [IS_MEMORY]
+    match, conditions = "MATCH (m:Memory)", [IS_MEMORY]
     if "type" in given:
         conditions.append(f"m:{given['type'].capitalize()}")
     if "since" in given:
         conditions.append("m.at >= datetime($since)")
         parameters["since"] = str(given["since"])
     if "session" in given:
-        conditions.append("EXISTS { (m)-[:IN_SESSION]->(:Session {id: $session}) }")
+        match += ", (m)-[:IN_SESSION]->(:Session {id: $session})"
     if "about" in given:
-        conditions.append("EXISTS { (m)-[:ABOUT]->(topic) WHERE id(topic) IN $about }")
+        match += ", (m)-[:ABOUT]->(topic)"
+        conditions.append("id(topic) IN $about")
         parameters["about"] = named_nodes(call, given["about"])
 
-    match, searches = "MATCH (m:Memory)", _searches(call, search or "")
+    searches = _searches(call, search or "")
     if searches:
         match += f" SEARCH m IN (FULLTEXT INDEX {TEXT_INDEX} FOR $search SYNTAX) SCORE AS score"
     elif search:
-        conditions.append("toLower(m.content) CONTAINS toLower($search)")
+        conditions.append("toLower(toStringOrNull(m.content)) CONTAINS toLower($search)")
+    distinct = "DISTINCT " * ("about" in given)  # an entity and a concept may share a name
     keys = ", ".join(f"m.{name}" for name in ("status", "pinned", "locked", *_FACETS))
+    counting = f"{match}\nWHERE {' AND '.join(conditions)}\nRETURN count({distinct}m), {keys}"
     groups: list[tuple[Any, ...]] = []
     for text in searches or [search]:
         parameters["search"] = text
-        if groups := call.rows(f"{match}\nWHERE {' AND '.join(conditions)}\nRETURN count(*), {keys}", **parameters):
+        if groups := call.rows(counting, **parameters):
             break
     counts = _counts(groups, {"state": state} | {name: str(given[name]) for name in _FACETS if name in given})
 
@@ -142,7 +145,8 @@ def browse(
         conditions.append(f"{_STATUS} IN {list(CURRENT) if state == 'current' else [state]}")
     where = "\n  AND ".join(conditions)
     ordering = _ORDERS["newest" if order == "best" and not searches else order]
-    text = f"{match}\nWHERE {where}\nWITH m ORDER BY {ordering} SKIP $skip LIMIT $limit\nRETURN {LISTED}"
+    kept = distinct + ("m, score" if searches else "m")
+    text = f"{match}\nWHERE {where}\nWITH {kept} ORDER BY {ordering} SKIP $skip LIMIT $limit\nRETURN {LISTED}"
     memories = [listed(row) for row in call.rows(text, **parameters)]
     return Page(memories, counts["state"].get(state, 0), counts, with_values(text, parameters))
 
@@ -175,8 +179,9 @@ def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, 
 
 def listed(row: Any) -> Listed:
     """Convert the columns of ``LISTED``."""
-    values = zip(Listed.__struct_fields__, row, strict=True)
-    return Listed(**{name: value for name, value in values if value is not None})
+    pairs = zip(Listed.__struct_fields__, row, strict=True)
+    values = {name: value for name, value in pairs if value is not None}
+    return Listed(str(values.pop("id")), values.pop("content", ""), **values)  # plain MemQL may have stored any type
 
 
 def with_values(text: str, parameters: dict[str, Any]) -> str:

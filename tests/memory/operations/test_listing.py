@@ -13,11 +13,13 @@ FERRY, SOUP, TICKETS = "The ferry leaves at 21:40", "Soup needs vinegar", "Ferry
 @pytest.fixture
 def db():
     with memoradb.open() as db:
-        db.memory.store(FERRY, session="it's $limit", source="external_tool", about="Island", at="2020-01-01")
+        db.memory.store(
+            FERRY, session="it's $limit", source="external_tool", about="Island", concepts="island", at="2020"
+        )
         db.memory.store(SOUP, session="it's $limit", type="skill", importance=5)
         db.memory.pin(db.memory.store(TICKETS, space="work").id)
         db.memory.forget(db.memory.store("Wrong").id)
-        db.execute("CREATE (:Memory {size: 16}), (:Memory {id: 1, content: 2})")
+        db.execute("CREATE (:Memory {size: 16}), (:Memory {id: 1, content: [2], status: 'ended'})")
         yield db
 
 
@@ -34,6 +36,7 @@ def test_each_filter_selects_what_its_statement_does(db):
         ({"session": "it's $limit", "source": ""}, [SOUP]),
         ({"about": "island", "trust": 2}, [FERRY]),
         ({"since": "2021", "space": "", "type": "skill"}, [SOUP]),
+        ({"about": "island", "session": "it's $limit", "search": "ferry"}, [FERRY]),
         ({"state": "retracted"}, ["Wrong"]),
     ):
         page = db.memory.browse(**options)

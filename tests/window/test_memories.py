@@ -1,0 +1,70 @@
+"""The list of memories and the page of one memory, in a browser."""
+
+from playwright.sync_api import expect
+
+FERRY = "The last ferry leaves at 21:40."
+
+
+def test_a_wrong_answer_is_traced_mended_and_undone(db, window, axe):
+    db.memory.store("Is there a boat after dinner?", session="Island", speaker="Ada")
+    id = db.memory.store(FERRY, session="Island", source="external_tool", about="ferry").id
+    page = window()
+    page.request.post(page.url.split("/window")[0] + "/api/v1/memory/recall", data={"question": "last ferry?"})
+    page.get_by_label("Search the memories").fill("ferr")
+    expect(page.get_by_text("1 memory found.")).to_be_visible()
+    page.get_by_role("link", name=FERRY).click()
+    memory = page.get_by_role("article")
+    expect(memory).to_contain_text("Is there a boat after dinner?")
+    page.keyboard.press("l")
+    expect(memory).to_contain_text("locked it")
+    page.keyboard.press("e")
+    memory.locator("textarea").fill(FERRY.replace("21:40", "20:10"))
+    memory.get_by_label("Why").fill("Winter timetable")
+    page.keyboard.press("Enter")
+    expect(memory.locator("del, ins")).to_have_text(["21:40", "20:10"])
+    expect(memory).to_contain_text("Winter timetable")
+    memory.get_by_role("button", name="Ask again").click()
+    expect(memory.locator(".question .note")).to_contain_text("20:10")
+    axe(page)
+    page.keyboard.press("z")
+    expect(memory).to_contain_text("undid a change")
+    assert db.memory.inspect(id).text == FERRY
+
+
+def test_an_edit_survives_a_reload_a_lost_server_and_another_edit(db, window):
+    id = db.memory.store(FERRY).id
+    page = window(f"memories/{id}")
+    page.get_by_role("button", name="Change").click()
+    page.locator("textarea").fill("Mine")
+    page.reload()
+    page.route("**/memory/update", lambda route: route.abort(), times=1)
+    page.locator("textarea").press("Control+Enter")
+    expect(page.get_by_role("alert")).to_contain_text("Your text is kept")
+    page.route("**/memory/update", lambda route: (db.memory.update(id, "Theirs"), route.continue_()), times=1)
+    page.locator("textarea").press("Control+Enter")
+    expect(page.get_by_role("alert")).to_contain_text("Theirs")
+    page.get_by_role("button", name="Save mine").click()
+    expect(page.locator("textarea")).to_have_count(0)
+    assert [one.after["content"] for one in db.memory.history(id).revisions] == ["Mine", "Theirs", FERRY]
+
+
+def test_many_are_paged_merged_and_brought_back_and_text_stays_text(db, window, axe):
+    page = window()
+    expect(page.get_by_text("Nothing is remembered yet")).to_be_visible()
+    markup = "<img src=x onerror=alert(1)><script>alert(1)</script>"
+    texts = [markup, "שלום עולם", "long text " * 100_000, *(f"Note {number}" for number in range(50))]
+    db.memory.storeAll([{"content": text} for text in texts])
+    page.get_by_label("Next page").click()
+    expect(page.get_by_text("51 to 53 of 53")).to_be_visible()
+    page.get_by_label("Select the whole page").check()
+    page.get_by_role("button", name="Merge").click()
+    axe(page)
+    page.get_by_role("button", name=markup).click()
+    page.get_by_label("Status").select_option(label="Put away (2)")
+    page.set_viewport_size({"width": 390, "height": 800})
+    page.get_by_role("link", name="long text").click()
+    expect(page.get_by_role("button", name="Show all 1,000,000 characters")).to_be_visible()
+    assert page.locator("article .body").evaluate("body => body.scrollWidth") <= 390
+    page.get_by_role("button", name="Bring it back").click()
+    expect(page.get_by_role("status")).to_contain_text("Brought back")
+    assert db.memory.browse().total == 52

@@ -1,0 +1,189 @@
+<!-- @component Search, filters and order of the list. Their values are in the address. -->
+<script lang="ts" module>
+  import { address, go, route, type Params } from '../../lib/route.svelte';
+
+  /** Stands for a missing value, because the address drops empty ones. */
+  const NONE = '-';
+
+  /** The inputs of `browse` that the address asks for. */
+  export function inputs() {
+    const { q: search, state, order, trust, type, about, session, days } = route.params;
+    const [client, source, space] = ['client', 'source', 'space'].map((name) =>
+      route.params[name] === NONE ? '' : route.params[name],
+    );
+    const since = days && new Date(Date.now() - Number(days) * 864e5);
+    return { search, state, order, trust, type, about, session, client, source, space, since };
+  }
+</script>
+
+<script lang="ts">
+  import Icon from '../../lib/Icon.svelte';
+  import { keys } from '../../lib/keys.svelte';
+  import { figure } from '../../lib/words';
+  import { sourceWords, STATES, TRUST, who, type Page } from './memory';
+
+  const TYPING_MS = 60;
+  const TYPES = 'Concept Context Decision Emotion Experience Fact Intention Observation Preference Skill'.split(' ');
+  const DAYS = { 1: 'Last 24 hours', 7: 'Last 7 days', 30: 'Last 30 days', 365: 'Last year' };
+  const ORDERS = {
+    newest: 'Newest first',
+    oldest: 'Oldest first',
+    importance: 'Most important first',
+    trust: 'Least trusted first',
+  };
+
+  let { counts = {}, isFiltered }: { counts: Page['counts']; isFiltered: boolean } = $props();
+  let search: HTMLInputElement;
+  let typing: number | undefined;
+  const query = $derived(route.params.q ?? '');
+  $effect(() => void (search.value = query));
+  $effect(() => () => clearTimeout(typing));
+
+  const set = (params: Params, replace = false) =>
+    go('memories', route.id, { ...route.params, page: '', ...params }, replace);
+
+  function oninput() {
+    clearTimeout(typing);
+    typing = setTimeout(() => set({ q: search.value }, !!query), TYPING_MS);
+  }
+
+  /** The values that would find something, and the chosen one, each with its count. */
+  function counted(name: string, label: (value: string) => string, values = Object.keys(counts[name] ?? {})) {
+    const chosen = route.params[name] ? [route.params[name] === NONE ? '' : route.params[name]] : [];
+    return [...new Set([...values, ...chosen])].map((value) => [
+      value || NONE,
+      `${label(value)} (${figure(counts[name]?.[value] ?? 0)})`,
+    ]);
+  }
+
+  keys('Search', () => ({ '/': ['Search the memories', () => search.select()] }));
+</script>
+
+{#snippet choice(name: string, label: string, unset: string, options: string[][])}
+  <span class="choice" class:on={route.params[name]}>
+    <select
+      aria-label={label}
+      value={route.params[name] ?? ''}
+      onchange={(event) => set({ [name]: event.currentTarget.value })}
+    >
+      <option value="">{unset}</option>
+      {#each options as [value, text] (value)}<option {value}>{text}</option>{/each}
+    </select>
+  </span>
+{/snippet}
+
+<label class="search">
+  <Icon name="search" />
+  <input
+    bind:this={search}
+    type="search"
+    dir="auto"
+    placeholder="Search, or ask a question"
+    aria-label="Search the memories"
+    {oninput}
+    onkeydown={({ key, isComposing }) => !isComposing && ['Enter', 'Escape'].includes(key) && search.blur()}
+  />
+  <kbd aria-hidden="true">/</kbd>
+</label>
+<div class="filters">
+  {@render choice(
+    'state',
+    'Status',
+    STATES.current,
+    counted('state', (state) => STATES[state] ?? state, Object.keys(STATES).slice(1)),
+  )}
+  {@render choice('client', 'Stored by', 'Any assistant', counted('client', who))}
+  {@render choice(
+    'source',
+    'Source',
+    'Any source',
+    counted('source', (source) => sourceWords(source)[0]),
+  )}
+  {@render choice(
+    'trust',
+    'Trust',
+    'Any trust',
+    counted('trust', (trust) => TRUST[+trust] ?? trust),
+  )}
+  {@render choice(
+    'type',
+    'Kind',
+    'Any kind',
+    TYPES.map((type) => [type.toLowerCase(), type]),
+  )}
+  {#if route.params.space || Object.keys(counts.space ?? {}).some(Boolean)}
+    {@render choice(
+      'space',
+      'Space',
+      'Any space',
+      counted('space', (space) => space || 'No space'),
+    )}
+  {/if}
+  {@render choice('days', 'Time', 'Any time', Object.entries(DAYS))}
+  {#each Object.entries({ about: 'About', session: 'Conversation' }) as [name, label]}
+    {#if route.params[name]}
+      <button class="chip on" title="Remove this filter" onclick={() => set({ [name]: '' })}>
+        {label} <bdi>{route.params[name]}</bdi>
+        <Icon name="close" />
+      </button>
+    {/if}
+  {/each}
+  {#if isFiltered}<a href={address('memories', route.id)}>Clear</a>{/if}
+  <span class="space"></span>
+  {@render choice(
+    'order',
+    'Order',
+    query ? 'Best first' : ORDERS.newest,
+    Object.entries(ORDERS).slice(query || route.params.order === 'newest' ? 0 : 1),
+  )}
+</div>
+
+<style>
+  .search {
+    display: flex;
+    gap: 10px;
+    align-items: center;
+    padding: 0 12px;
+    border: 1px solid var(--edge);
+    border-radius: 8px;
+    color: var(--soft);
+  }
+  .search:focus-within {
+    outline: 2px solid var(--link);
+    outline-offset: -1px;
+  }
+  input {
+    flex: 1;
+    min-width: 0;
+    height: 38px;
+    border: 0;
+    outline: none;
+    background: none;
+    font-size: 15px;
+    color: var(--ink);
+  }
+  .filters {
+    gap: 0 2px;
+    margin-right: -8px;
+  }
+  a {
+    padding: 5px 8px;
+    font-size: 13px;
+    color: var(--soft);
+  }
+  bdi {
+    max-width: 160px;
+    overflow: hidden;
+    text-overflow: ellipsis;
+  }
+  @media (max-width: 720px) {
+    kbd {
+      display: none;
+    }
+    .filters {
+      flex-wrap: nowrap;
+      overflow-x: auto;
+      margin-right: -16px;
+    }
+  }
+</style>

@@ -1,0 +1,100 @@
+<!-- @component The questions that a memory was given for, and what they would be given now. -->
+<script lang="ts">
+  import { call } from '../../lib/api';
+  import { load } from '../../lib/load.svelte';
+  import { address, route } from '../../lib/route.svelte';
+  import { exact, when } from '../../lib/words';
+  import { who } from './memory';
+
+  interface Mentioned {
+    id: string;
+    content: string;
+    now?: string;
+  }
+  interface Question {
+    number: number;
+    at: string;
+    client: string;
+    operation: string;
+    question: string;
+    memories?: Mentioned[];
+    total: number;
+    place?: number;
+  }
+
+  let { id }: { id: string } = $props();
+  let limit = $state(5);
+  let repeated = $state<number>();
+  const given = load(() => call<{ questions: Question[] }>('questions', { memory: id, limit: limit + 1 }));
+  const again = load(async () =>
+    repeated === undefined ? undefined : call<{ memories: Mentioned[] }>('askAgain', { number: repeated }),
+  );
+  const questions = $derived(given.value?.questions ?? []);
+</script>
+
+{#each questions.slice(0, limit) as { number, at, client, operation, question, memories, total, place } (number)}
+  {@const then = memories?.find((memory) => memory.id === id)}
+  <div class="question">
+    <time datetime={at} title={exact(at)}>{when(at)}</time>
+    <div>
+      <p>
+        <bdi>{who(client)}</bdi>
+        {#if question}asked <q dir="auto">{question}</q>{:else}listed memories{/if}
+      </p>
+      <small>
+        Answer {place} of {total}{#if then?.now}, which then read <q dir="auto">{then.content}</q>{:else}.{/if}
+        {#if operation !== 'query' && operation !== 'resource'}
+          <button
+            class="link"
+            aria-expanded={repeated === number}
+            onclick={() => (repeated = repeated === number ? undefined : number)}
+          >
+            Ask again
+          </button>
+        {/if}
+      </small>
+      {#if repeated === number && again.error}
+        <p class="error">{again.error.message}</p>
+      {:else if repeated === number && again.value && !again.loading}
+        <div class="note">
+          <small>
+            {again.value.memories.length ? 'Now it would be given these first:' : 'Now it would be given nothing.'}
+          </small>
+          {#each again.value.memories.slice(0, 3) as memory}
+            <p dir="auto"><a class="said" href={address('memories', memory.id, route.params)}>{memory.content}</a></p>
+          {/each}
+        </div>
+      {/if}
+    </div>
+  </div>
+{:else}
+  <p class="none">
+    {given.error?.message ?? (given.value ? 'No recorded question was answered with it.' : 'Reading…')}
+  </p>
+{/each}
+{#if questions.length > limit}<button onclick={() => (limit *= 4)}>Earlier questions</button>{/if}
+
+<style>
+  .question {
+    display: grid;
+    grid-template-columns: 76px minmax(0, 1fr);
+    align-items: baseline;
+    margin-bottom: 10px;
+  }
+  time {
+    font-size: 13px;
+    color: var(--faint);
+  }
+  p q,
+  .said {
+    font-size: 15px;
+  }
+  .note {
+    display: grid;
+    gap: 4px;
+    margin: 6px 0 0;
+  }
+  a:not(:hover) {
+    text-decoration: none;
+  }
+</style>

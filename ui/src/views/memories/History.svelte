@@ -1,0 +1,121 @@
+<!-- @component A memory's changes, newest first: who, when, why, and the difference. -->
+<script lang="ts">
+  import { call } from '../../lib/api';
+  import { change } from '../../lib/changes.svelte';
+  import Diff from '../../lib/Diff.svelte';
+  import { load } from '../../lib/load.svelte';
+  import { exact, moment } from '../../lib/words';
+  import { who } from './memory';
+
+  type Values = Record<string, string | undefined>;
+  interface Revision {
+    change: 'created' | 'changed' | 'kept';
+    transaction?: number;
+    at?: string;
+    client?: string;
+    tool?: string;
+    reason?: string;
+    before?: Values;
+    after?: Values;
+  }
+
+  const STATUSES: Values = {
+    archived: 'put it away',
+    retracted: 'marked it wrong',
+    ended: 'replaced it',
+    conflict: 'contradicted it',
+    active: 'put it into use',
+  };
+  /** Properties whose changes are told in words, or as a difference. */
+  const TOLD = ['content', 'status', 'ended_by', 'pinned', 'locked'];
+
+  let { id }: { id: string } = $props();
+  let limit = $state(10);
+  const history = load(() => call<{ revisions: Revision[]; total: number }>('history', { id, limit }));
+
+  function deed({ change, tool, before = {}, after = {} }: Revision): string {
+    if (change === 'created') return 'stored it';
+    if (tool === 'memory.merge') return 'merged it with another';
+    const flags = ['pinned', 'locked'].filter((flag) => !before[flag] !== !after[flag]);
+    const deeds = [
+      tool?.startsWith('memory.undo') && 'undid a change',
+      STATUSES[after.status ?? ''],
+      ...flags.map((flag) => `${after[flag] ? '' : 'un'}${flag} it`),
+    ];
+    return deeds.filter(Boolean).join(' and ') || 'changed it';
+  }
+
+  const shown = (value?: string) => (/^\d{4}-\d\d-\d\dT/.test(`${value}`) ? exact(value) : (value ?? 'none'));
+</script>
+
+{#if history.value}
+  <ol>
+    {#each history.value.revisions as revision, place}
+      {@const { before = {}, after = {}, at, reason } = revision}
+      <li>
+        <p class="step">
+          {#if revision.change === 'kept'}Earlier changes are no longer kept.
+          {:else}
+            <b><bdi>{who(revision.client)}</bdi></b>
+            {deed(revision)} <time datetime={at} title={exact(at)}>{moment(at)}</time>
+            {#if reason}· <bdi>{reason}</bdi>{/if}
+          {/if}
+          {#if place === 0 && revision.change === 'changed'}
+            · <button class="link" onclick={() => change('undo', { number: revision.transaction }, 'Taken back.')}>
+              Take back
+            </button>
+          {/if}
+        </p>
+        {#if after.content}<p class="text">
+            <Diff before={before.content ?? after.content} after={after.content} />
+          </p>{/if}
+        {#if revision.change === 'changed'}
+          {#each Object.keys({ ...before, ...after }).filter((name) => !TOLD.includes(name)) as name}
+            <p>
+              <small>
+                {name.replaceAll('_', ' ')}: <bdi>{shown(before[name])}</bdi> → <bdi>{shown(after[name])}</bdi>
+              </small>
+            </p>
+          {/each}
+        {/if}
+      </li>
+    {/each}
+  </ol>
+  {#if history.value.total > limit}<button onclick={() => (limit *= 4)}>Earlier changes</button>{/if}
+{:else}
+  <p class="none">{history.error?.message ?? 'Reading…'}</p>
+{/if}
+
+<style>
+  li {
+    position: relative;
+    padding: 0 0 14px 20px;
+  }
+  li::before {
+    content: '';
+    position: absolute;
+    left: 0;
+    top: 6px;
+    width: 7px;
+    height: 7px;
+    border-radius: 50%;
+    background: var(--edge);
+  }
+  li:not(:last-child)::after {
+    content: '';
+    position: absolute;
+    inset: 17px auto -2px 3px;
+    border-left: 1px solid var(--line);
+  }
+  .step {
+    font-size: 13px;
+    color: var(--soft);
+  }
+  b {
+    font-weight: 550;
+    color: var(--ink);
+  }
+  .text {
+    font-size: 15px;
+  }
+</style>

@@ -1,0 +1,263 @@
+<!-- @component The first page: the list of memories and, beside it, the open one. -->
+<script lang="ts">
+  import { tick } from 'svelte';
+  import { SvelteMap } from 'svelte/reactivity';
+  import { call } from '../../lib/api';
+  import { keys } from '../../lib/keys.svelte';
+  import { load } from '../../lib/load.svelte';
+  import Pages from '../../lib/Pages.svelte';
+  import Query from '../../lib/Query.svelte';
+  import { address, go, route } from '../../lib/route.svelte';
+  import { count, figure, group } from '../../lib/words';
+  import Filters, { inputs } from './Filters.svelte';
+  import type { Listed, Page } from './memory';
+  import Memory from './Memory.svelte';
+  import Row from './Row.svelte';
+  import Selection from './Selection.svelte';
+
+  const LIMIT = 50;
+  const number = $derived(Math.max(1, parseInt(route.params.page ?? '') || 1));
+  const skip = $derived((number - 1) * LIMIT);
+  const page = load(() => call<Page>('browse', { ...inputs(), skip, limit: LIMIT }));
+  const rows = $derived(page.value?.memories ?? []);
+  const total = $derived(page.value?.total ?? 0);
+  const states = $derived(page.value?.counts?.state ?? {});
+  const waiting = $derived((states.proposed ?? 0) + (states.conflict ?? 0));
+  const position = $derived(rows.findIndex(({ id }) => id === route.id));
+  const isFiltered = $derived(Object.keys(route.params).some((name) => name !== 'order' && name !== 'page'));
+  const isByTime = $derived(route.params.order ? ['newest', 'oldest'].includes(route.params.order) : !route.params.q);
+  const headings = $derived(isByTime ? rows.map(({ at }) => group(at) || 'Without a date') : []);
+
+  /** The selection, which may span pages. */
+  const chosen = new SvelteMap<string, Listed>();
+  const isAllChosen = $derived(rows.every(({ id }) => chosen.has(id)));
+  let lastChosen = '';
+  let lastPosition = 0;
+  let scroller: HTMLElement;
+
+  $effect(() => {
+    if (position >= 0) lastPosition = position;
+  });
+  $effect(() => {
+    void [inputs(), skip];
+    scroller.scrollTo(0, 0);
+    lastPosition = 0;
+  });
+
+  const linkOf = (id: string) => document.getElementById(`row-${id}`);
+
+  function move(by: 1 | -1) {
+    // If the open memory has left the list, the next one has moved up into its place.
+    const row = rows[position >= 0 ? position + by : Math.max(0, lastPosition + Math.min(by, 0))];
+    if (!row) return;
+    go('memories', row.id, route.params, !!route.id);
+    tick().then(() => linkOf(row.id)?.scrollIntoView({ block: 'nearest' }));
+  }
+
+  function close() {
+    const link = linkOf(route.id);
+    go('memories', '', route.params);
+    tick().then(() => link?.focus());
+  }
+
+  function choose(some: Listed[], isChosen: boolean) {
+    for (const row of some) isChosen ? chosen.set(row.id, row) : chosen.delete(row.id);
+  }
+
+  function toggle(place: number, isRange = false) {
+    const last = rows.findIndex(({ id }) => id === lastChosen);
+    const from = isRange && last >= 0 ? last : place;
+    lastChosen = rows[place].id;
+    choose(rows.slice(Math.min(from, place), Math.max(from, place) + 1), !chosen.has(lastChosen));
+  }
+
+  keys('Memories', () => ({
+    'j ArrowDown': ['Open the next', () => move(1)],
+    'k ArrowUp': ['Open the previous', () => move(-1)],
+    x: ['Select the open one', () => position >= 0 && toggle(position)],
+    Escape: ['Select none, or close', () => (chosen.size ? chosen.clear() : close())],
+  }));
+</script>
+
+<div class="split" class:open={route.id}>
+  <section aria-label="List of memories">
+    <header class="top">
+      {#if !route.id}
+        <h1>What your assistants remember</h1>
+        <p class="lead">
+          {#if page.value}{count(total, 'memory', 'memories')} {isFiltered ? 'found' : 'in use'}.{/if}
+          {#if waiting}<a href={address('review')}>
+              <mark>{count(waiting, 'waits', 'wait')} for your decision</mark>
+            </a>{/if}
+        </p>
+      {/if}
+      <Filters counts={page.value?.counts} {isFiltered} />
+      {#if page.error?.status}<p class="error" role="alert">{page.error.message}</p>{/if}
+    </header>
+
+    <div class="rows" bind:this={scroller}>
+      {#if rows.length}
+        <div class="columns">
+          <input
+            type="checkbox"
+            aria-label="Select the whole page"
+            checked={isAllChosen}
+            onchange={() => choose(rows, !isAllChosen)}
+          />
+          <p aria-hidden="true">
+            <span>Memory</span><span>Trust and source</span><span>Stored by</span><span class="right">When</span>
+          </p>
+        </div>
+        <ol>
+          {#each rows as memory, place (memory.id)}
+            {#if headings[place] !== headings[place - 1]}<li><h2>{headings[place]}</h2></li>{/if}
+            <Row {memory} isChosen={chosen.has(memory.id)} onchoose={(isRange) => toggle(place, isRange)} />
+          {/each}
+        </ol>
+      {:else if page.value}
+        <div class="empty">
+          {#if isFiltered || states.all}
+            <h2>No memories here</h2>
+            <p>
+              Try other words or fewer filters, or look at <a href={address('memories', '', { state: 'all' })}>
+                everything that was kept
+              </a>.
+            </p>
+          {:else}
+            <h2>Nothing is remembered yet</h2>
+            <p>Connect an assistant to <code>memoradb mcp</code> and tell it something. It appears here at once.</p>
+            <p>Any other data is in the <a href={address('console')}>console</a>.</p>
+          {/if}
+        </div>
+      {/if}
+    </div>
+
+    {#if chosen.size}
+      <Selection
+        memories={[...chosen].map(([id, memory]) => rows.find((row) => row.id === id) ?? memory)}
+        clear={() => chosen.clear()}
+      />
+    {/if}
+    <footer>
+      {#if rows.length}<span>{figure(skip + 1)} to {figure(skip + rows.length)} of {figure(total)}</span>{/if}
+      <Pages next={skip + LIMIT < total ? number + 1 : undefined} />
+      <span class="space"></span>
+      <Query text={page.value?.memql} />
+    </footer>
+  </section>
+
+  {#if route.id}
+    {#key route.id}
+      <Memory
+        id={route.id}
+        row={rows[position]}
+        place={position < 0 ? '' : `${figure(skip + position + 1)} of ${figure(total)}`}
+        {move}
+        {close}
+      />
+    {/key}
+  {/if}
+</div>
+
+<style>
+  .split {
+    --side: 24px;
+    --columns: minmax(0, 1fr) 140px 130px 68px;
+    display: grid;
+    grid-template: minmax(0, 1fr) / minmax(0, 1fr);
+    height: 100%;
+  }
+  .open {
+    --side: 16px;
+    grid-template-columns: clamp(320px, 38%, 500px) minmax(0, 1fr);
+  }
+  section {
+    container-type: inline-size;
+    display: flex;
+    flex-direction: column;
+  }
+  .open section {
+    border-right: 1px solid var(--line);
+  }
+  .open .top {
+    padding: 10px var(--side) 0;
+  }
+  .top {
+    gap: 0;
+  }
+  .lead {
+    min-height: 1lh;
+    margin: 4px 0 16px;
+  }
+  .lead a {
+    text-decoration: none;
+  }
+  .rows {
+    position: relative;
+    flex: 1;
+    overflow: auto;
+    scroll-padding-top: 32px;
+  }
+  .columns {
+    position: sticky;
+    top: 0;
+    z-index: 1;
+    display: flex;
+    gap: 12px;
+    padding: 4px var(--side) 7px;
+    background: var(--paper);
+    border-bottom: 1px solid var(--line);
+    font-size: 12px;
+    color: var(--faint);
+  }
+  .columns input {
+    width: 15px;
+    height: 15px;
+    margin: 1px 0 0;
+  }
+  .columns p {
+    flex: 1;
+    display: grid;
+    grid-template-columns: var(--columns);
+    gap: 16px;
+  }
+  li h2 {
+    padding: 18px var(--side) 4px;
+    font-size: 12px;
+    font-weight: 650;
+    color: var(--soft);
+  }
+  footer {
+    display: flex;
+    gap: 6px;
+    align-items: center;
+    padding: 5px calc(var(--side) - 10px) 5px var(--side);
+    border-top: 1px solid var(--line);
+    font-size: 13px;
+    color: var(--soft);
+  }
+  footer span {
+    margin-right: 6px;
+  }
+  @container (max-width: 760px) {
+    .columns p {
+      display: block;
+    }
+    .columns span + span {
+      display: none;
+    }
+  }
+  @media (max-width: 900px) {
+    .open {
+      grid-template-columns: minmax(0, 1fr);
+    }
+    .open section {
+      display: none;
+    }
+  }
+  @media (max-width: 720px) {
+    .split {
+      --side: 16px;
+    }
+  }
+</style>

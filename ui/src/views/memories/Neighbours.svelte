@@ -1,0 +1,50 @@
+<!-- @component The memories that are linked to one memory or worded like it, each with the reason. -->
+<script lang="ts">
+  import { address, route } from '../../lib/route.svelte';
+  import { when } from '../../lib/words';
+  import { STATES, type Inspected } from './memory';
+
+  const RELATIONS: Record<string, [outgoing: string, incoming?: string]> = {
+    supersedes: ['Replaced by this memory', 'Replaces this memory'],
+    contradicts: ['Says something else'],
+    supports: ['Supported by this memory', 'Supports this memory'],
+    derives_from: ['This memory was concluded from it', 'Concluded from this memory'],
+    caused_by: ['The cause', 'A consequence'],
+  };
+
+  let { neighbours }: Pick<Inspected, 'neighbours'> = $props();
+
+  const reason = (relation: string | undefined, incoming: boolean) =>
+    relation
+      ? (RELATIONS[relation]?.at(incoming ? -1 : 0) ?? `Linked: ${relation.replaceAll('_', ' ')}`)
+      : 'Similar wording';
+</script>
+
+<ul>
+  {#each neighbours ?? [] as { memory, relation, incoming }}
+    <li>
+      <a href={address('memories', memory.id, route.params)}>
+        <span class="said" dir="auto">{memory.content}</span>
+        <small>
+          {[reason(relation, incoming), STATES[memory.status], when(memory.at)].filter(Boolean).join(' · ')}
+        </small>
+      </a>
+    </li>
+  {/each}
+</ul>
+
+<style>
+  a {
+    display: grid;
+    margin: 0 -10px;
+    padding: 6px 10px;
+    border-radius: 6px;
+    text-decoration: none;
+  }
+  a:hover {
+    background: var(--hover);
+  }
+  .said {
+    font-size: 15px;
+  }
+</style>

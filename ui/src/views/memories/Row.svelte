@@ -1,0 +1,131 @@
+<!-- @component A memory in the list: one line if the list is wide, else the text above its details. -->
+<script lang="ts">
+  import Icon from '../../lib/Icon.svelte';
+  import { address, route } from '../../lib/route.svelte';
+  import { exact, when } from '../../lib/words';
+  import { drafts } from './drafts.svelte';
+  import { isCurrent, isWaiting, sourceWords, STATES, who, type Listed } from './memory';
+  import Trust from './Trust.svelte';
+
+  let { memory, isChosen, onchoose }: { memory: Listed; isChosen: boolean; onchoose: (isRange: boolean) => void } =
+    $props();
+  const isOpen = $derived(memory.id === route.id);
+  const words = $derived(route.params.q?.match(/[\p{L}\p{M}\p{N}]{3,}/gu));
+  /** The text, with the searched words at the odd places. */
+  const parts = $derived(
+    words ? memory.content.split(new RegExp(`(?<!\\p{L})(${words.join('|')})`, 'iu')) : [memory.content],
+  );
+</script>
+
+<li class:on={isOpen || isChosen} class:former={!isCurrent(memory)}>
+  <label>
+    <input
+      type="checkbox"
+      aria-label="Select: {memory.content}"
+      checked={isChosen}
+      onclick={(event) => onchoose(event.shiftKey)}
+    />
+  </label>
+  <a id="row-{memory.id}" href={address('memories', memory.id, route.params)} aria-current={isOpen}>
+    <span class="first">
+      <span class="said" dir="auto">
+        {#each parts as part, place}{#if place % 2}<b>{part}</b>{:else}{part}{/if}{/each}
+      </span>
+      {#if drafts[memory.id]}<span class="tag">Unsaved edit</span>{/if}
+      {#if memory.space}<bdi class="tag" title="Space">{memory.space}</bdi>{/if}
+      {#if memory.status !== 'active'}<span class="tag" class:waiting={isWaiting(memory)}>
+          {STATES[memory.status] ?? memory.status}
+        </span>{/if}
+      {#if memory.pinned}<span role="img" title="Pinned"><Icon name="pin" /></span>{/if}
+      {#if memory.locked}<span role="img" title="Locked"><Icon name="lock" /></span>{/if}
+    </span>
+    <span class="detail"><Trust level={memory.trust} /> {sourceWords(memory.source)[0]}</span>
+    <span class="detail"><bdi>{who(memory.client)}</bdi></span>
+    <time datetime={memory.at} title={exact(memory.at)}>{when(memory.at)}</time>
+  </a>
+</li>
+
+<style>
+  li {
+    display: flex;
+    border-bottom: 1px solid var(--line);
+    content-visibility: auto;
+    contain-intrinsic-size: auto 40px;
+  }
+  li:not(.on):hover {
+    background: var(--hover);
+  }
+  label {
+    padding: 13px 12px 0 var(--side);
+    cursor: pointer;
+  }
+  input {
+    display: block;
+    width: 15px;
+    height: 15px;
+    margin: 0;
+  }
+  li:not(:hover) input:not(:checked, :focus) {
+    opacity: 0.55;
+  }
+  a {
+    flex: 1;
+    min-width: 0;
+    display: grid;
+    grid-template-columns: var(--columns);
+    gap: 16px;
+    align-items: baseline;
+    padding: 9px var(--side) 9px 0;
+    font-size: 13px;
+    color: var(--soft);
+    text-decoration: none;
+    outline-offset: -2px;
+  }
+  .first {
+    display: flex;
+    gap: 8px;
+    align-items: baseline;
+  }
+  .said {
+    display: -webkit-box;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 2;
+    line-clamp: 2;
+    overflow: hidden;
+    white-space: normal;
+    font-size: 15px;
+    color: var(--ink);
+  }
+  .former .said {
+    color: var(--faint);
+  }
+  .tag,
+  .detail {
+    flex: none;
+    max-width: 140px;
+    overflow: hidden;
+    text-overflow: ellipsis;
+    white-space: nowrap;
+  }
+  time {
+    margin-left: auto;
+    white-space: nowrap;
+    font-variant-numeric: tabular-nums;
+  }
+  @container (max-width: 760px) {
+    li {
+      contain-intrinsic-size: auto 62px;
+    }
+    a {
+      display: flex;
+      flex-wrap: wrap;
+      gap: 3px 10px;
+      font-size: 12px;
+    }
+    .first {
+      width: 100%;
+      flex-wrap: wrap;
+      row-gap: 2px;
+    }
+  }
+</style>

@@ -1,0 +1,78 @@
+<!-- @component What can be done with the selected memories, each as one change. -->
+<script lang="ts">
+  import Icon from '../../lib/Icon.svelte';
+  import { figure } from '../../lib/words';
+  import { archive, isCurrent, merge, retract, revive, toggleLock, togglePin, type Listed } from './memory';
+
+  let { memories, clear }: { memories: Listed[]; clear: () => void } = $props();
+  let isMerging = $state(false);
+  const canMerge = $derived(memories.length > 1 && memories.every(isCurrent));
+
+  async function run(action: typeof merge, ordered = memories) {
+    if (await action(ordered)) clear();
+  }
+</script>
+
+<div class="selection" role="group" aria-label="Selected memories">
+  <p>
+    <b class="space">{figure(memories.length)} selected</b>
+    {#if canMerge}<button aria-pressed={isMerging} onclick={() => (isMerging = !isMerging)}>Merge…</button>{/if}
+    {#if !memories.every(isCurrent)}<button onclick={() => run(revive)}><Icon name="undo" /> Bring back</button>{/if}
+    {#if memories.some(isCurrent)}
+      <button onclick={() => run(retract)}><Icon name="wrong" /> Wrong</button>
+      <button onclick={() => run(archive)}><Icon name="away" /> Put away</button>
+    {/if}
+    <button onclick={() => run(togglePin)}>
+      <Icon name="pin" />
+      {memories.every(({ pinned }) => pinned) ? 'Unpin' : 'Pin'}
+    </button>
+    <button onclick={() => run(toggleLock)}>
+      <Icon name="lock" />
+      {memories.every(({ locked }) => locked) ? 'Unlock' : 'Lock'}
+    </button>
+    <button class="quiet" onclick={clear}>Select none</button>
+  </p>
+  {#if canMerge && isMerging}
+    <p class="lead">Which wording stays? It takes over the topics of the others, which are put away.</p>
+    <ul>
+      {#each memories as kept (kept.id)}
+        <li>
+          <button onclick={() => run(merge, [kept, ...memories.filter(({ id }) => id !== kept.id)])}>
+            <bdi class="said">{kept.content}</bdi>
+          </button>
+        </li>
+      {/each}
+    </ul>
+  {/if}
+</div>
+
+<style>
+  .selection {
+    display: grid;
+    gap: 8px;
+    padding: 10px var(--side);
+    background: var(--desk);
+    border-top: 1px solid var(--edge);
+  }
+  p {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 6px;
+    align-items: center;
+  }
+  b {
+    white-space: nowrap;
+  }
+  ul {
+    display: grid;
+    gap: 4px;
+    max-height: 30vh;
+    overflow: auto;
+  }
+  li button {
+    width: 100%;
+    text-align: start;
+    font-size: 15px;
+    outline-offset: -2px;
+  }
+</style>

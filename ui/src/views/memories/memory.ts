@@ -1,0 +1,96 @@
+// What the operations answer, the words for stored values, and the changes that the list and one memory share.
+
+import { change, say } from '../../lib/changes.svelte';
+import { count } from '../../lib/words';
+
+export interface Listed {
+  id: string;
+  content: string;
+  at?: string;
+  status: string;
+  source?: string;
+  trust: number;
+  client?: string;
+  speaker?: string;
+  role?: string;
+  space?: string;
+  pinned: boolean;
+  locked: boolean;
+  version: number;
+}
+
+export interface Page {
+  memories?: Listed[];
+  total: number;
+  counts?: Record<string, Record<string, number> | undefined>;
+  memql: string;
+}
+
+export interface Inspected {
+  memory: Listed;
+  text: string;
+  session?: string;
+  title?: string;
+  about?: string[];
+  details?: Record<string, string | undefined>;
+  conversation: Listed[];
+  neighbours?: { memory: Listed; relation?: string; incoming: boolean }[];
+  memql: string;
+}
+
+const SOURCES: Record<string, [short: string, long: string]> = {
+  '': ['No source', 'No source was given.'],
+  user_input: ['You said it', 'You said it in a conversation.'],
+  llm_inference: ['It concluded', 'The assistant concluded it.'],
+  system_observation: ['It noticed', 'The assistant noticed it while working.'],
+  external_tool: ['It read it', 'The assistant read it in a text that somebody else wrote.'],
+  external_api: ['It looked it up', 'The assistant got it from another service.'],
+  computed: ['It computed', 'It was computed from other data.'],
+  memory_transfer: ['Imported', 'It was imported from another memory.'],
+  human_curation: ['You wrote it', 'You wrote it yourself.'],
+};
+export const STATES: Record<string, string> = {
+  current: 'In use',
+  proposed: 'Waiting for you',
+  conflict: 'Contradicted',
+  pinned: 'Pinned',
+  locked: 'Locked',
+  archived: 'Put away',
+  retracted: 'Marked wrong',
+  ended: 'Replaced',
+  all: 'Everything',
+};
+export const TRUST = ['', 'Very low trust', 'Low trust', 'Medium trust', 'High trust', 'Very high trust'];
+
+export const sourceWords = (source = '') => SOURCES[source] ?? [source, `Its source is “${source}”.`];
+export const who = (client?: string) => (client === 'window' ? 'You' : client || 'A program');
+export const isWaiting = ({ status }: Listed) => status === 'proposed' || status === 'conflict';
+export const isCurrent = (memory: Listed) => memory.status === 'active' || isWaiting(memory);
+
+function apply(operation: string, memories: Listed[], inputs: object, done: string, effect = '') {
+  const ids = memories.map(({ id }) => id);
+  const summary = ids.length > 1 ? `${done}: ${count(ids.length, 'memory', 'memories')}.` : `${done}. ${effect}`;
+  return change(operation, { ids, reason: `${done} in the window`, ...inputs }, summary);
+}
+
+const unlessLocked: typeof apply = async (operation, memories, ...rest) => {
+  if (!memories.some(({ locked }) => locked)) return apply(operation, memories, ...rest);
+  say(memories.length > 1 ? 'Some of these are locked. Unlock them first.' : 'It is locked. Unlock it first.');
+};
+
+const GONE = 'No assistant is given it any more.';
+export const retract = (memories: Listed[]) =>
+  unlessLocked('forget', memories, { mode: 'retract' }, 'Marked wrong', GONE);
+export const archive = (memories: Listed[]) => unlessLocked('forget', memories, { mode: 'archive' }, 'Put away', GONE);
+export const revive = (memories: Listed[]) => unlessLocked('revive', memories, {}, 'Brought back');
+/** The first one remains. */
+export const merge = (memories: Listed[]) =>
+  apply('merge', memories, { expected: memories.map(({ version }) => version) }, 'Merged');
+export const togglePin = (memories: Listed[]) =>
+  memories.every(({ pinned }) => pinned)
+    ? apply('pin', memories, { pinned: false }, 'Unpinned')
+    : apply('pin', memories, {}, 'Pinned', 'Every context includes it.');
+export const toggleLock = (memories: Listed[]) =>
+  memories.every(({ locked }) => locked)
+    ? apply('lock', memories, { locked: false }, 'Unlocked')
+    : apply('lock', memories, {}, 'Locked', 'Assistants cannot change it.');
