@@ -80,6 +80,8 @@ def activity(
         raise ArgumentError(f"`cursor` is the `next` of an earlier page, not {cursor!r}.")
     latest = next((asked.number for asked in log.newest()), 0)
     position, number = map(int, cursor.split("-")) if cursor else (call.context.position, latest)
+    if cursor:
+        next(journal.newest(call, call.context.position), None)  # learns of the latest undos
     questions = log.newest(number, client) if kind in (None, "asked") else ()
     changes = journal.newest(call, position) if kind != "asked" else ()
     entries, passed, following = list[Entry](), 0, None

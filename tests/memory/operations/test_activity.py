@@ -136,7 +136,7 @@ def test_the_timeline_splits_sessions_at_the_local_midnight(db):
 
 @pytest.mark.parametrize("zone", ["Z", "UTC", "Europe/London"])
 def test_midnight_begins_a_day_in_whichever_zone_it_is_written(db, zone):
-    for at in ("2024-03-01", "2024-02-29T19:00-05:00", "2024-03-01T09:00+09:00", "1500-06-01T12:00"):
+    for at in ("2024-03-01", "2024-02-29T19:00-05:00", "2024-03-01T09:00+09:00", "1900-06-01T12:00"):
         db.memory.store(at, at=at)
     found = db.memory.timeline(zone=zone).conversations
-    assert [(c.day, c.total) for c in found] == [("2024-03-01", 3), ("1500-06-01", 1)]
+    assert [(c.day, c.total) for c in found] == [("2024-03-01", 3), ("1900-06-01", 1)]
