@@ -93,8 +93,9 @@ class _Undoing:
         self._call = call
         self._past = past
         self._number = commit.transaction
+        self._before = commit.position - 1
         changes = changes_of(commit.changeset, past.uuid)
-        self._states = States(past.history.at(commit.position - 1))
+        self._states = States(past.history.at(self._before))
         self._nodes = {id_of(c.element): c for c in changes if c.kind == "node" and self._is_memory(c)}
         new = {change.element for change in changes if change.change == "created"}
         # Only relationships of existing memories are reverted. New memories keep theirs when retracted.
@@ -154,11 +155,11 @@ class _Undoing:
         return mine
 
     def _versions(self, node: int) -> list[_Version]:
-        """Return a memory's changes, oldest first. Derived properties do not count as changed."""
+        """Return a memory's changes from the transaction on. Derived properties do not count as changed."""
         history, context = self._past.history, self._call.context
         found: list[_Version] = []
         before: dict[str, Value] = {}
-        for version in history.element_history(Element.NODE, node, context.position, context.check):
+        for version in history.element_history(Element.NODE, node, context.position, context.check, self._before):
             after = dict(version.properties)
             after[TYPE] = next((label for label in version.labels if label.lower() in MemoryType.NAMES), None)
             if version.kind != "kept":

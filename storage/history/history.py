@@ -262,7 +262,12 @@ class History:
         return map(_commit, self._records.entries(after, upto))
 
     def element_history(
-        self, element: Element, identity: int, upto: int | None = None, check: Callable[[], None] = lambda: None
+        self,
+        element: Element,
+        identity: int,
+        upto: int | None = None,
+        check: Callable[[], None] = lambda: None,
+        after: int = 0,
     ) -> Iterator[Version]:
         """Iterate over the retained versions of one element, oldest first.
 
@@ -271,8 +276,9 @@ class History:
             identity: the element's id.
             upto: the last log position to include; defaults to the latest.
             check: called periodically; it may raise to cancel the scan.
+            after: start with the state at this log position, as a ``kept`` version.
         """
-        start = self.horizon
+        start = max(self.horizon, after)
         first = None
         if start:
             mark = self._records.mark_at(start)

@@ -1,8 +1,9 @@
 <!-- @component One question with what was given, or one change with its Undo. -->
 <script lang="ts">
-  import { call, type Failure } from '../../lib/api';
-  import { change, say, undo } from '../../lib/changes.svelte';
+  import { call } from '../../lib/api';
+  import { change, undo } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
+  import { load } from '../../lib/load.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { clock, exact, figure } from '../../lib/words';
   import Mentions from './Mentions.svelte';
@@ -12,20 +13,16 @@
   /** `isByClient` says that the list holds all entries of one client, so that it shows what "up to here" takes back. */
   let { entry, isByClient }: { entry: Entry; isByClient: boolean } = $props();
   let expanded = $state(false);
-  let again = $state.raw<Mentioned[]>();
+  let isAskedAgain = $state(false);
+  const number = $derived(entry.number);
+  const answer = load(async () => (isAskedAgain ? call<{ memories: Mentioned[] }>('askAgain', { number }) : undefined));
+  const again = $derived(answer.value?.memories);
   const memories = $derived(entry.memories ?? []);
   const isQuestion = $derived(entry.kind === 'asked');
   const isSearch = $derived(isQuestion && entry.reply === undefined && entry.operation !== 'statistics');
   const inputs = $derived(Object.entries(entry.inputs ?? {}).map(([name, value]) => `${name}: ${value}`));
   const texts = (list: Mentioned[]) => JSON.stringify(list.map(({ id, content }) => [id, content]));
 
-  async function askAgain() {
-    try {
-      again = (await call<{ memories: Mentioned[] }>('askAgain', { number: entry.number })).memories;
-    } catch (error) {
-      say((error as Failure).message);
-    }
-  }
   const undoSince = () =>
     change('undoSince', { number: entry.transaction }, 'Took back that change and the later ones.');
 </script>
@@ -35,7 +32,7 @@
   <b title={entry.client}>{who(entry.client)}</b>
   <span class="none" title={entry.operation}>{verb(entry)}</span>
   <div class="what">
-    {#if entry.question}<q><Stored text={entry.question} limit={300} /></q>{/if}
+    {#if entry.question}<span class="question"><Stored text="“{entry.question}”" limit={300} /></span>{/if}
     {#if inputs.length}<small><bdi>{inputs.join(', ')}</bdi></small>{/if}
     {#if memories.length}
       <Mentions memories={expanded ? memories : memories.slice(0, SHOWN)} ranked={isQuestion} />
@@ -53,7 +50,7 @@
     {#if entry.reply}<details><summary>What it was given</summary><code>{entry.reply}</code></details>{/if}
     {#if entry.reason}<p class="none">Why: <Stored text={entry.reason} limit={300} /></p>{/if}
     <div aria-live="polite">
-      {#if again}
+      {#if answer.error}<p class="error">{answer.error.message}</p>{:else if again}
         <div class="note">
           {#if texts(again) === texts(memories)}
             It would be given the same now.
@@ -68,7 +65,9 @@
   </div>
   <div class="actions">
     {#if isSearch}
-      <button class="quiet" onclick={askAgain}>Ask again</button>
+      <button class="quiet" aria-expanded={isAskedAgain} onclick={() => (isAskedAgain = !isAskedAgain)}>
+        Ask again
+      </button>
     {:else if entry.undone}
       <span class="tag">undone</span>
     {:else if !isQuestion && entry.total}
@@ -103,7 +102,7 @@
     text-overflow: ellipsis;
     white-space: nowrap;
   }
-  q {
+  .question {
     font-size: 15px;
     margin-right: 6px;
   }
@@ -123,6 +122,7 @@
     flex-wrap: wrap;
     justify-content: end;
     align-self: start;
+    margin-top: -2px;
   }
   .actions button {
     min-height: 26px;
