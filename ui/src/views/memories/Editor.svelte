@@ -38,7 +38,7 @@
 <div>
   <textarea
     bind:value={draft.text}
-    class:long={found.text.length >= 300}
+    class={{ long: found.text.length >= 300 }}
     rows="4"
     dir="auto"
     aria-label="The memory’s text"
@@ -107,6 +107,6 @@
     align-items: center;
   }
   input {
-    flex: 1;
+    flex: 1 1 260px;
   }
 </style>

@@ -1,6 +1,7 @@
 <!-- @component Search, filters and order of the list. Their values are in the address. -->
 <script lang="ts" module>
   import { address, go, route, type Params } from '../../lib/route.svelte';
+  import { lastVisit } from './visit';
 
   /** Stands for a missing value, because the address drops empty ones. */
   const NONE = '-';
@@ -11,7 +12,7 @@
     const [client, source, space] = ['client', 'source', 'space'].map((name) =>
       route.params[name] === NONE ? '' : route.params[name],
     );
-    const since = days && new Date(Date.now() - Number(days) * 864e5);
+    const since = days === 'visit' ? lastVisit : days && new Date(Date.now() - Number(days) * 864e5);
     return { search, state, order, trust, type, about, session, client, source, space, since };
   }
 </script>
@@ -24,7 +25,13 @@
 
   const TYPING_MS = 60;
   const TYPES = 'Concept Context Decision Emotion Experience Fact Intention Observation Preference Skill'.split(' ');
-  const DAYS = { 1: 'Last 24 hours', 7: 'Last 7 days', 30: 'Last 30 days', 365: 'Last year' };
+  const DAYS = {
+    1: 'Last 24 hours',
+    7: 'Last 7 days',
+    30: 'Last 30 days',
+    365: 'Last year',
+    visit: 'Since I was here',
+  };
   const ORDERS = {
     newest: 'Newest first',
     oldest: 'Oldest first',
@@ -60,7 +67,7 @@
 </script>
 
 {#snippet choice(name: string, label: string, unset: string, options: string[][])}
-  <span class="choice" class:on={route.params[name]}>
+  <span class={['choice', { on: route.params[name] }]}>
     <select
       aria-label={label}
       value={route.params[name] ?? ''}
@@ -179,11 +186,6 @@
   @media (max-width: 720px) {
     kbd {
       display: none;
-    }
-    .filters {
-      flex-wrap: nowrap;
-      overflow-x: auto;
-      margin-right: -16px;
     }
   }
 </style>

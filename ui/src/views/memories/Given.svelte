@@ -25,7 +25,7 @@
   let { id }: { id: string } = $props();
   let limit = $state(5);
   let repeated = $state<number>();
-  const given = load(() => call<{ questions: Question[] }>('questions', { memory: id, limit: limit + 1 }));
+  const given = load(() => call<{ questions: Question[] }>('questions', { memory: id, limit: limit + 1 }), 'activity');
   const again = load(async () =>
     repeated === undefined ? undefined : call<{ memories: Mentioned[] }>('askAgain', { number: repeated }),
   );
@@ -33,7 +33,7 @@
 </script>
 
 {#each questions.slice(0, limit) as { number, at, client, operation, question, memories, total, place } (number)}
-  {@const then = memories?.find((memory) => memory.id === id)}
+  {const then = $derived(memories?.find((memory) => memory.id === id))}
   <div class="question">
     <time datetime={at} title={exact(at)}>{when(at)}</time>
     <div>

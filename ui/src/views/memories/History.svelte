@@ -1,7 +1,7 @@
 <!-- @component A memory's changes, newest first: who, when, why, and the difference. -->
 <script lang="ts">
   import { call } from '../../lib/api';
-  import { change } from '../../lib/changes.svelte';
+  import { change, say } from '../../lib/changes.svelte';
   import Diff from '../../lib/Diff.svelte';
   import { load } from '../../lib/load.svelte';
   import { exact, moment } from '../../lib/words';
@@ -18,6 +18,7 @@
     before?: Values;
     after?: Values;
   }
+  type History = { revisions: Revision[]; total: number };
 
   const STATUSES: Values = {
     archived: 'put it away',
@@ -27,11 +28,22 @@
     active: 'put it into use',
   };
   /** Properties whose changes are told in words, or as a difference. */
-  const TOLD = ['content', 'status', 'ended_by', 'pinned', 'locked'];
+  const TOLD = ['content', 'status', 'ended_by', 'pinned', 'locked', 'reviewed', 'reviewed_earlier'];
 
-  let { id }: { id: string } = $props();
+  let { id, fingerprint }: { id: string; fingerprint: string } = $props();
   let limit = $state(10);
-  const history = load(() => call<{ revisions: Revision[]; total: number }>('history', { id, limit }));
+  // Reading the log is costly, so the answer is reused until this memory changes.
+  let kept: { key: string; answer: History } | undefined;
+  const history = load(async () => {
+    const key = `${limit} ${fingerprint}`;
+    if (kept?.key !== key) kept = { key, answer: await call<History>('history', { id, limit }) };
+    return kept.answer;
+  });
+
+  async function takeBack({ transaction: number }: Revision) {
+    const undone = await change<{ ids?: string[]; transaction: number }>('undo', { number }, 'Taken back.');
+    if (undone?.ids?.[1]) say(`Taken back, for all ${undone.ids.length} memories of that change.`, undone.transaction);
+  }
 
   function deed({ change, tool, before = {}, after = {} }: Revision): string {
     if (change === 'created') return 'stored it';
@@ -42,7 +54,9 @@
       STATUSES[after.status ?? ''],
       ...flags.map((flag) => `${after[flag] ? '' : 'un'}${flag} it`),
     ];
-    return deeds.filter(Boolean).join(' and ') || 'changed it';
+    return (
+      deeds.filter(Boolean).join(' and ') || (after.reviewed || after.reviewed_earlier ? 'reviewed it' : 'changed it')
+    );
   }
 
   const shown = (value?: string) => (/^\d{4}-\d\d-\d\dT/.test(`${value}`) ? exact(value) : (value ?? 'none'));
@@ -51,7 +65,7 @@
 {#if history.value}
   <ol>
     {#each history.value.revisions as revision, place}
-      {@const { before = {}, after = {}, at, reason } = revision}
+      {const { before = {}, after = {}, at, reason } = $derived(revision)}
       <li>
         <p class="step">
           {#if revision.change === 'kept'}Earlier changes are no longer kept.
@@ -61,9 +75,7 @@
             {#if reason}· <bdi>{reason}</bdi>{/if}
           {/if}
           {#if place === 0 && revision.change === 'changed'}
-            · <button class="link" onclick={() => change('undo', { number: revision.transaction }, 'Taken back.')}>
-              Take back
-            </button>
+            · <button class="link" onclick={() => takeBack(revision)}> Take back </button>
           {/if}
         </p>
         {#if after.content}<p class="text">

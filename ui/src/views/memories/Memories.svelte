@@ -8,12 +8,13 @@
   import Pages from '../../lib/Pages.svelte';
   import Query from '../../lib/Query.svelte';
   import { address, go, route } from '../../lib/route.svelte';
-  import { count, figure, group } from '../../lib/words';
+  import { count, figure, group, moment } from '../../lib/words';
   import Filters, { inputs } from './Filters.svelte';
   import type { Listed, Page } from './memory';
   import Memory from './Memory.svelte';
   import Row from './Row.svelte';
   import Selection from './Selection.svelte';
+  import { isNew, lastVisit } from './visit';
 
   const LIMIT = 50;
   const number = $derived(Math.max(1, parseInt(route.params.page ?? '') || 1));
@@ -79,16 +80,21 @@
   }));
 </script>
 
-<div class="split" class:open={route.id}>
+<div class={['split', { open: route.id }]}>
   <section aria-label="List of memories">
     <header class="top">
       {#if !route.id}
         <h1>What your assistants remember</h1>
         <p class="lead">
           {#if page.value}{count(total, 'memory', 'memories')} {isFiltered ? 'found' : 'in use'}.{/if}
-          {#if waiting}<a href={address('review')}>
-              <mark>{count(waiting, 'waits', 'wait')} for your decision</mark>
-            </a>{/if}
+          {#if !isFiltered && rows.some(isNew)}
+            <a href={address('memories', '', { days: 'visit' })}>
+              <span class="new"></span>New since you were here {moment(lastVisit)}.
+            </a>
+          {/if}
+          {#if waiting}
+            <a href={address('review')}><mark>{count(waiting, 'is', 'are')} in doubt</mark></a>
+          {/if}
         </p>
       {/if}
       <Filters counts={page.value?.counts} {isFiltered} />
@@ -190,6 +196,7 @@
     margin: 4px 0 16px;
   }
   .lead a {
+    margin-left: 6px;
     text-decoration: none;
   }
   .rows {

@@ -103,7 +103,7 @@
             place.{/if}
           <button class="link" onclick={() => revive([memory])}>Bring it back</button>
         </p>
-      {:else if rival}
+      {:else if rival && (memory.status === 'conflict' || rival.memory.status === 'conflict')}
         <p class="note waiting">
           Another memory says something else: <q dir="auto">{rival.memory.content}</q>
           <a href={address('review', id)}><b>Which one is true?</b></a>
@@ -115,17 +115,19 @@
       {#if draft && found}
         <Editor {found} bind:draft={drafts[id]} />
       {:else}
-        <p class="text" class:long={text.length >= 300} class:wrong={memory.status === 'retracted'}>
+        <p class={['text', { long: text.length >= 300, wrong: memory.status === 'retracted' }]}>
           <Stored {text} />
         </p>
       {/if}
       <p class="lead">
         {sourceWords(memory.source)[1]} <bdi>{who(memory.client)}</bdi> stored it.
-        {#if memory.at}It was said {moment(memory.at)}.{/if}
         {#if details.valid_to}Valid until {exact(details.valid_to)}.{/if}
       </p>
       <p class="line">
-        <span class="trust"><Trust level={memory.trust} /> <span aria-hidden="true">{TRUST[memory.trust]}</span></span>
+        <span class="trust">
+          <Trust level={memory.trust} /> <span aria-hidden="true">{TRUST[memory.trust]}</span>
+          {#if memory.at}· said {moment(memory.at)}{/if}
+        </span>
         {#if memory.space}<a class="chip" href={address('memories', '', { space: memory.space })}>
             Space <bdi>{memory.space}</bdi>
           </a>{/if}
@@ -160,7 +162,7 @@
         <h2>Who was given it</h2>
         <Given {id} />
         <h2>How it changed</h2>
-        <History {id} />
+        <History {id} fingerprint={JSON.stringify([memory, details, text.length])} />
         {#if found.neighbours}
           <h2>Close to it</h2>
           <Neighbours neighbours={found.neighbours} />

@@ -6,6 +6,7 @@
   import { drafts } from './drafts.svelte';
   import { isCurrent, isWaiting, sourceWords, STATES, who, type Listed } from './memory';
   import Trust from './Trust.svelte';
+  import { isNew } from './visit';
 
   let { memory, isChosen, onchoose }: { memory: Listed; isChosen: boolean; onchoose: (isRange: boolean) => void } =
     $props();
@@ -17,7 +18,7 @@
   );
 </script>
 
-<li class:on={isOpen || isChosen} class:former={!isCurrent(memory)}>
+<li class={{ on: isOpen || isChosen, former: !isCurrent(memory) }}>
   <label>
     <input
       type="checkbox"
@@ -29,11 +30,12 @@
   <a id="row-{memory.id}" href={address('memories', memory.id, route.params)} aria-current={isOpen}>
     <span class="first">
       <span class="said" dir="auto">
-        {#each parts as part, place}{#if place % 2}<b>{part}</b>{:else}{part}{/if}{/each}
+        {#if isNew(memory)}<span class="new" role="img" title="New"
+          ></span>{/if}{#each parts as part, place}{#if place % 2}<b>{part}</b>{:else}{part}{/if}{/each}
       </span>
       {#if drafts[memory.id]}<span class="tag">Unsaved edit</span>{/if}
       {#if memory.space}<bdi class="tag" title="Space">{memory.space}</bdi>{/if}
-      {#if memory.status !== 'active'}<span class="tag" class:waiting={isWaiting(memory)}>
+      {#if memory.status !== 'active'}<span class={['tag', { waiting: isWaiting(memory) }]}>
           {STATES[memory.status] ?? memory.status}
         </span>{/if}
       {#if memory.pinned}<span role="img" title="Pinned"><Icon name="pin" /></span>{/if}

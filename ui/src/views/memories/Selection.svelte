@@ -15,7 +15,9 @@
 
 <div class="selection" role="group" aria-label="Selected memories">
   <p>
-    <b class="space">{figure(memories.length)} selected</b>
+    <b>{figure(memories.length)} selected</b>
+    <button class="quiet" onclick={clear}>Select none</button>
+    <span class="space"></span>
     {#if canMerge}<button aria-pressed={isMerging} onclick={() => (isMerging = !isMerging)}>Merge…</button>{/if}
     {#if !memories.every(isCurrent)}<button onclick={() => run(revive)}><Icon name="undo" /> Bring back</button>{/if}
     {#if memories.some(isCurrent)}
@@ -30,7 +32,6 @@
       <Icon name="lock" />
       {memories.every(({ locked }) => locked) ? 'Unlock' : 'Lock'}
     </button>
-    <button class="quiet" onclick={clear}>Select none</button>
   </p>
   {#if canMerge && isMerging}
     <p class="lead">Which wording stays? It takes over the topics of the others, which are put away.</p>
@@ -74,5 +75,10 @@
     text-align: start;
     font-size: 15px;
     outline-offset: -2px;
+  }
+  @container (max-width: 760px) {
+    .space {
+      flex-basis: 100%;
+    }
   }
 </style>

@@ -70,7 +70,7 @@ export const isCurrent = (memory: Listed) => memory.status === 'active' || isWai
 function apply(operation: string, memories: Listed[], inputs: object, done: string, effect = '') {
   const ids = memories.map(({ id }) => id);
   const summary = ids.length > 1 ? `${done}: ${count(ids.length, 'memory', 'memories')}.` : `${done}. ${effect}`;
-  return change(operation, { ids, reason: `${done} in the window`, ...inputs }, summary);
+  return change(operation, { ids, reason: 'Decided in the window', ...inputs }, summary);
 }
 
 const unlessLocked: typeof apply = async (operation, memories, ...rest) => {
