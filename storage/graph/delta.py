@@ -23,6 +23,9 @@ _NONE = np.zeros(0, np.int64)
 COUNTED_MIN = 1_024
 """Minimum number of nodes in a request that justifies counting the degrees of all nodes."""
 
+SCANNED_MAX = 16
+"""Maximum number of long lists that ``walk`` finishes by one scan each, instead of following their links."""
+
 
 class Chains:
     """The per-node linked lists for one direction."""
@@ -152,6 +155,12 @@ class Delta:
             edges = following.take(edges)
             if not len(found) % CHECKED_ITEMS:  # a hub takes one round per relationship
                 check_cancelled()
+                if len(edges) <= SCANNED_MAX:
+                    near = self.source if outgoing else self.target
+                    for position, edge in zip(inside, edges, strict=True):
+                        found.append(np.flatnonzero(near[: edge + 1] == sources[position])[::-1].astype(np.int32))
+                        positions.append(np.full(len(found[-1]), position))
+                    break
         if not found:
             return _NONE, _NONE, _NONE
         all_edges = np.concatenate(found)

@@ -1,0 +1,18 @@
+"""The linked lists of recent relationships."""
+
+import numpy as np
+import pytest
+
+from memoradb.core.pieces import CHECKED_ITEMS
+from memoradb.storage.graph.delta import Delta
+
+
+@pytest.mark.parametrize("outgoing", [True, False])
+def test_a_walk_finds_each_relationship_of_hubs_once(outgoing: bool) -> None:
+    degrees = [3, CHECKED_ITEMS, CHECKED_ITEMS + 1, 3 * CHECKED_ITEMS]
+    near = np.random.default_rng(0).permutation(np.repeat(np.arange(4, dtype=np.int32), degrees))
+    slots = np.arange(len(near), dtype=np.int32)
+    delta, sources = Delta(), np.array([3, 99, 1, 0, 2, 3])
+    delta.append(*((near, slots + 7) if outgoing else (slots + 7, near)), slots)
+    expected = [(i, slot + 7, slot) for i, node in enumerate(sources) for slot in slots[near == node]]
+    assert sorted(zip(*delta.walk(sources, outgoing), strict=True)) == expected
