@@ -40,7 +40,7 @@ from .http.listener import HttpListener
 from .http.memory import MemoryHandler
 from .http.query import QueryHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
-from .http.window import FeedHandler, FileHandler, OperationHandler, StatementHandler
+from .http.window import FeedHandler, FileHandler, OperationHandler
 from .scheduler import QUICK_SWITCHES
 from .wire.listener import WireConnection
 
@@ -82,7 +82,6 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/api/v1/query/hybrid", HybridHandler, base),
             (r"/api/v1/snapshot", SnapshotHandler, base),
             (r"/window/\w+/api/feed", FeedHandler, base),
-            (r"/window/\w+/api/query", StatementHandler, base),
             (r"/window/\w+/api/memory/(\w+)", OperationHandler, base),
             (r"/window/\w+/api/console/(run|complete|schema|csv|json)", ConsoleHandler, base),
             (r"/window/\w+/(|(?:assets/)?\w[\w.-]*)", FileHandler, base),

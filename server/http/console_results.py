@@ -8,9 +8,11 @@ from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.printable import printable
-from memoradb.core.values import Node, Value
+from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.display.graphs import Graph
 from memoradb.display.notation import cell, property_notation
 from memoradb.display.picture import caption, drawable
@@ -59,6 +61,11 @@ def _clipped(value: Value, budget: Iterator[int]) -> Value:
         return [_clipped(item, budget) for item, _ in zip(value, budget, strict=False)]
     if isinstance(value, dict):
         return {key: _clipped(value[key], budget) for key, _ in zip(value, budget, strict=False)}
+    if isinstance(value, (Node, Relationship)):
+        texts = {key: _clipped(item, budget) for key, item in value.properties.items() if isinstance(item, str)}
+        return replace(value, properties=value.properties | texts)
+    if isinstance(value, Path):
+        return replace(value, nodes=tuple(_clipped(node, budget) for node in value.nodes))
     return value
 
 

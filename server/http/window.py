@@ -23,7 +23,6 @@ from ..session import WINDOW, Session
 from ..window_key import read_key
 from .base import Handler
 from .memory import MemoryHandler
-from .query import QueryHandler
 
 BUILT: Final = Path(__file__).parents[1] / "webui"
 MEDIA_TYPES: Final = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
@@ -124,7 +123,3 @@ class FeedHandler(WindowHandler):
 
 class OperationHandler(WindowHandler, MemoryHandler):
     """POST ``api/memory/NAME``."""
-
-
-class StatementHandler(WindowHandler, QueryHandler):
-    """POST ``api/query``."""

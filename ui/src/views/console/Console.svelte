@@ -97,6 +97,17 @@
 
 <svelte:window {onkeydown} />
 
+{#snippet list(problems: Problem[])}
+  {#each problems as { severity, message, place }}
+    <p class="problem {severity === 'error' ? 'error' : 'note'}" role={severity === 'error' ? 'alert' : 'status'}>
+      {#if place && answer?.text === text}<button class="link" onclick={() => editor?.focus(place)}>
+          Line {place.line}
+        </button>:{/if}
+      {#each message.split(/`([^`]+)`/) as part, i}{#if i % 2}<code>{part}</code>{:else}{part}{/if}{/each}
+    </p>
+  {/each}
+{/snippet}
+
 <div class="console">
   <div class="work">
     <h1>Console</h1>
@@ -121,14 +132,11 @@
       {#if running}<button onclick={() => running?.abort()}>Cancel <kbd>Esc</kbd></button>{/if}
     </div>
     {#if answer}
-      {#each answer.problems as { severity, message, place }}
-        <p class="problem {severity === 'error' ? 'error' : 'note'}" role={severity === 'error' ? 'alert' : 'status'}>
-          {#if place && answer.text === text}<button class="link" onclick={() => editor?.focus(place)}>
-              Line {place.line}
-            </button>:{/if}
-          {#each message.split(/`([^`]+)`/) as part, i}{#if i % 2}<code>{part}</code>{:else}{part}{/if}{/each}
-        </p>
-      {/each}
+      {const notes = $derived(answer.problems.filter(({ severity }) => severity !== 'error'))}
+      {@render list(answer.problems.filter(({ severity }) => severity === 'error'))}
+      {#if notes.length > 2}<details class="problem lead">
+          <summary>{notes.length} notes</summary>{@render list(notes)}
+        </details>{:else}{@render list(notes)}{/if}
       {#each answer.results as result (result)}
         <div class="answer">
           {#if result.text !== answer.text.trim()}<code>{result.text.slice(0, 300)}</code>{/if}
