@@ -45,7 +45,8 @@ class Names(Struct, frozen=True):
 
 def read_names(execute: Callable[[str], Iterable[Any]], parameters: Sequence[str]) -> Names:
     """Read a graph's names, given a function that runs a statement."""
-    return Names(*([row[0] for row in execute(query)] for query in _NAMES), parameters)
+    labels, types, keys, functions, procedures = ([row[0] for row in execute(query)] for query in _NAMES)
+    return Names(labels, types, keys, functions, procedures, parameters)
 
 
 def complete(text: str, names: Names) -> tuple[int, list[str]]:
