@@ -47,6 +47,16 @@ class Stores:
         name = f"memoradb-{count}" if embedded else f"memoradb-{count}-words"
         return self._built(name, lambda path: alone(FILE, "fill", str(path), count, embedded))
 
+    def with_sample(self, count: int) -> Path:
+        """Return a closed database that holds the Python sample too."""
+        from memoradb.cli.progress import load_sample
+
+        def build(path: Path) -> None:
+            load_sample(str(path))
+            alone(FILE, "fill", str(path), count, False)
+
+        return self._built(f"memoradb-{count}-sample", build)
+
     def peers(self, count: int, *kinds: Any) -> Iterator[tuple[Any, Path]]:
         """Yield each installed peer with its directory."""
         for kind in kinds:

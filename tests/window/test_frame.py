@@ -2,6 +2,11 @@
 
 from playwright.sync_api import expect
 
+from memoradb.server.app import running
+from memoradb.server.config import ServerConfig
+from memoradb.server.window_key import ensure_key
+from tests.ports import free_port
+
 
 def test_keys_lead_to_pages_and_are_listed(window, axe) -> None:
     page = window("nowhere/%E0")
@@ -12,3 +17,29 @@ def test_keys_lead_to_pages_and_are_listed(window, axe) -> None:
     page.keyboard.press("?")
     expect(page.get_by_role("dialog")).to_contain_text("Undo the last change")
     axe(page)
+
+
+def test_seven_tabs_share_one_connection_to_the_feed(db, window) -> None:
+    first, *tabs = [window() for _ in range(7)]
+    assert first.evaluate("async () => (await navigator.locks.query()).held.length") == 1
+    first.close()
+    db.memory.store("The ferry leaves at nine")
+    for tab in tabs:
+        expect(tab.get_by_text("The ferry leaves at nine")).to_be_visible()
+
+
+def test_a_window_outlasts_its_server_and_keeps_what_was_typed(db, context) -> None:
+    config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, grace_seconds=0)
+    db.memory.store("The bus leaves at ten")
+    page = context.new_page()
+    with running(db, config):
+        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.storage.path)}")
+        expect(page.get_by_text("leaves at ten")).to_be_visible()
+        assert "token" not in page.url and page.evaluate("document.cookie") == ""
+    expect(page.get_by_text("No connection")).to_be_visible()
+    page.get_by_role("searchbox").fill("ferry")
+    db.memory.store("The ferry leaves at nine")
+    with running(db, config):
+        expect(page.get_by_text("leaves at nine")).to_be_visible()
+        expect(page.get_by_text("No connection")).to_be_hidden()
+        expect(page.get_by_role("searchbox")).to_have_value("ferry")

@@ -1,4 +1,5 @@
-// Follows the database's changes. A browser opens only six connections to a server, so one tab asks and tells the rest.
+// Follows the database's changes. A browser opens only six connections to a server, so the visible tabs take
+// turns to ask, and tell the others.
 
 const RETRY_MS = 500;
 
@@ -22,24 +23,23 @@ export const live = $state({
 let newest = '';
 let shown = '';
 
-export const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-
 /** Keep `live` up to date for as long as the page is open. */
-export function follow(): void {
+export async function follow(): Promise<never> {
   const tabs = new BroadcastChannel(location.pathname);
   tabs.onmessage = ({ data }) => receive(data);
   document.addEventListener('visibilitychange', catchUp);
 
-  async function lead() {
-    for (;;) {
-      const news = await ask();
-      receive(news);
-      tabs.postMessage(news);
-      if (news.connection !== 'open') await pause(RETRY_MS);
-    }
+  async function takeTurn() {
+    const news = await ask();
+    receive(news);
+    tabs.postMessage(news);
   }
-  if (navigator.locks) navigator.locks.request(location.pathname, lead);
-  else lead(); // plain HTTP to another machine has no locks
+  for (;;) {
+    if (document.hidden)
+      await new Promise((shows) => document.addEventListener('visibilitychange', shows, { once: true }));
+    await (navigator.locks?.request(location.pathname, takeTurn) ?? takeTurn()); // plain remote HTTP has no locks
+    if (live.connection !== 'open') await new Promise((retry) => setTimeout(retry, RETRY_MS));
+  }
 }
 
 async function ask(): Promise<News> {
