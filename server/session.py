@@ -158,8 +158,8 @@ class Session:
         clock = self._engine.clock
         task = Task(self._core.scheduler, (self.principal, self._address), clock)
         task.arrived_ns -= self.decoding_ns
-        if self.decoding_ns and self._was_decoding_long:
-            task.used_ns = LONG_NS
+        if self.protocol == WINDOW or (self.decoding_ns and self._was_decoding_long):
+            task.used_ns = LONG_NS  # gives way to other clients from the start
         self.decoding_ns = 0
         for limit in (timeout_ms, self._limit_ms):
             if limit is not None:
@@ -337,10 +337,10 @@ class Session:
         self._admit(continues=True)
         return await self.call(lambda: present(page(storage, after, limit)))
 
-    def mark(self) -> str:
+    def latest(self) -> tuple[int, int]:
         """Return the log position and the time of the latest question, which change when there is more to read."""
         self._admit()
-        return f"{self._engine.storage.position}-{self._core.database.question_log.latest_us}"
+        return self._engine.storage.position, self._core.database.question_log.latest_us
 
     # --- administration
 

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from memoradb.core.errors import RemoteProtocolError
 from memoradb.memory.memory import OPERATIONS
+from memoradb.memory.operation import Operation
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
@@ -20,9 +23,12 @@ class MemoryHandler(Handler):
             hint = did_you_mean(name, OPERATIONS) or f"There are {', '.join(OPERATIONS)}."
             self.fail(RemoteProtocolError(f"There is no operation `{name}` of the memory layer.", hint=hint), 404)
             return
+        await self.send_json(await self.result(operation, await self.body()))
+
+    async def result(self, operation: Operation[..., Any], inputs: dict[str, Any]) -> dict[str, object]:
+        """Run an operation and return its answer as JSON values."""
 
         def present(result: StatementResult) -> dict[str, object]:
             return operation.json(json_rows(result), result.summary.transaction)
 
-        parameters = operation.statement_parameters(await self.body())
-        await self.send_json(await self.session.run(operation.statement, parameters, present))
+        return await self.session.run(operation.statement, operation.statement_parameters(inputs), present)

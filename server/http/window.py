@@ -11,12 +11,13 @@ import gzip
 import hmac
 from functools import lru_cache
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 from urllib.parse import quote, unquote
 
 from tornado.web import HTTPError
 
 from memoradb.core.errors import AuthenticationError, RemoteProtocolError
+from memoradb.memory.operation import Operation
 
 from ..endpoint import Endpoint
 from ..session import WINDOW, Session
@@ -116,10 +117,33 @@ class FeedHandler(WindowHandler):
         after = self.get_query_argument("after", "")
         for _ in range(BEATS_MAX):
             await asyncio.sleep(BEAT_SECONDS - asyncio.get_running_loop().time() % BEAT_SECONDS)
-            if self.session.is_closed or self.session.mark() != after:
+            if self.session.is_closed or self._mark() != after:
                 break
-        self.answer(self.session.mark())
+        self.answer(self._mark())
+
+    def _mark(self) -> str:
+        return "-".join(map(str, self.session.latest()))
 
 
 class OperationHandler(WindowHandler, MemoryHandler):
-    """POST ``api/memory/NAME``."""
+    """POST ``api/memory/NAME``. With ``?refresh=1``, windows that ask the same within one beat share one answer."""
+
+    async def result(self, operation: Operation[..., Any], inputs: dict[str, Any]) -> dict[str, object]:
+        if operation.writes or not self.count("refresh", 0):
+            return await super().result(operation, inputs)
+        loop = asyncio.get_running_loop()
+        refreshes: dict[object, _Refresh] = self.settings.setdefault("refreshes", {})
+        position, _ = self.session.latest()
+        key = (loop.time() // BEAT_SECONDS, position, self.session.principal, operation.name, repr(inputs))
+        shared = refreshes.setdefault(key, _Refresh())
+        loop.call_later(BEAT_SECONDS, refreshes.pop, key, None)
+        async with shared.lock:
+            if shared.answer is None:
+                shared.answer = await super().result(operation, inputs)
+        return shared.answer
+
+
+class _Refresh:
+    def __init__(self) -> None:
+        self.lock = asyncio.Lock()
+        self.answer: dict[str, object] | None = None

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, expect
-from ui import build
 
 import memoradb
 from memoradb.server.app import running
@@ -15,6 +14,7 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.window_key import ensure_key
 from tests.ports import free_port
 from tests.window.browser import CHROMIUM, chromium, violations, watch
+from ui import build
 
 expect.set_options(timeout=15_000)
 

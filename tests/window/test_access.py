@@ -12,6 +12,7 @@ import pytest
 
 from memoradb.cli.serve import announcement
 from memoradb.server.config import ServerConfig
+from memoradb.server.core import core_of
 from memoradb.server.proxy import contents_of
 from memoradb.server.tokens import add_token, revoke_token
 from memoradb.server.window_key import FILE
@@ -81,6 +82,15 @@ def test_the_feed_tells_of_changes_and_questions(db, link) -> None:
         owner.ask(f"/api/v1/memory/{operation}", inputs)
         marks.append(json.loads(owner.ask(f"api/feed?after={marks[-1]}").body))
     assert len(set(marks)) == 3
+
+
+def test_windows_share_a_refresh_until_something_changes(db, link, monkeypatch) -> None:
+    monkeypatch.setattr("memoradb.server.http.window.BEAT_SECONDS", 1e9)
+    owner = Visitor(link)
+    assert {owner.ask("api/memory/recent?refresh=1", {}).status for _ in range(10)} == {200}
+    assert core_of(db).served.by_protocol["window"] == 1
+    owner.store()
+    assert b"ferry" in owner.ask("api/memory/recent?refresh=1", {}).body
 
 
 def test_the_command_opens_a_held_store_to_its_owner_alone_and_takes_it_over(db) -> None:

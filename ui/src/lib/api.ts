@@ -23,7 +23,7 @@ export class Failure extends Error {
 
 let isBackground = false;
 
-/** Mark the requests that `start` sends at once as refreshes, which give way to the server's other clients. */
+/** Mark the requests that `start` sends at once as refreshes, whose answers the server shares between windows. */
 export function inBackground<T>(start: () => T): T {
   isBackground = true;
   try {
@@ -33,7 +33,7 @@ export function inBackground<T>(start: () => T): T {
   }
 }
 
-/** Send JSON text to a path below `api/` and return the JSON text of the answer. Aborting cancels the statement. */
+/** Send JSON text to `console/ACTION` or `memory/NAME` and return the JSON text of the answer. Aborting cancels the statement. */
 export async function post(path: string, body: string, signal?: AbortSignal): Promise<string> {
   const awaited = isBackground ? 0 : 1;
   queueMicrotask(() => (live.requests += awaited)); // later, so that a calling effect does not depend on it
