@@ -104,6 +104,8 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
         values["key"] = key_of(cast("Item", {name: values.get(name) for name in said}), fold(values["content"]))
     if values["content"] != known.values["content"]:
         values |= STALE_VECTORS
+    if call.is_by_model:
+        values["reviewed"] = False
     if "valid_to" in given:
         values["ended_by"] = None
     values |= {"version": known.version + 1, "checked_at": call.now}

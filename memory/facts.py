@@ -23,7 +23,8 @@ _FACTS: Final = """\
 MATCH (m:Memory)
 WHERE m.subject = $subject AND m.predicate = $predicate AND m.status <> 'retracted'
 RETURN m.id, m.object, m.valid_from, m.valid_to, m.ended_by, m.status,
-  EXISTS { (m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' }, coalesce(m.locked, false), m.space
+  EXISTS { (m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' }, coalesce(m.locked, false),
+  coalesce(m.reviewed, false), m.space
 ORDER BY m.id"""
 _HOLD: Final = """\
 UNWIND $rows AS row
@@ -51,6 +52,7 @@ class Fact(msgspec.Struct):
     """Whether a caller explicitly superseded the fact. If so, ``settle`` leaves it unchanged."""
     is_locked: bool = False
     """Whether the fact is locked. If so, it keeps its interval, and only the facts that overlap it are marked."""
+    is_reviewed: bool = False
 
     @property
     def holds(self) -> dict[str, Value]:
@@ -86,7 +88,9 @@ def settle(facts: Sequence[Fact]) -> list[Fact]:
 
 
 def contradict(one: Fact, other: Fact) -> bool:
-    """Return whether two facts of one topic have different values and overlap in time."""
+    """Return whether two facts of one topic have different values and overlap in time, unless a person kept both."""
+    if one.is_reviewed and other.is_reviewed:
+        return False
     (start, end), (other_start, other_end) = one.span, other.span
     return one.object != other.object and start < other_end and other_start < end
 

@@ -14,8 +14,10 @@ from .operations.inspecting import history, inspect
 from .operations.listing import browse
 from .operations.questions import askAgain, questions, recordQuestions
 from .operations.recall import context, recall, similar
+from .operations.review import decide, keepAll, review
 from .operations.sessions import timeline, undoSession
 from .operations.store import store, storeAll
+from .operations.topics import topics
 
 if TYPE_CHECKING:
     from memoradb.memql.result import Summary
@@ -60,6 +62,10 @@ class Memory:
     timeline = timeline
     undoSession = undoSession
     undoSince = undoSince
+    review = review
+    decide = decide
+    keepAll = keepAll
+    topics = topics
 
     def __init__(self, execute: Callable[[str, Mapping[str, Any]], Result]) -> None:
         self._execute = execute

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from .recall.space import Space
 
 SIMILAR_MAX: Final = 3
-_TEXT_MAX: Final = 1_000
+TEXT_MAX: Final = 1_000
 """Leading characters of the text that are compared."""
 _TEXTS_A_STEP: Final = 16
 """Texts whose terms are looked up together."""
@@ -52,7 +52,7 @@ def similar_to_each(call: Call, asked: Sequence[tuple[str, int]], space: str | N
 
     within, found = Space(call, space, CURRENT, noted=False), list[list[Similar]]()
     for some in slices(asked, _TEXTS_A_STEP):
-        texts = [list(dict.fromkeys(within.reader.settings.analyze(text[:_TEXT_MAX]))) for text, _ in checked(some)]
+        texts = [list(dict.fromkeys(within.reader.settings.analyze(text[:TEXT_MAX]))) for text, _ in checked(some)]
         ranked = alike(within, texts, [4 * limit for _, limit in some])
         for (_, limit), terms, (passages, weights) in zip(some, texts, ranked, strict=True):
             by_term = zip(terms, weights.tolist(), strict=True)

@@ -30,6 +30,8 @@ TYPE: Final = "type"
 
 _DERIVED: Final = frozenset(("valid_to", "ended_by"))
 """Properties that ``facts.settle`` derives for functional predicates, as it does most statuses."""
+_REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
+"""Properties that a review sets. They do not keep an earlier change from being undone."""
 _LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES")
 """Relationship types that operations add to or remove from existing memories."""
 
@@ -141,7 +143,9 @@ class _Undoing:
                 continue
             if later.undoes:
                 undone |= dict.fromkeys(later.undoes, later.transaction)
-            elif is_new or later.changed & mine.changed:
+            elif later.tool in ("memory.decide", "memory.keepAll") and later.changed <= _REVIEWED:
+                continue
+            elif is_new or (later.changed & mine.changed) - _REVIEWED:
                 raise ArgumentError(
                     f"{_quoted(mine.after)} was changed again by transaction {later.transaction} ({later.tool}).",
                     hint=f"Undo {later.transaction} first.",

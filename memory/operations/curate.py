@@ -12,7 +12,7 @@ from ..facts import settle_again
 from ..operation import Written, operation
 
 _Ids = Annotated[list[str] | str, "Ids of the memories."]
-_Reason = Annotated[str | None, "The reason for the change, recorded in the history."]
+Reason = Annotated[str | None, "The reason for the change, recorded in the history."]
 
 
 class Merged(Written):
@@ -29,7 +29,7 @@ def merge(
     content: Annotated[str | None, "The merged text; by default that of the first memory."] = None,
     *,
     expected: Annotated[list[int] | None, "Fail unless the memories are at these versions."] = None,
-    reason: _Reason = None,
+    reason: Reason = None,
 ) -> Merged:
     """Merge memories into the first one, and archive the others.
 
@@ -37,17 +37,27 @@ def merge(
     """
     if len(set(ids)) < max(2, len(ids)):
         raise ArgumentError("`memory.merge` needs two or more different `ids`.")
+    memories = read_current(call, ids, expected)
+    for known in memories[1:] if content is None else memories:
+        known.check(None, overrides_lock=False)
+    if len({known.values.get("space") for known in memories}) > 1:
+        raise ArgumentError("Memories of different spaces cannot be merged.")
+    merge_into(call, memories[0], memories[1:], content)
+    return Merged(ids[0], ids[1:])
+
+
+def read_current(call: Call, ids: list[str], expected: list[int] | None) -> list[Known]:
+    """Read memories, or raise ``ArgumentError`` unless all are current and at the ``expected`` versions."""
     if expected is not None and len(expected) != len(ids):
         raise ArgumentError("`expected` has one version for each of the `ids`.")
     memories = [Known(call, id) for id in ids]
     for place, known in enumerate(memories):
         if not known.is_current:
-            raise ArgumentError(f"Memory `{known.id}` is {known.values['status']}, so it cannot be merged.")
-        known.check(expected[place] if expected else None, overrides_lock=place == 0 and content is None)
-    if len({known.values.get("space") for known in memories}) > 1:
-        raise ArgumentError("Memories of different spaces cannot be merged.")
-    merge_into(call, memories[0], memories[1:], content)
-    return Merged(ids[0], ids[1:])
+            raise ArgumentError(
+                f"Memory `{known.id}` is {known.values['status']}, so it cannot be merged or decided on."
+            )
+        known.check(expected[place] if expected else None, overrides_lock=True)
+    return memories
 
 
 class Marked(Written):
@@ -57,13 +67,13 @@ class Marked(Written):
 
 
 @operation(writes=True)
-def pin(call: Call, ids: _Ids, *, pinned: Annotated[bool, "False unpins."] = True, reason: _Reason = None) -> Marked:
+def pin(call: Call, ids: _Ids, *, pinned: Annotated[bool, "False unpins."] = True, reason: Reason = None) -> Marked:
     """Include memories in every context, whatever its task."""
     return Marked([known.id for known in set_flag(call, ids, "pinned", pinned)])
 
 
 @operation(writes=True)
-def lock(call: Call, ids: _Ids, *, locked: Annotated[bool, "False unlocks."] = True, reason: _Reason = None) -> Marked:
+def lock(call: Call, ids: _Ids, *, locked: Annotated[bool, "False unlocks."] = True, reason: Reason = None) -> Marked:
     """Protect memories from being changed, superseded or forgotten. No MCP tool can remove a lock.
 
     A later fact does not end a locked one, but is stored as a conflict.
@@ -74,6 +84,6 @@ def lock(call: Call, ids: _Ids, *, locked: Annotated[bool, "False unlocks."] = T
 
 
 @operation(writes=True)
-def revive(call: Call, ids: _Ids, *, reason: _Reason = None) -> Marked:
+def revive(call: Call, ids: _Ids, *, reason: Reason = None) -> Marked:
     """Make archived, retracted or superseded memories current again."""
     return Marked([id for id in ids if revive_one(call, Known(call, id))])

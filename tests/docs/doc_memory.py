@@ -118,6 +118,21 @@ RETURN size(retracted)""",
 CALL memory.activity({kind: 'stored', limit: 1}) YIELD entries
 CALL memory.undoSince(entries[0].change.transaction) YIELD undone
 RETURN size(undone)""",
+    "review": """\
+CALL memory.review({limit: 1}) YIELD cases, total
+RETURN cases[0].kind AS kind, total""",
+    "decide": """\
+CALL memory.store('Ada may like jazz', {proposed: true}) YIELD id
+CALL memory.decide(id, 'keep') YIELD ids
+RETURN size(ids) AS kept""",
+    "keepAll": """\
+CALL memory.review() YIELD newest
+CALL memory.keepAll(newest) YIELD ids
+CALL memory.review() YIELD total
+RETURN total""",
+    "topics": """\
+CALL memory.topics({limit: 1})
+YIELD topics, total""",
 }
 """One example per operation, in declaration order."""
 

@@ -2,6 +2,7 @@
   import Icon from './lib/Icon.svelte';
   import { address } from './lib/route.svelte';
   import { views } from './views';
+  import Count from './views/review/Count.svelte';
 
   let { current, onhelp }: { current: string; onhelp: () => void } = $props();
 </script>
@@ -18,6 +19,7 @@
         >
           <Icon {name} />
           {label}
+          {#if name === 'review'}<Count />{/if}
         </a>
       </li>
     {/each}

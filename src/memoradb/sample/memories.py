@@ -172,6 +172,7 @@ class _Story:
             _noticed("Rolling back a release takes four minutes.", "releases"),
         )
         self._as(CHAT).recall("What is Ines allergic to?", limit=3)
+        self._as(OWNER).keepAll(str(self._as(OWNER).review(limit=0).newest), "Kept all new memories")
 
     def since_yesterday(self) -> None:
         self._talk(

@@ -61,6 +61,8 @@ const BY_OPERATION = new Map(
     undoSince: 'took back',
     undoSession: 'took back',
     merge: 'merged',
+    decide: 'decided on',
+    keepAll: 'kept everything up to',
   }),
 );
 const BY_EFFECT = Object.entries({

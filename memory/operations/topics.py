@@ -1,0 +1,70 @@
+"""``topics``: concepts and entities, and which of them share memories. It serves the window's graph."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from msgspec import Struct
+
+from ..call import Call
+from ..exploring import named_nodes
+from ..operation import Limit, Skip, operation
+from ..schema import CURRENT
+from .listing import with_values
+
+_CURRENT: Final = f"m.status IN {list(CURRENT)}"
+_ALL: Final = f"MATCH (m:Memory)-[:ABOUT]->(t) WHERE {_CURRENT}"
+_NEAR: Final = f"""\
+UNWIND $near AS node MATCH (near) WHERE id(near) = node
+MATCH (near)<-[:ABOUT]-(m:Memory)-[:ABOUT]->(t) WHERE {_CURRENT}"""
+_GROUPED: Final = """\
+WITH t, count(*) AS shared
+WHERE t:(Concept|Entity)&!Memory AND t.name IS NOT NULL AND NOT id(t) IN $near"""
+_PAGE: Final = """\
+WITH t, shared ORDER BY shared DESC, id(t) SKIP $skip LIMIT $limit
+RETURN id(t) AS node, t.name AS name, t:Entity AS is_entity, shared"""
+_SIZES: Final = f"UNWIND $nodes AS node MATCH (t) WHERE id(t) = node\n{_ALL}\nRETURN id(t), count(*)"
+_NAMED: Final = "UNWIND $near AS node MATCH (t:!Memory) WHERE id(t) = node RETURN id(t), t.name, t:Entity, 0 LIMIT 1"
+
+
+class Topic(Struct):
+    """A concept or entity."""
+
+    name: Annotated[str, "Its name."]
+    kind: Annotated[str, "concept or entity."]
+    memories: Annotated[int, "Number of current memories about it."]
+    shared: Annotated[int, "How many of them are also about `near`; all without `near`."]
+
+
+class Topics(Struct):
+    """The result of ``topics``."""
+
+    centre: Annotated[Topic | None, "The topic that `near` names."]
+    topics: Annotated[list[Topic], "The topics of this page."]
+    total: Annotated[int, "Number of topics on all pages."]
+    memql: Annotated[str, "The statement that reads this page."]
+
+
+@operation()
+def topics(
+    call: Call,
+    *,
+    near: Annotated[str | None, "Only those that share memories with the topic of this name."] = None,
+    search: Annotated[str | None, "Only those whose name contains this text."] = None,
+    limit: Limit = 9,
+    skip: Skip = 0,
+) -> Topics:
+    """List the topics, people and things of all spaces, those with the most shared memories first."""
+    parameters = {"near": named_nodes(call, near) if near else [], "search": search, "skip": skip, "limit": limit}
+    match = f"{_NEAR if near else _ALL}\n{_GROUPED}"
+    if search:
+        match += " AND toLower(t.name) CONTAINS toLower($search)"
+    text = f"{match}\n{_PAGE}"
+    centre, page = call.rows(_NAMED, **parameters), call.rows(text, **parameters)
+    sizes = {row[0]: row[1] for row in call.rows(_SIZES, nodes=[node for node, *_ in centre + page])}
+    found = [
+        Topic(str(name), "entity" if is_entity else "concept", sizes.get(node, 0), shared or sizes.get(node, 0))
+        for node, name, is_entity, shared in centre + page
+    ]
+    ((total,),) = call.rows(f"{match}\nRETURN count(*)", **parameters)
+    return Topics(found.pop(0) if centre else None, found, total, with_values(text, parameters))

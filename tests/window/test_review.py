@@ -1,0 +1,56 @@
+"""The review and the graph of topics, in a browser."""
+
+from playwright.sync_api import expect
+
+from memoradb.sample import memories
+
+
+def test_each_case_is_decided_with_one_key_and_can_be_undone(db, window, axe):
+    memories.load(db)
+    page = window("review")
+    question, menu = page.get_by_role("region", name="The question"), page.get_by_role("navigation", name="Pages")
+
+    def press(key, shown, waiting):
+        page.keyboard.press(key)
+        expect(question).to_contain_text(shown)
+        expect(menu).to_contain_text(f"{waiting} waiting")
+
+    expect(question).to_contain_text(memories.FERRY_QUESTION)
+    axe(page)
+    press("2", "sleeps badly", 6)
+    assert "21:40" not in str([found.content for found in db.memory.recall(memories.FERRY_QUESTION)])
+    page.keyboard.press("e")
+    page.get_by_role("textbox").first.fill("Robin sleeps well.")
+    press("Control+Enter", "sleeps well", 6)
+    press("y", "Is this the same?", 5)
+    press("z", "sleeps well", 6)
+    press("n", "Is this the same?", 5)
+    press("1", "Golden Anchor", 4)
+
+    db.memory.store("<img src=x onerror=alert(1)> שלום " + "x" * 1_000_000, proposed=True)
+    expect(menu).to_contain_text("5 waiting")
+    expect(question).to_contain_text("Golden Anchor")
+    press("m", "<img src=x", 1)
+    expect(question).to_contain_text("Show all 1,000,034 characters")
+    page.keyboard.press("a")
+    expect(page.get_by_role("heading", name="Nothing waits for you")).to_be_visible()
+
+
+def test_the_graph_of_topics_grows_by_nine(db, window, axe):
+    page = window("concepts")
+    expect(page.get_by_text("No topics yet")).to_be_visible()
+    items = [{"content": f"Note {i}", "about": "Ada", "concepts": f"<b>{i}"} for i in range(30)]
+    db.memory.storeAll([*items, {"content": "Far away", "concepts": ["<b>0", "far/#?"]}])
+    circles = page.get_by_role("group", name="Topics that share memories").get_by_role("button")
+    expect(circles).to_have_count(10)
+    axe(page)
+    page.get_by_role("button", name="Show 9 more").click()
+    expect(circles).to_have_count(19)
+    page.get_by_role("button", name="<b>0, 2 memories").press("Enter")
+    expect(circles).to_have_count(20)
+    expect(page.get_by_role("link", name="Far away")).to_be_visible()
+    page.keyboard.press("h")
+    expect(circles).to_have_count(19)
+    page.get_by_role("searchbox").fill("FAR")
+    page.get_by_role("link", name="far/#?").click()
+    expect(circles).to_have_count(2)

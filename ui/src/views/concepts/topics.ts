@@ -1,0 +1,45 @@
+// What `topics` answers, and the graph that several answers make.
+
+import type { GraphEdge, GraphNode } from '../../graph/layout';
+import { count } from '../../lib/words';
+
+/** The number of neighbours that one click adds. */
+export const STEP = 9;
+
+interface Topic {
+  name: string;
+  kind: 'concept' | 'entity';
+  memories: number;
+  shared: number;
+}
+
+export interface Topics {
+  centre?: Topic;
+  topics?: Topic[];
+  total: number;
+  memql: string;
+}
+
+/** Join the neighbourhoods of the opened topics. */
+export function graphOf(opened: Topics[]): { nodes: GraphNode[]; edges: GraphEdge[] } {
+  const shown = new Map<string, Topic>();
+  const edges = new Map<string, GraphEdge>();
+  for (const { centre, topics = [] } of opened) {
+    if (!centre) continue;
+    shown.set(centre.name, centre);
+    for (const topic of topics) {
+      const [from, to] = [centre.name, topic.name].sort();
+      shown.set(topic.name, topic);
+      edges.set(JSON.stringify([from, to]), { from, to, width: Math.min(4, Math.sqrt(topic.shared)) });
+    }
+  }
+  const most = Math.max(1, ...[...shown.values()].map(({ memories }) => memories));
+  const nodes = [...shown.values()].map(({ name, kind, memories }) => ({
+    id: name,
+    label: name,
+    description: `${name}, ${count(memories, 'memory', 'memories')}`,
+    radius: 5 + 15 * Math.sqrt(memories / most),
+    group: kind === 'entity' ? 'Person, place or thing' : 'Topic',
+  }));
+  return { nodes, edges: [...edges.values()] };
+}

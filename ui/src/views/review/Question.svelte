@@ -1,0 +1,107 @@
+<!-- @component One case, with a key for each answer. -->
+<script lang="ts">
+  import { call } from '../../lib/api';
+  import { say } from '../../lib/changes.svelte';
+  import { keys, type Bindings } from '../../lib/keys.svelte';
+  import { drafts } from '../memories/drafts.svelte';
+  import type { Inspected, Listed } from '../memories/memory';
+  import Card from './Card.svelte';
+  import { KINDS, type Case, type DONE } from './cases';
+
+  interface Props extends Case {
+    decide: (verdict: keyof typeof DONE, memories: Listed[]) => void;
+    skip: () => void;
+  }
+  let { kind, memories, decide, skip }: Props = $props();
+  const [first, second] = $derived(memories);
+  const isEditing = $derived(memories.some(({ id }) => drafts[id]));
+  const isTwice = $derived(kind === 'duplicate');
+
+  const answers = $derived.by((): Bindings => {
+    if (!second)
+      return {
+        y: ['Yes, keep it', () => decide('keep', memories)],
+        n: ['No, it is wrong', () => decide('retract', memories)],
+        a: ['Put away', () => decide('archive', memories)],
+        e: ['Nearly: change it', () => edit().catch(({ message }) => say(message))],
+        s: ['Later', skip],
+      };
+    const [verdict, label] = isTwice ? (['merge', 'Keep this one'] as const) : (['prefer', 'This is true'] as const);
+    return {
+      1: [label, () => decide(verdict, [first, second])],
+      2: [label, () => decide(verdict, [second, first])],
+      b: [isTwice ? 'Keep both' : 'Both are true', () => decide('keep', memories)],
+      n: ['Both are wrong', () => decide('retract', memories)],
+      s: ['Later', skip],
+    };
+  });
+  keys('Your decision', () => (isEditing ? {} : answers));
+
+  async function edit() {
+    const { memory, text, details } = await call<Inspected>('inspect', { id: first.id });
+    const base = { text, object: details?.object };
+    drafts[memory.id] ??= { base, ...base, reason: '' };
+  }
+</script>
+
+{#snippet buttons(names: string)}
+  <div class="answers">
+    {#each names as key}
+      <button disabled={isEditing} class={{ quiet: key === 's' }} onclick={answers[key][1]}>
+        <kbd>{key.toUpperCase()}</kbd>
+        {answers[key][0]}
+      </button>
+    {/each}
+  </div>
+{/snippet}
+
+<h2>{KINDS[kind].question}</h2>
+<p class="lead">{KINDS[kind].why}</p>
+<div class="cards">
+  {#each memories as memory, place (memory.id)}
+    <Card {memory} other={memories[1 - place]}>{@render buttons(second ? `${place + 1}` : 'yn')}</Card>
+  {/each}
+</div>
+{@render buttons(second ? 'bns' : 'eas')}
+<p class="none">
+  {#if second}If you choose one, the other is {isTwice ? 'merged into it' : 'marked wrong'}.{/if}
+  You can undo every decision.
+</p>
+
+<style>
+  h2 {
+    font-size: clamp(22px, 3vw, 30px);
+    line-height: 1.25;
+    letter-spacing: -0.02em;
+  }
+  .lead {
+    margin-top: 6px;
+    font-size: 16px;
+  }
+  .cards {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(min(280px, 100%), 1fr));
+    gap: 16px;
+    margin: 22px 0 16px;
+  }
+  .answers {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 8px;
+  }
+  button {
+    min-height: 42px;
+    padding: 8px 14px;
+    gap: 9px;
+    justify-content: center;
+  }
+  .cards button {
+    flex: 1;
+    border-color: var(--edge);
+    font-size: 15px;
+    font-weight: 550;
+  }
+  .none {
+    margin-top: 14px;
+  }
+</style>

@@ -1,0 +1,154 @@
+<!-- @component What waits for a decision, one case at a time. -->
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import Query from '../../lib/Query.svelte';
+  import { call } from '../../lib/api';
+  import { change } from '../../lib/changes.svelte';
+  import { keys } from '../../lib/keys.svelte';
+  import { load } from '../../lib/load.svelte';
+  import { address, go, route } from '../../lib/route.svelte';
+  import { count } from '../../lib/words';
+  import type { Listed } from '../memories/memory';
+  import Question from './Question.svelte';
+  import { DONE, KINDS, newer, type Case, type Review } from './cases';
+
+  const review = load(() => call<Review>('review', { including: untrack(() => route.id) }));
+  const cases = $derived(review.value?.cases ?? []);
+  const current = $derived(cases.find(({ memories }) => memories.some(({ id }) => id === route.id)) ?? cases.at(0));
+  const hasNew = $derived(cases.some(({ kind }) => kind === 'new' || kind === 'changed'));
+  /** The cases decided here. One that returns was undone. */
+  const decided = new Set<string>();
+  let isDeciding = false;
+
+  const show = (one?: Case) => one && route.view === 'review' && go('review', newer(one).id, {}, true);
+  const beside = (step: number) => current && cases.at((cases.indexOf(current) + step) % cases.length);
+
+  // The address names the shown case, so that one that arrives does not take its place just before a key is pressed.
+  $effect(() => {
+    const undone = cases.find((one) => decided.delete(newer(one).id));
+    untrack(() => show(undone ?? current));
+  });
+  $effect(() => {
+    if (!route.id) show(current);
+  });
+
+  async function decide(verdict: keyof typeof DONE, memories: Listed[]) {
+    const [id, next] = [newer(current!).id, beside(1)];
+    if (isDeciding || decided.has(id)) return;
+    const [ids, expected] = [memories.map(({ id }) => id), memories.map(({ version }) => version)];
+    const inputs = { ids, expected, verdict, reason: `${DONE[verdict]} in the review` };
+    isDeciding = true;
+    if (await change('decide', inputs, `${DONE[verdict]}.`)) {
+      decided.add(id);
+      show(next);
+    }
+    isDeciding = false;
+  }
+
+  function keepAll() {
+    const reason = 'Kept all new memories';
+    if (hasNew) change('keepAll', { newest: review.value?.newest, reason }, `${reason}.`);
+  }
+
+  keys('Review', () => ({
+    'j ArrowDown': ['Next', () => show(beside(1))],
+    'k ArrowUp': ['Previous', () => show(beside(-1))],
+    m: ['Keep all new memories', keepAll],
+  }));
+</script>
+
+{#if review.error?.status}<p class="error" role="alert">{review.error.message}</p>{/if}
+{#if review.value && current}
+  <div class="review">
+    <header class="top">
+      <h1>Review</h1>
+      <p class="lead">{count(review.value.total, 'memory waits', 'memories wait')} for you</p>
+    </header>
+    <section aria-label="The question" aria-live="polite">
+      {#key current.memories.length}<Question {...current} {decide} skip={() => show(beside(1))} />{/key}
+    </section>
+    <ol aria-label="The next questions">
+      {#each cases as one (newer(one).id)}
+        <li>
+          <a href={address('review', newer(one).id)} aria-current={one === current}>
+            <small>{KINDS[one.kind].label}</small>
+            <bdi class="said">{newer(one).content}</bdi>
+          </a>
+        </li>
+      {/each}
+    </ol>
+    <footer>
+      <button disabled={!hasNew} onclick={keepAll}><kbd>M</kbd> Keep all new ones</button>
+      <Query text={review.value.memql} />
+    </footer>
+  </div>
+{:else if review.value}
+  <div class="empty">
+    <h1>Nothing waits for you</h1>
+    <p>What assistants store or propose appears here, and so do memories that repeat or contradict each other.</p>
+    <a class="button main" href={address('memories')}>See all memories</a>
+    <Query text={review.value.memql} />
+  </div>
+{/if}
+
+<style>
+  .review {
+    display: grid;
+    grid-template: auto minmax(0, 1fr) auto / 288px minmax(0, 1fr);
+    height: 100%;
+  }
+  section {
+    grid-area: 1 / 2 / 4;
+    padding: 9vh max(32px, (100% - 860px) / 2) 80px;
+    border-left: 1px solid var(--line);
+    overflow: auto;
+  }
+  ol {
+    padding: 12px;
+    overflow: auto;
+  }
+  li a {
+    display: block;
+    padding: 8px 12px;
+    border-radius: 6px;
+    text-decoration: none;
+  }
+  li a:hover,
+  li a[aria-current='true'] {
+    background: var(--current);
+  }
+  bdi {
+    display: -webkit-box;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 2;
+    line-clamp: 2;
+    overflow: hidden;
+  }
+  footer {
+    display: flex;
+    justify-content: space-between;
+    padding: 12px 16px;
+  }
+  @media (max-width: 900px) {
+    .review {
+      display: block;
+    }
+    header {
+      display: flex;
+      align-items: baseline;
+      gap: 10px;
+      padding-left: 16px;
+    }
+    h1 {
+      font-size: 14px;
+    }
+    section {
+      padding: 12px 16px 20px;
+      border-left: 0;
+      border-bottom: 1px solid var(--line);
+    }
+    ol {
+      padding-inline: 4px;
+    }
+  }
+</style>

@@ -1,0 +1,40 @@
+// What `review` answers, and the words for each kind of case.
+
+import type { Listed } from '../memories/memory';
+
+export interface Case {
+  kind: keyof typeof KINDS;
+  memories: Listed[];
+}
+
+export interface Review {
+  cases?: Case[];
+  total: number;
+  newest?: string;
+  memql: string;
+}
+
+export const KINDS = {
+  conflict: {
+    label: 'Contradiction',
+    question: 'Which one is true?',
+    why: 'They contradict each other, and assistants are given both.',
+  },
+  proposal: { label: 'Proposal', question: 'Is this right?', why: 'An assistant is not sure, and asks you. Until then, it is in use as a guess.' },
+  due: { label: 'Due', question: 'Is this still right?', why: 'The day set for checking it has come.' },
+  duplicate: { label: 'Twice', question: 'Is this the same?', why: 'They are worded much alike.' },
+  changed: { label: 'Changed', question: 'Is this right?', why: 'An assistant changed it since your last review.' },
+  new: { label: 'New', question: 'Is this right?', why: 'It was stored since your last review, and is in use.' },
+};
+
+/** What each verdict reports, and records as the reason. */
+export const DONE = {
+  keep: 'Kept',
+  retract: 'Marked wrong',
+  archive: 'Put away',
+  prefer: 'Kept one and marked the other wrong',
+  merge: 'Merged',
+};
+
+/** The memory that stands for a case in the list and the address. */
+export const newer = ({ memories }: Case) => memories.at(-1)!;
