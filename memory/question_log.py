@@ -181,7 +181,8 @@ def _line(asked: Asked, number: int) -> bytes:
         asked.given = [(id, None) for id in dict.fromkeys(_ID.findall(asked.reply))]
         asked.reply = _cleaned(asked.reply)
     asked.number, asked.count = number, len(asked.given)
-    asked.given = [(id, text and excerpt(text)) for id, text in asked.given[:ITEMS_MAX]]
+    # Plain MemQL can give a memory values of any type.
+    asked.given = [(str(id), None if text is None else excerpt(str(text))) for id, text in asked.given[:ITEMS_MAX]]
     asked.inputs = {name: _cleaned(value) for name, value in asked.inputs.items() if value is not None}
     return _encode(asked)
 

@@ -74,9 +74,11 @@ def captured(database):
         ({"hookName": "UserPromptSubmit", "taskId": "1", "userPromptSubmit": {"prompt": ASKED}}, "contextModification"),
     ],
 )
-def test_each_client_is_reminded_once_in_its_own_form(hook, event, place):
+def test_each_client_is_reminded_once_in_its_own_form(hook, database, event, place):
     assert FACT in value_at(json.loads(hook(event)), place)
     assert hook(event) == ""
+    (asked,) = database.memory.questions()
+    assert asked.client.endswith("hook") and asked.memories[0].content == FACT
 
 
 def test_antigravity_is_reminded_of_the_last_request_in_its_transcript(hook, tmp_path):

@@ -9,9 +9,10 @@
   import Query from '../../lib/Query.svelte';
   import { go, route, type Params } from '../../lib/route.svelte';
   import { day } from '../../lib/words';
+  import { who } from '../memories/memory';
   import Row from './Row.svelte';
   import { stepping } from './stepping';
-  import { read, save, who } from './trail';
+  import { read, save } from './trail';
 
   const ROWS = 30;
   const REQUESTS_MAX = 4;
@@ -20,6 +21,7 @@
   const filters = $derived({ client: route.params.client, kind: route.params.kind });
   const trail = load(() => read(filters, route.params.page, ROWS, REQUESTS_MAX), 'activity');
   const entries = $derived(trail.value?.entries ?? []);
+  const { next, recording, memql } = $derived({ ...trail.value });
   const clients = $derived(new Set([...(trail.value?.clients ?? []), filters.client].filter(Boolean)));
   const filter = (more: Params) => go('activity', '', { ...filters, ...more });
   let saving = $state(false);
@@ -63,12 +65,11 @@
       <button class="quiet" disabled={saving} onclick={() => saveAs('jsonl')}><Icon name="save" /> JSON lines</button>
     </div>
   </div>
-  {#if trail.value?.recording === false}<p class="note">New questions are not being recorded.</p>{/if}
+  {#if recording === false}<p class="note">New questions are not being recorded.</p>{/if}
   {#if trail.error}<p class="error" role="alert">{trail.error.message}</p>{/if}
 </header>
 
 {#if trail.value}
-  {@const { next, recording, memql } = trail.value}
   <ol>
     {#each entries as entry, i (`${entry.number} ${entry.transaction}`)}
       {#if day(entries[i - 1]?.at) !== day(entry.at)}<li><h2>{day(entry.at)}</h2></li>{/if}

@@ -6,8 +6,9 @@
   import { load } from '../../lib/load.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { clock, exact, figure } from '../../lib/words';
+  import { who } from '../memories/memory';
   import Mentions from './Mentions.svelte';
-  import { verb, who, type Entry, type Mentioned } from './trail';
+  import { verb, type Entry, type Mentioned } from './trail';
 
   const SHOWN = 3;
   /** `isByClient` says that the list holds all entries of one client, so that it shows what "up to here" takes back. */

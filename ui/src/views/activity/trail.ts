@@ -48,8 +48,6 @@ export async function read(filters: object, cursor: string | undefined, limit: n
   return { ...page, entries, memql };
 }
 
-export const who = (client = 'A program') => (client === 'window' ? 'You' : client);
-
 const BY_OPERATION = new Map(
   Object.entries({
     remind: 'was reminded',
