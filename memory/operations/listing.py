@@ -138,7 +138,10 @@ def browse(
             break
     counts = _counts(groups, {"state": state} | {name: str(given[name]) for name in _FACETS if name in given})
 
-    conditions += [f"coalesce(m.{name}, {null!r}) = ${name}" for name, null in _FACETS.items() if name in given]
+    for name, null in _FACETS.items():
+        if name in given:
+            equal = f"m.{name} = ${name}"
+            conditions.append(f"(m.{name} IS NULL OR {equal})" if given[name] == null else equal)
     if state in ("pinned", "locked"):
         conditions.append(f"m.{state} = true")
     elif state != "all":

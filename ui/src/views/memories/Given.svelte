@@ -2,15 +2,11 @@
 <script lang="ts">
   import { call } from '../../lib/api';
   import { load } from '../../lib/load.svelte';
-  import { address, route } from '../../lib/route.svelte';
   import { exact, when } from '../../lib/words';
+  import Mentions from '../activity/Mentions.svelte';
+  import type { Mentioned } from '../activity/trail';
   import { who } from './memory';
 
-  interface Mentioned {
-    id: string;
-    content: string;
-    now?: string;
-  }
   interface Question {
     number: number;
     at: string;
@@ -60,9 +56,7 @@
           <small>
             {again.value.memories.length ? 'Now it would be given these first:' : 'Now it would be given nothing.'}
           </small>
-          {#each again.value.memories.slice(0, 3) as memory}
-            <p dir="auto"><a class="said" href={address('memories', memory.id, route.params)}>{memory.content}</a></p>
-          {/each}
+          <Mentions memories={again.value.memories.slice(0, 3)} ranked />
         </div>
       {/if}
     </div>
@@ -85,16 +79,12 @@
     font-size: 13px;
     color: var(--faint);
   }
-  p q,
-  .said {
+  p q {
     font-size: 15px;
   }
   .note {
     display: grid;
     gap: 4px;
     margin: 6px 0 0;
-  }
-  a:not(:hover) {
-    text-decoration: none;
   }
 </style>
