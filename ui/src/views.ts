@@ -1,16 +1,9 @@
-import type { Component } from 'svelte';
-
-const files = import.meta.glob<{ default: Component }>(
-  './views/*/{Memories,Review,Timeline,Concepts,Activity,Console}.svelte',
-);
-const view = (path: string) => () => files[`./views/${path}.svelte`]?.() ?? new Promise<never>(() => {});
-
 /** The pages of the menu. `name` is the first part of the address, and `key` follows G. */
 export const views = [
-  { name: 'memories', label: 'Memories', key: 'm', load: view('memories/Memories') },
-  { name: 'review', label: 'Review', key: 'r', load: view('review/Review') },
-  { name: 'timeline', label: 'Timeline', key: 't', load: view('timeline/Timeline') },
-  { name: 'concepts', label: 'Topics', key: 'o', load: view('concepts/Concepts') },
-  { name: 'activity', label: 'Activity', key: 'a', load: view('activity/Activity') },
-  { name: 'console', label: 'Console', key: 'c', load: view('console/Console') },
+  { name: 'memories', label: 'Memories', key: 'm', load: () => import('./views/memories/Memories.svelte') },
+  { name: 'review', label: 'Review', key: 'r', load: () => import('./views/review/Review.svelte') },
+  { name: 'timeline', label: 'Timeline', key: 't', load: () => import('./views/timeline/Timeline.svelte') },
+  { name: 'concepts', label: 'Topics', key: 'o', load: () => import('./views/concepts/Concepts.svelte') },
+  { name: 'activity', label: 'Activity', key: 'a', load: () => import('./views/activity/Activity.svelte') },
+  { name: 'console', label: 'Console', key: 'c', load: () => import('./views/console/Console.svelte') },
 ] as const;

@@ -33,7 +33,7 @@ export function inBackground<T>(start: () => T): T {
   }
 }
 
-/** Send JSON text to `console/ACTION` or `memory/NAME` and return the JSON text of the answer. Aborting cancels the statement. */
+/** Send JSON text to a path below `api/` and return the JSON text of the answer. Aborting cancels the statement. */
 export async function post(path: string, body: string, signal?: AbortSignal): Promise<string> {
   const awaited = isBackground ? 0 : 1;
   queueMicrotask(() => (live.requests += awaited)); // later, so that a calling effect does not depend on it
