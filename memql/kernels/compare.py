@@ -146,6 +146,8 @@ def equal(a: Column, b: Column) -> Column | None:
         return None
     if isinstance(a, TypedColumn) and isinstance(b, TypedColumn) and a.kind == b.kind and a.kind not in _NUMERIC:
         return TypedColumn(Kind.BOOLEAN, a.data == b.data, _joined(a.mask, b.mask))
+    if isinstance(b, ConstantColumn) and type(b.value) is bool and isinstance(a, TypedColumn):
+        return TypedColumn(Kind.BOOLEAN, a.data == b.value, a.mask) if a.kind == Kind.BOOLEAN else None
     return _numeric_equal(a, b)
 
 
