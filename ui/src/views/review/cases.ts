@@ -20,7 +20,11 @@ export const KINDS = {
     question: 'Which one is true?',
     why: 'They contradict each other, and assistants are given both.',
   },
-  proposal: { label: 'Proposal', question: 'Is this right?', why: 'An assistant is not sure, and asks you. Until then, it is in use as a guess.' },
+  proposal: {
+    label: 'Proposal',
+    question: 'Is this right?',
+    why: 'An assistant is not sure, and asks you. Until then, it is in use as a guess.',
+  },
   due: { label: 'Due', question: 'Is this still right?', why: 'The day set for checking it has come.' },
   duplicate: { label: 'Twice', question: 'Is this the same?', why: 'They are worded much alike.' },
   changed: { label: 'Changed', question: 'Is this right?', why: 'An assistant changed it since your last review.' },
