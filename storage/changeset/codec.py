@@ -5,13 +5,13 @@ Small changesets use the ``compact`` form. All others use the general form, a si
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 import numpy as np
 from msgspec import structs
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columns import Column, IntArray, lift
 from memoradb.core.errors import CorruptionError
 from memoradb.core.serde import decode as decode_value
 from memoradb.core.serde import decode_column, encode_packed_column
@@ -24,6 +24,7 @@ from .changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProp
 from .origin import decode_origin, encode_origin, join, split
 
 FORMAT = 2
+_UNREAD = lift([])
 
 
 def _ids(ids: IntArray) -> bytes:
@@ -72,19 +73,22 @@ def _read_ids(data: Value) -> IntArray:
     return np.frombuffer(data, "<i8").astype(np.int64)
 
 
-def _read_columns(value: Value) -> dict[str, Column]:
+def _read_columns(value: Value, read: Callable[[bytes], Column]) -> dict[str, Column]:
     check_cancelled()
-    return {key: decode_column(data) for key, data in value.items()}
+    return {key: read(data) for key, data in value.items()}
 
 
-def decode(data: bytes) -> Changeset:
-    """Decode a changeset. Raises CorruptionError if ``data`` is malformed."""
+def decode(data: bytes, *, values: bool = True) -> Changeset:
+    """Decode a changeset. Raises CorruptionError if ``data`` is malformed.
+
+    Without ``values``, property columns may be left empty, which is much faster when only ids are needed.
+    """
     origin, body = split(data)
-    changeset = _decode(body)
+    changeset = _decode(body, decode_column if values else lambda _: _UNREAD)
     return structs.replace(changeset, origin=decode_origin(origin)) if origin else changeset
 
 
-def _decode(data: bytes) -> Changeset:
+def _decode(data: bytes, read: Callable[[bytes], Column]) -> Changeset:
     shape = compact.shape_of(data)
     if shape is not None:
         return compact.decode(data, shape)
@@ -96,11 +100,12 @@ def _decode(data: bytes) -> Changeset:
             raise CorruptionError(f"A changeset has format {version}; this version reads {FORMAT}.")
         return Changeset(
             tuple(dropped),
-            tuple(NewNodes(i, c, tuple(names), _read_columns(p)) for i, c, names, p in nodes),
+            tuple(NewNodes(i, c, tuple(names), _read_columns(p, read)) for i, c, names, p in nodes),
             tuple(
-                NewRelationships(i, t, _read_ids(s), _read_ids(e), _read_columns(p)) for i, t, s, e, p in relationships
+                NewRelationships(i, t, _read_ids(s), _read_ids(e), _read_columns(p, read))
+                for i, t, s, e, p in relationships
             ),
-            tuple(SetProperties(Element(e), k, _read_ids(i), decode_column(v)) for e, k, i, v in properties),
+            tuple(SetProperties(Element(e), k, _read_ids(i), read(v)) for e, k, i, v in properties),
             tuple(SetLabels(n, _read_ids(i), bool(r)) for n, i, r in labels),
             _read_ids(dead_r),
             _read_ids(dead_n),

@@ -182,8 +182,9 @@ def changed_ids(entries: Iterable[Entry]) -> ChangedIds:
         for element in Element:
             found[element] += (bitmap_of(ids.ravel() & _MASK) for ids in _ids(shape, rows, element))
     for entry in large:
+        changeset = entry.changeset(values=False)
         for element in Element:
-            runs, single = _ids_of(entry.changeset(), element)
+            runs, single = _ids_of(changeset, element)
             found[element] += (BitMap(range(first & _MASK, (first & _MASK) + count)) for first, count in runs)
             found[element] += (bitmap_of(ids & _MASK) for ids in single if len(ids))
     return ChangedIds(*(BitMap.union(*found[element]) for element in (Element.NODE, Element.RELATIONSHIP)))
@@ -200,7 +201,7 @@ def matching(entries: Iterable[Entry], element: Element, identity: int) -> list[
             hits |= (ids == identity).any(axis=1)
         found += (these[i] for i in np.flatnonzero(hits).tolist())
     for entry in large:
-        runs, single = _ids_of(entry.changeset(), element)
+        runs, single = _ids_of(entry.changeset(values=False), element)
         if any(first <= identity < first + count for first, count in runs) or any(
             bool((ids == identity).any()) for ids in single
         ):

@@ -40,14 +40,14 @@ class Entry(msgspec.Struct, frozen=True, gc=False):
         """
         return decode_origin(self.encoded_origin)
 
-    def changeset(self) -> Changeset:
-        """Decode the changeset, including its origin.
+    def changeset(self, *, values: bool = True) -> Changeset:
+        """Decode the changeset, including its origin. For ``values``, see ``decode``.
 
         Raises:
             CorruptionError: the payload is malformed.
         """
         try:
-            found = self.payload if isinstance(self.payload, Changeset) else decode(self.payload)
+            found = self.payload if isinstance(self.payload, Changeset) else decode(self.payload, values=values)
             return structs.replace(found, origin=self.origin()) if self.encoded_origin else found
         except CorruptionError as error:
             raise CorruptionError(f"Record {self.position} cannot be understood: {error.message}") from error

@@ -183,3 +183,12 @@ def test_a_second_search_reads_only_the_spans_that_name_the_element(monkeypatch:
         assert found == [position for position in (4, 14) if after < position <= upto]
     assert read == [3, 4, 13, 14]
     engine.close()
+
+
+def test_a_search_decodes_no_property_values(monkeypatch: pytest.MonkeyPatch) -> None:
+    engine = Engine.open(workload.PATH, vfs=MemoryVfs(), new_uuid=lambda: workload.UUID, background=False)
+    for _ in range(3):
+        commit(engine, lambda view: view.create_nodes(5_000, [], {"x": lift([f"{i:020}" for i in range(5_000)])}))
+    monkeypatch.delattr("memoradb.storage.changeset.codec.decode_column")
+    assert [e.position for e in ChangeIndex(engine.history._records).entries_of(Element.NODE, 7_000, 0, 3)] == [2]
+    engine.close()
