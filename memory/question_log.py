@@ -146,7 +146,9 @@ class QuestionLog:
         with suppress(StorageError):
             for name in vfs.list(self._folder) if self._folder else ():
                 if re.fullmatch(r"\d{12}\.jsonl", name):
-                    files[int(name[:12])] = vfs.read(f"{self._folder}/{name}")
+                    files[int(name[:12])] = b""  # an unreadable file keeps its number, and expires like the others
+                    with suppress(StorageError):
+                        files[int(name[:12])] = vfs.read(f"{self._folder}/{name}")
         return files
 
     def _write(self, first: int, lines: bytes) -> None:
@@ -155,7 +157,8 @@ class QuestionLog:
             del self._files[number]
         if self._folder:
             for number in expired:
-                vfs.remove(f"{self._folder}/{number:012}.jsonl")
+                with suppress(StorageError):
+                    vfs.remove(f"{self._folder}/{number:012}.jsonl")
             if not vfs.exists(self._folder):
                 vfs.make_directory(self._folder)
             with closing(vfs.open(f"{self._folder}/{first:012}.jsonl", create=True)) as file:

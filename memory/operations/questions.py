@@ -90,6 +90,7 @@ class Recording(Written):
 @operation(writes=True)
 def recordQuestions(call: Call, enabled: Annotated[bool, "Whether to record them."]) -> Recording:
     """Stop or resume recording what clients ask. Questions that are already recorded stay."""
+    log_of(call)  # a model may not switch off the record of what it asks
     call.context.origin(reason=f"{'Resumed' if enabled else 'Stopped'} recording questions")
     call.context.writer.put_note(OFF, None if enabled else True)
     return Recording(enabled)

@@ -47,7 +47,9 @@ def sign_in(handler: Handler, secret: str) -> bool:
     if not _opens(handler.endpoint, secret):
         return False
     path = f"/window/{hmac.digest(secret.encode(), b'place', 'sha256')[:8].hex()}/"
-    handler.set_cookie(COOKIE, quote(secret, safe=""), path=path, httponly=True, samesite="Strict")
+    # The cookie holds a token. Behind a TLS proxy, the browser must never send it unencrypted.
+    secure = handler.request.headers.get("X-Forwarded-Proto", "").lower().startswith("https")
+    handler.set_cookie(COOKIE, quote(secret, safe=""), path=path, httponly=True, samesite="Strict", secure=secure)
     handler.set_header("Cache-Control", "no-store")
     handler.redirect(path, status=303)
     return True
@@ -76,7 +78,8 @@ class WindowHandler(Handler):
         super().check_origin()
         origin = self.request.headers.get("Origin")
         if origin is not None and origin.partition("://")[2] != self.request.host:
-            raise RemoteProtocolError(f"The window answers to no web page from `{origin}`.")
+            hint = "A proxy must pass on the Host header unchanged."
+            raise RemoteProtocolError(f"The window answers to no web page from `{origin}`.", hint=hint)
 
     def authenticate(self) -> None:
         secret = unquote(self.get_cookie(COOKIE) or "")

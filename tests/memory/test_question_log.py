@@ -4,7 +4,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError, DiskFull
-from memoradb.core.origin import Origin
+from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.memory import question_log
 from memoradb.memory.memory import Memory
 from memoradb.memql.options import Options
@@ -87,3 +87,18 @@ def test_a_read_neither_waits_for_the_disk_nor_fails_with_it(db, monkeypatch):
         with db.question_log._lock:  # held during a write
             assert reader(db).recall("ferry")
         assert len(db.memory.questions()) == 1
+
+
+def test_a_model_cannot_stop_the_recording(db):
+    with pytest.raises(ArgumentError, match="not available to assistants"):
+        db.execute("CALL memory.recordQuestions(false)", options=Options(origin=Origin("Phone", MODEL_TOOL)))
+    assert db.question_log.is_on
+
+
+def test_an_unreadable_file_hides_no_others(db, tmp_path):
+    reader(db).recall("ferry")
+    db.close()
+    (tmp_path / "questions" / f"{0:012}.jsonl").mkdir()
+    with memoradb.open(tmp_path) as again:
+        reader(again).recall("second")
+        assert [q.number for q in again.memory.questions()] == [2, 1]

@@ -52,6 +52,12 @@ def test_the_link_gives_a_cookie_for_this_page_alone(db, link) -> None:
     assert Path(db.storage.path, FILE).stat().st_mode & 0o077 == 0
 
 
+def test_behind_a_tls_proxy_the_cookie_is_never_sent_unencrypted(link) -> None:
+    owner = Visitor(link)
+    proxied = owner.ask(f"/?{urlsplit(link).query}", **{"X-Forwarded-Proto": "https"})
+    assert "; Secure" in proxied.headers["Set-Cookie"] and "; Secure" not in owner.first.headers["Set-Cookie"]
+
+
 @pytest.mark.parametrize("token", ["", "wrong", "%C3%A4"])
 def test_without_the_token_there_is_the_short_page(link, token) -> None:
     stranger = Visitor(f"{link.partition('=')[0]}={token}")
