@@ -13,7 +13,7 @@ from .call import Call
 from .facts import Topic, settle_again
 from .fields import to_value
 from .schema import CURRENT, MEDIUM, STALE_VECTORS, MemoryType
-from .storing import Stored, check, key_of, store_items
+from .storing import TIMES, Stored, check, key_of, store_items
 from .telling import Item
 from .texts import fold
 from .writes import Writes, check_lock, no_memory
@@ -39,7 +39,6 @@ _ABSORB: Final = """\
 UNWIND $others AS other MATCH (m:Memory {id: $id}), (old:Memory {id: other})
 SET old.status = 'archived', old.ended_by = $id
 CREATE (m)-[:SUPERSEDES]->(old)"""
-_TIMES: Final = ("at", "valid_from", "valid_to")
 _CARRIED: Final = ("speaker", "role", "space", "importance", "confidence", "subject", "predicate", "object")
 """Properties that a replacement inherits from the old memory unless the caller overrides them."""
 _SETTINGS: Final = ("pinned", "locked", "review_by")
@@ -85,7 +84,7 @@ class Known:
     def named_times(self) -> tuple[str, ...] | None:
         """Return the names of the time properties hashed into the key, or None for a caller-supplied key."""
         values = self.values
-        for names in product(*((name, None) for name in _TIMES)):
+        for names in product(*((name, None) for name in TIMES)):
             item = {name: values.get(name) for name in ("speaker", "space", *filter(None, names))}
             if key_of(cast("Item", item), fold(values["content"])) == values.get("key"):
                 return tuple(filter(None, names))
@@ -100,7 +99,7 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
     check(cast("Item", values))
     times = known.named_times()
     if times is not None:
-        said = {"speaker", "space", *times, *(name for name in _TIMES if name in given)}
+        said = {"speaker", "space", *times, *(name for name in TIMES if name in given)}
         values["key"] = key_of(cast("Item", {name: values.get(name) for name in said}), fold(values["content"]))
     if values["content"] != known.values["content"]:
         values |= STALE_VECTORS

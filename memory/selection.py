@@ -8,8 +8,8 @@ from typing import Annotated, Any, Final, TypedDict
 
 import msgspec
 
-from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime
+from memoradb.core.errors import ArgumentError, MemQLError
+from memoradb.core.temporal import DateTime, at_instant
 
 from .call import Call
 from .fields import to_value
@@ -87,12 +87,21 @@ def check_period(selection: Mapping[str, Any]) -> None:
         raise ArgumentError(f"`until`, {until}, is before `since`, {since}.")
 
 
+def bound(time: DateTime) -> DateTime:
+    """Return the least datetime of an instant, for ``>=`` and ``<``: MemQL orders equal instants by their offsets."""
+    try:
+        return at_instant(time.utc_ns(), -18 * 3_600)
+    except MemQLError:  # the first hours of the calendar
+        return time
+
+
 def conditions(selection: Selection) -> tuple[str, dict[str, Any]]:
     """Return a selection's WHERE condition on ``m``, and its parameters."""
     check_period(selection)
     given: dict[str, Any] = {name: value for name, value in selection.items() if value is not None}
     parts = [text for name, text in _CONDITIONS.items() if name in given]
     parameters = {name: to_value(given[name]) for name in _CONDITIONS if name in given}
+    parameters |= {name: bound(given[name]) for name in ("since", "until") if name in given}
     if types := given.get("types"):
         parts.append(f"m:{'|'.join(sorted({type.capitalize() for type in types}))}")
     if (space := given.get("space")) is not None:

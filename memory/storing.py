@@ -36,6 +36,9 @@ RETURN key, m.space, m.id, m.status, m.content, m.ended_by, m.locked"""
 _TRUST: Final = "MATCH (m:Memory {id: $id}) RETURN m.trust"
 _TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN m.content, m.source, m.trust"
 _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
+TIMES: Final = ("at", "valid_from", "valid_to")
+_DAYS: Final = range(-719_162, 2_932_897)
+"""The years 1 to 9999, which clients can represent, in days since 1970."""
 _HOLDS: Final = ("status", "valid_to", "ended_by", "locked")
 _HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.valid_to, m.ended_by, m.locked"
 
@@ -287,12 +290,15 @@ class _Storing:
 
 
 def check(item: Item) -> None:
-    """Raise ``ArgumentError`` for an empty text, an incomplete triple or an empty validity interval."""
+    """Raise ``ArgumentError`` for an empty text, an incomplete triple, a time out of range or an empty interval."""
     if not item["content"].strip():
         raise ArgumentError("A memory has a text; this one is empty.")
     triple = [item.get(name) for name in ("subject", "predicate", "object")]
     if any(triple) and not all(triple):
         raise ArgumentError("A fact has a `subject`, a `predicate` and an `object`; one alone says nothing.")
+    for name in TIMES:
+        if isinstance(time := item.get(name), DateTime) and time.days not in _DAYS:
+            raise ArgumentError(f"`{name}`, {time}, is outside the years 1 to 9999.")
     start, end = item.get("valid_from"), item.get("valid_to")
     if isinstance(start, DateTime) and isinstance(end, DateTime) and end.utc_ns() <= start.utc_ns():
         raise ArgumentError(f"`valid_to`, {end}, is not after `valid_from`, {start}.")
@@ -302,7 +308,7 @@ def key_of(item: Item, folded: str) -> str:
     """Return the deduplication key: a hash of the normalised text, speaker, space and explicit times."""
     from memoradb.core.serde import encode  # imported lazily: it loads NumPy
 
-    times = [item.get(name) for name in ("at", "valid_from", "valid_to")]
+    instants = [time.utc_ns() if isinstance(time := item.get(name), DateTime) else None for name in TIMES]
     said: list[Value] = [folded, (item.get("speaker") or "").lower(), item.get("space")]
-    said += [time.utc_ns() if isinstance(time, DateTime) else None for time in times]
+    said += [ns if ns is None or -(2**63) <= ns < 2**63 else str(ns) for ns in instants]  # 64 bits span 1677 to 2262
     return urlsafe_b64encode(blake2b(encode(said), digest_size=12).digest()).decode()

@@ -15,6 +15,7 @@ from ..exploring import named_nodes
 from ..fields import Choice, to_value
 from ..operation import Limit, Skip, operation
 from ..schema import CURRENT, TEXT_INDEX, Grade, MemoryType, Status
+from ..selection import bound
 from ..telling import Moment
 
 EXCERPT: Final = 300
@@ -115,7 +116,7 @@ def browse(
         conditions.append(f"m:{given['type'].capitalize()}")
     if "since" in given:
         conditions.append("m.at >= datetime($since)")
-        parameters["since"] = str(given["since"])
+        parameters["since"] = str(bound(given["since"]))
     if "session" in given:
         match += ", (m)-[:IN_SESSION]->(:Session {id: $session})"
     if "about" in given:

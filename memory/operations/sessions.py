@@ -8,17 +8,19 @@ from typing import Annotated, Any, Final
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..changing import forget_one
 from ..facts import settle_again
 from ..operation import Range, Skip, Written, operation
 from ..question_log import excerpt
+from ..selection import bound
 from ..writes import check_lock
 from .questions import Mentioned
 
-_LATEST: Final = at_instant(2**63 - 1, 0)
+_LATEST: Final = DateTime(3_000_000, 0, 0)
+"""Later than any memory: after the year 9999."""
 _END: Final = "RETURN datetime({date: date($day) + duration('P1D'), timezone: $zone})"
 _DAY_BEFORE: Final = """\
 MATCH (m:Memory) WHERE m.at < $end WITH m.at AS at ORDER BY at DESC LIMIT 1
@@ -77,9 +79,9 @@ def timeline(
     """List the memories of all spaces by day and session, newest first. `skip` applies to the first day."""
     found, statements = list[Conversation](), list[str]()
     ((before,),) = call.rows(_END, day=day, zone=zone) if day else [(_LATEST,)]
-    while len(found) < limit and (days := call.rows(_DAY_BEFORE, end=_bound(before), zone=zone)):
+    while len(found) < limit and (days := call.rows(_DAY_BEFORE, end=bound(before), zone=zone)):
         ((date, before, end),) = days
-        given: dict[str, Any] = {"start": _bound(before), "end": _bound(end), "skip": skip, "limit": limit - len(found)}
+        given: dict[str, Any] = {"start": bound(before), "end": bound(end), "skip": skip, "limit": limit - len(found)}
         statements.append(Template(_SESSIONS).substitute({name: repr(value) for name, value in given.items()}))
         for place, (session, title, at, total) in enumerate(call.rows(_SESSIONS, **given), skip):
             rows = call.rows(_OUTSIDE if session is None else _INSIDE, **given, session=session, shown=shown)
@@ -87,15 +89,10 @@ def timeline(
             found.append(Conversation(date, place, session, title, at, total, memories))
         skip = 0
     weeks = {
-        last: call.rows(_COUNT, start=_bound(start), end=_bound(end))[0][0]
+        last: call.rows(_COUNT, start=bound(start), end=bound(end))[0][0]
         for last, start, end in call.rows(_WEEKS, zone=zone)
     }
     return Timeline(found, weeks, statements[0] if statements else "MATCH (m:Memory) RETURN min(m.at), max(m.at)")
-
-
-def _bound(time: DateTime) -> DateTime:
-    """Return the least datetime of an instant: equal instants compare by their offsets."""
-    return at_instant(time.utc_ns(), -18 * 3_600)
 
 
 _STORED: Final = """\
