@@ -6,6 +6,7 @@ and runs freely. After ``LONG_NS`` of processor time it is *long*, and its cance
 - Long tasks run one at a time. Turns go round-robin to clients, however many tasks each has.
 - A long task stands back while short work is active, for a time proportional to the time that long tasks have run.
 - The holder of the writer lock needs no turn, and does not stand back while other writers wait for it.
+- A *background* task, such as a read of the window, takes no turns and stands back for all other tasks from its start.
 
 A task can block anywhere, so nothing relies on its next check: both turns and the precedence of short work expire.
 """
@@ -70,6 +71,9 @@ class Task(Cancellation):
     is_shielded = False
     """Whether the task has had its effect, so that it must no longer fail."""
     is_unwinding = False
+    is_background = False
+    patience_ns = TURN_NS
+    """How long a background task may still be paused."""
     used_ns = 0
     """Processor time used so far."""
     thread: int | None = None
@@ -218,7 +222,10 @@ class Scheduler:
         task.thread = threading.get_ident()
         task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
         task.started_ns = task.looked_ns
-        self._short[task] = task.started_ns + LEASE_NS
+        if task.is_background:
+            QUICK_SWITCHES.acquire()
+        else:
+            self._short[task] = task.started_ns + LEASE_NS
         previous = CURRENT.set(task)
         try:
             yield
@@ -245,7 +252,9 @@ class Scheduler:
                 self._leave(task)
         else:
             task.used_ns += used
-            if task.is_long:
+            if task.is_background:
+                self._wait_for_quiet(task, now, used)
+            elif task.is_long:
                 self._give_way(task, now, used)
         task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
 
@@ -264,6 +273,14 @@ class Scheduler:
             self.contended_until_ns = now + CONTENDED_NS
             self._clock.sleep(min(PAUSE_NS, end - now))
         self._owed_ns = max(0, end - now)
+
+    def _wait_for_quiet(self, task: Task, now: int, used_ns: int) -> None:
+        end = now + min(task.patience_ns + STAND_BACK_RATIO * used_ns, LEASE_NS)
+        while now < end and (self._holder is not None or self._is_short_work_active(task, now)):
+            self.contended_until_ns = now + CONTENDED_NS
+            self._clock.sleep(min(PAUSE_NS, end - now))
+            now = self._clock.monotonic_ns()
+        task.patience_ns = max(0, end - now)
 
     def _is_short_work_active(self, task: Task, now: int) -> bool:
         since = max(task.started_ns, now - LINGER_NS)  # activity before the task's start was its own request

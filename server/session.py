@@ -108,6 +108,8 @@ class Session:
             self.principal = WINDOW
         self.read_only = token is not None and token.read_only
         self.is_closed = False
+        self.is_background = False
+        """Whether its tasks give way to all others. Only for reads."""
         self.decoding_ns = 0
         """The time that the latest request took to decode. It counts towards the limits of the next task."""
         self._was_decoding_long = False
@@ -157,9 +159,10 @@ class Session:
         """Return the cancellation token for one request, with its timeout capped by the server's limit."""
         clock = self._engine.clock
         task = Task(self._core.scheduler, (self.principal, self._address), clock)
+        task.is_background = self.is_background
         task.arrived_ns -= self.decoding_ns
-        if self.protocol == WINDOW or (self.decoding_ns and self._was_decoding_long):
-            task.used_ns = LONG_NS  # gives way to other clients from the start
+        if self.decoding_ns and self._was_decoding_long:
+            task.used_ns = LONG_NS
         self.decoding_ns = 0
         for limit in (timeout_ms, self._limit_ms):
             if limit is not None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import gzip
 import hmac
+import random
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
@@ -36,7 +37,7 @@ POLICY: Final = (
 )
 
 BEAT_SECONDS: Final = 0.4
-"""Interval at which the feed looks for changes, and so the shortest time between two refreshes of a window."""
+"""Mean interval at which the feed looks for changes. It limits how often a window refreshes."""
 
 BEATS_MAX: Final = 60
 """Beats after which the feed answers even if nothing has changed."""
@@ -119,7 +120,7 @@ class FeedHandler(WindowHandler):
     async def get(self) -> None:
         after = self.get_query_argument("after", "")
         for _ in range(BEATS_MAX):
-            await asyncio.sleep(BEAT_SECONDS - asyncio.get_running_loop().time() % BEAT_SECONDS)
+            await asyncio.sleep(BEAT_SECONDS * random.uniform(0.75, 1.25))  # so that windows do not ask at once
             if self.session.is_closed or self._mark() != after:
                 break
         self.answer(self._mark())
@@ -128,25 +129,28 @@ class FeedHandler(WindowHandler):
         return "-".join(map(str, self.session.latest()))
 
 
+class Refreshes:
+    """Lets the refreshes of all windows run one at a time, and share recent answers."""
+
+    def __init__(self) -> None:
+        self.turn = asyncio.Lock()
+        self.answers: dict[object, dict[str, object]] = {}
+
+
 class OperationHandler(WindowHandler, MemoryHandler):
-    """POST ``api/memory/NAME``. With ``?refresh=1``, windows that ask the same within one beat share one answer."""
+    """POST ``api/memory/NAME``. ``?refresh=version`` follows a change, and ``?refresh=activity`` also a question."""
 
     async def result(self, operation: Operation[..., Any], inputs: dict[str, Any]) -> dict[str, object]:
-        if operation.writes or not self.count("refresh", 0):
+        self.session.is_background = not operation.writes
+        follows = self.get_query_argument("refresh", "")
+        if operation.writes or not follows:
             return await super().result(operation, inputs)
-        loop = asyncio.get_running_loop()
-        refreshes: dict[object, _Refresh] = self.settings.setdefault("refreshes", {})
-        position, _ = self.session.latest()
-        key = (loop.time() // BEAT_SECONDS, position, self.session.principal, operation.name, repr(inputs))
-        shared = refreshes.setdefault(key, _Refresh())
-        loop.call_later(BEAT_SECONDS, refreshes.pop, key, None)
-        async with shared.lock:
-            if shared.answer is None:
-                shared.answer = await super().result(operation, inputs)
-        return shared.answer
-
-
-class _Refresh:
-    def __init__(self) -> None:
-        self.lock = asyncio.Lock()
-        self.answer: dict[str, object] | None = None
+        refreshes: Refreshes = self.settings["refreshes"]
+        position, question = self.session.latest()
+        key = (position, follows == "activity" and question, self.session.principal, operation.name, repr(inputs))
+        if key not in refreshes.answers:
+            async with refreshes.turn:
+                if key not in refreshes.answers:
+                    refreshes.answers[key] = await super().result(operation, inputs)
+                    asyncio.get_running_loop().call_later(2 * BEAT_SECONDS, refreshes.answers.pop, key)
+        return refreshes.answers[key]

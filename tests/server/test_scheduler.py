@@ -68,6 +68,18 @@ def test_a_long_task_stands_back_for_short_work_but_not_for_ever() -> None:
     assert sys.getswitchinterval() == interval
 
 
+@pytest.mark.parametrize("used_ns", [0, LONG_NS])
+def test_a_background_task_stands_back_for_any_other_and_holds_up_none(used_ns: int) -> None:
+    machine, interval = Machine(), sys.getswitchinterval()
+    background = machine.task("window")
+    background.is_background = True
+    with machine.scheduler.working(background), machine.scheduler.working(other := machine.task()):
+        assert machine.work(other, used_ns) == 0
+        assert machine.work(background, STEP_NS) == TURN_NS + STAND_BACK_RATIO * (used_ns + STEP_NS)
+        assert machine.work(background, STEP_NS) == STAND_BACK_RATIO * STEP_NS
+    assert sys.getswitchinterval() == interval
+
+
 def test_undisturbed_work_pays_for_a_later_pause_and_then_all_tasks_take_small_steps() -> None:
     machine = Machine()
     with machine.scheduler.working(long := machine.task()):

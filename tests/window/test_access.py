@@ -93,10 +93,10 @@ def test_the_feed_tells_of_changes_and_questions(db, link) -> None:
 def test_windows_share_a_refresh_until_something_changes(db, link, monkeypatch) -> None:
     monkeypatch.setattr("memoradb.server.http.window.BEAT_SECONDS", 1e9)
     owner = Visitor(link)
-    assert {owner.ask("api/memory/recent?refresh=1", {}).status for _ in range(10)} == {200}
+    assert {owner.ask("api/memory/recent?refresh=version", {}).status for _ in range(10)} == {200}
     assert core_of(db).served.by_protocol["window"] == 1
     owner.store()
-    assert b"ferry" in owner.ask("api/memory/recent?refresh=1", {}).body
+    assert b"ferry" in owner.ask("api/memory/recent?refresh=version", {}).body
 
 
 def test_the_command_opens_a_held_store_to_its_owner_alone_and_takes_it_over(db) -> None:

@@ -1,6 +1,6 @@
 // Requests to the server: memory operations and statements.
 
-import { live } from './live.svelte';
+import { live, type Counter } from './live.svelte';
 
 /** The server's problem document. */
 export interface Problem {
@@ -21,24 +21,28 @@ export class Failure extends Error {
   }
 }
 
-let isBackground = false;
+let refresh: Counter | undefined;
 
 /** Mark the requests that `start` sends at once as refreshes, whose answers the server shares between windows. */
-export function inBackground<T>(start: () => T): T {
-  isBackground = true;
+export function inBackground<T>(start: () => T, follows: Counter = 'version'): T {
+  refresh = follows;
   try {
     return start();
   } finally {
-    isBackground = false;
+    refresh = undefined;
   }
 }
 
 /** Send JSON text to a path below `api/` and return the JSON text of the answer. Aborting cancels the statement. */
 export async function post(path: string, body: string, signal?: AbortSignal): Promise<string> {
-  const awaited = isBackground ? 0 : 1;
+  const awaited = refresh ? 0 : 1;
   queueMicrotask(() => (live.requests += awaited)); // later, so that a calling effect does not depend on it
   try {
-    const response = await fetch(`api/${path}${awaited ? '' : '?refresh=1'}`, { method: 'POST', body, signal });
+    const response = await fetch(`api/${path}${refresh ? `?refresh=${refresh}` : ''}`, {
+      method: 'POST',
+      body,
+      signal,
+    });
     if (!response.ok) throw new Failure(response.status, await response.json());
     return await response.text();
   } catch (error) {

@@ -8,6 +8,8 @@ interface News {
   mark: string;
 }
 
+export type Counter = 'version' | 'activity';
+
 export const live = $state({
   connection: 'open' as News['connection'],
   /** Grows when any client may have changed the database. It stands still while the tab is hidden. */

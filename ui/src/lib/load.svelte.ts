@@ -2,9 +2,7 @@
 
 import { untrack } from 'svelte';
 import { inBackground, type Failure } from './api';
-import { live } from './live.svelte';
-
-type Counter = 'version' | 'activity';
+import { live, type Counter } from './live.svelte';
 
 class Loader<T> {
   /** The latest answer. It stays while the next one loads, and if that fails. */
@@ -26,7 +24,7 @@ class Loader<T> {
       this.#take(read());
     });
     $effect(() => {
-      if (!this.#running && live[follows] !== this.#version) untrack(() => this.#take(inBackground(read)));
+      if (!this.#running && live[follows] !== this.#version) untrack(() => this.#take(inBackground(read, follows)));
     });
   }
 
