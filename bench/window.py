@@ -78,9 +78,15 @@ def store(server: Server) -> str:
     return text
 
 
+def timed_click(page: Page, selector: str) -> float:
+    """Pause as a quick person would, click, and return the milliseconds until all answers are painted."""
+    page.wait_for_timeout(300)
+    return page.locator(selector).first.evaluate(CLICK)
+
+
 def in_browser(browser: Browser, server: Server, link: str) -> list[Row]:
     """Measure what a person sees. Each round begins with an empty browser cache."""
-    first, sizes, seen, found = [], [], [], []
+    first, sizes, seen, again, found = [], [], [], [], []
     clicks: dict[str, list[float]] = {name: [] for name in CLICKS}
     for number in range(ROUNDS):
         with browser.new_page() as page:
@@ -91,15 +97,17 @@ def in_browser(browser: Browser, server: Server, link: str) -> list[Row]:
             page.wait_for_function("text => document.body.textContent.includes(text)", arg=store(server))
             seen.append(1e3 * (time.perf_counter() - started))
             for name, selector in CLICKS.items():
-                clicks[name].append(page.locator(selector).first.evaluate(CLICK))
+                clicks[name].append(timed_click(page, selector))
                 found += violations(page) if number == 0 else []
+            again += [timed_click(page, selector) for selector in CLICKS.values()]
     print(*found, sep="\n")
     medians = {name: statistics.median(times) for name, times in clicks.items()}
     return [
         Row("first view", statistics.median(first), 1_000, "target", "ms"),
         Row("first view of a server just started", first[0], 1_000, "target", "ms"),
-        Row("click, median", statistics.median(medians.values()), 150, "target", "ms"),
-        *(Row(f"click: {name}", median, 150, "target", "ms") for name, median in medians.items()),
+        Row("later click, median", statistics.median(again), 150, "target", "ms"),
+        Row("first click, median", statistics.median(medians.values()), 150, "target", "ms"),
+        *(Row(f"first click: {name}", median, 150, "target", "ms") for name, median in medians.items()),
         Row("loaded at first", max(sizes), 300, "target", "KB"),
         Row("a change is seen, slowest", max(seen), 1_000, "target", "ms"),
         Row("accessibility, light and dark", len(found), 0, "target", "violations"),

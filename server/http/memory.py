@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import RemoteProtocolError
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation import Operation
@@ -29,6 +30,9 @@ class MemoryHandler(Handler):
         """Run an operation and return its answer as JSON values."""
 
         def present(result: StatementResult) -> dict[str, object]:
-            return operation.json(json_rows(result), result.summary.transaction)
+            check_cancelled()
+            rows = json_rows(result)
+            check_cancelled()
+            return operation.json(rows, result.summary.transaction)
 
         return await self.session.run(operation.statement, operation.statement_parameters(inputs), present)

@@ -4,7 +4,7 @@ import App from './App.svelte';
 import { follow, live } from './lib/live.svelte';
 import { views } from './views';
 
-const PRELOAD_MS = 3000;
+const PRELOAD_MS = 1000;
 
 mount(App, { target: document.getElementById('app')! });
 follow();
