@@ -100,7 +100,8 @@ class Task(Cancellation):
 
     @property
     def is_contended(self) -> bool:
-        return self.looked_ns < self._scheduler.contended_until_ns
+        # Small steps would make the window's scans several times slower.
+        return self.looked_ns < self._scheduler.contended_until_ns and not self.is_background
 
     def cancel(self) -> None:
         super().cancel()
@@ -277,7 +278,6 @@ class Scheduler:
     def _wait_for_quiet(self, task: Task, now: int, used_ns: int) -> None:
         end = now + min(task.patience_ns + STAND_BACK_RATIO * used_ns, LEASE_NS)
         while now < end and (self._holder is not None or self._is_short_work_active(task, now)):
-            self.contended_until_ns = now + CONTENDED_NS
             self._clock.sleep(min(PAUSE_NS, end - now))
             now = self._clock.monotonic_ns()
         task.patience_ns = max(0, end - now)
