@@ -65,7 +65,7 @@ def _clipped(value: Value, budget: Iterator[int]) -> Value:
         texts = {key: _clipped(item, budget) for key, item in value.properties.items() if isinstance(item, str)}
         return replace(value, properties=value.properties | texts)
     if isinstance(value, Path):
-        return replace(value, nodes=tuple(_clipped(node, budget) for node in value.nodes))
+        return Path(tuple(_clipped(node, budget) for node in value.nodes), value.relationships)
     return value
 
 

@@ -29,6 +29,11 @@ def ask(link, context):
     return lambda action, text, **more: context.request.post(f"{base}api/console/{action}", data={"text": text, **more})
 
 
+def test_a_path_is_shown(ask) -> None:
+    (result,) = ask("run", "CREATE p = (:A)-[:B]->(:C) RETURN p").json()["results"]
+    assert result["rows"] == [["(:A)-[:B]->(:C)"]]
+
+
 def test_a_query_is_completed_checked_run_and_kept(db, window, axe) -> None:
     db.execute(PEOPLE)
     page = window("console")
