@@ -26,6 +26,7 @@ LONG_FILES = (
     "tests/fuzz/test_campaign.py",
     "tests/fuzz/simulator/test_planted_bugs.py",
     "tests/end_to_end/test_make_run.py",
+    "tests/end_to_end/test_versions.py",
     "tests/memql/rewrite/test_each_rule.py",
     "tests/memql/rewrite/test_each_kernel.py",
     "tests/fuzz/simulator/test_campaign.py",
