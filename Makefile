@@ -155,7 +155,6 @@ bench-window: $(VENV)/.test
 	PYTHONPATH=. $(BIN)/python bench/window.py --memories $(MEMORIES) --stores '$(STORES)'
 
 pictures: $(VENV)/.test
-	$(PIP) pillow
 	$(BIN)/python -m tests.window.pictures
 
 bench-simulator: $(VENV)/.test

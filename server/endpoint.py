@@ -11,6 +11,7 @@ from .config import ServerConfig
 from .core import core_of
 from .statement_log import StatementLog
 from .tokens import Tokens
+from .window_key import read_key
 from .workers import Workers
 
 POLL_SECONDS: Final = 0.005
@@ -54,6 +55,11 @@ class Endpoint:
         """Keep recovery short, because a joined process will take over the store if this one ends."""
         if (checkpointer := self.core.database.storage.checkpointer) is not None:
             checkpointer.expect_takeover()
+
+    def window_key(self) -> str:
+        """Return the secret in the link to the store's window, or an empty string if there is none."""
+        directory = self.core.database.storage.path
+        return read_key(directory) if directory else ""
 
     def note_activity(self) -> None:
         """Ask long statements to stand back for a request, even one that needs no session."""

@@ -140,8 +140,11 @@ def unexpected(text: str, tokens: Sequence[Token], token: Any, expected: set[str
         )
     words = in_words(expected)
     hint = f"Expected {words}." if words else None
-    if not isinstance(token, Token) and "INDEXES" in expected and len(tokens) == 2 and tokens[1].type == "IDENT":
-        token, hint = tokens[1], f"{hint} CALL db.schema.outline() describes the graph."  # SHOW TABLES
+    if not isinstance(token, Token) and "INDEXES" in expected and len(tokens) == 2:
+        from .completion import KEYWORDS
+
+        if tokens[1].value.upper() not in KEYWORDS:  # SHOW TABLES, unlike the unfinished SHOW VECTOR
+            token, hint = tokens[1], f"{hint} CALL db.schema.outline() describes the graph."
     if not isinstance(token, Token):
         end = tokens[-1].end_pos
         return MemQLSyntaxError("The statement ends too early.", span=Span(end, end), hint=hint, gqlstatus="42N45")

@@ -22,7 +22,6 @@ from memoradb.memory.operation import Operation
 
 from ..endpoint import Endpoint
 from ..session import WINDOW, Session
-from ..window_key import read_key
 from .base import Handler
 from .memory import MemoryHandler
 
@@ -60,8 +59,7 @@ def _opens(endpoint: Endpoint, secret: str) -> bool:
     """Return whether ``secret`` is one of the server's tokens or, if it has none, the store's window key."""
     if endpoint.tokens.required:
         return endpoint.tokens.find(secret) is not None
-    directory = endpoint.core.database.storage.path
-    key = read_key(directory) if directory else ""
+    key = endpoint.window_key()
     return bool(key) and hmac.compare_digest(key.encode(), secret.encode())
 
 
