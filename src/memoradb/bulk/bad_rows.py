@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import IO, Final
 
 from memoradb.core.errors import ConfigurationError, TooManyBadRows
+from memoradb.storage.disk.vfs import sync_descriptor
 
 from .archives import split_archive
 
@@ -106,7 +107,7 @@ class BadRows:
             )
             self.size += self._file.write("".join(lines).encode("utf-8", "surrogateescape"))
             self._file.flush()
-            os.fsync(self._file.fileno())
+            sync_descriptor(self._file.fileno())
         if self.count > self._tolerance:
             # If an earlier attempt had a higher tolerance, even the first of these rows exceeds it.
             row = rows[-min(len(rows), self.count - self._tolerance)]

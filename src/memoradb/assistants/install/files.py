@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from memoradb.sharing.store import own_store
+from memoradb.storage.disk.vfs import sync_descriptor
 
 from . import NAME
 from .entries import Document, Entry, remove
@@ -152,7 +153,7 @@ def _write(path: Path, text: str | None) -> None:
         with open(descriptor, "wb") as file:
             file.write(text.encode())
             file.flush()
-            os.fsync(descriptor)
+            sync_descriptor(descriptor)
         if path.exists():
             status = path.stat()
             if sys.platform != "win32":
