@@ -20,8 +20,17 @@ from memoradb.core.errors import RemoteProtocolError
 from .raft.messages import FORMAT, AppendReply, Heartbeat, HeartbeatReply, Message
 from .transfer import Transferred
 
-PeerMessage: TypeAlias = Message | Transferred
-"""Any message between members: a Raft message or part of a snapshot transfer."""
+
+class Note(msgspec.Struct, frozen=True, array_like=True, tag=30):
+    """A message between the applications of two members, opaque to consensus."""
+
+    sender: int
+    to: int
+    data: bytes
+
+
+PeerMessage: TypeAlias = Message | Transferred | Note
+"""Any message between members: a Raft message, part of a snapshot transfer, or a note."""
 
 _FIRST_FORMAT: Final[dict[type, int]] = {AppendReply: 7, Heartbeat: 5, HeartbeatReply: 4}
 """Number of fields in format 1, for the message types that have gained fields since."""

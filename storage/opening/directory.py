@@ -1,6 +1,6 @@
 """The layout, identity and locking of a data directory.
 
-    memoradb.json                           format version and UUID
+    memoradb.json                           format version and UUID; in a cluster, also the member's seat
     lock                                    the process that has the database open
     superblock-0.json, superblock-1.json    the durable position of the log
     log/                                    log segments
@@ -8,6 +8,7 @@
     nodes/ edges/ vectors/ text/            checkpoint data files
     costs.json                              operator costs, if calibrated
     questions/                              what clients asked the memory layer
+    tls/                                    a cluster member's certificates
 
 MemoraDB never modifies files that it did not write. It refuses a directory with any other contents, except for hidden
 files and those that operating systems create.
@@ -35,9 +36,11 @@ from ..log.superblock import NAMES as SUPERBLOCKS
 FORMAT: Final = 2
 FORMATS_READ: Final = (1, FORMAT)
 """Format 2 adds origins and packed lists to the log, and manifests of format 3."""
+MEMBER_FORMAT: Final = 100 + FORMAT
+"""The format of a cluster member's directory. Releases without clusters refuse it, so they cannot fork the log."""
 IDENTITY: Final = "memoradb.json"
 OWN_NAMES: Final = frozenset(
-    (IDENTITY, "lock", "tokens.json", "costs.json", "questions", *SUPERBLOCKS, "log", "metadata", *FOLDERS)
+    (IDENTITY, "lock", "tokens.json", "costs.json", "questions", "tls", *SUPERBLOCKS, "log", "metadata", *FOLDERS)
 )
 
 UNLOCKED: Final = "read without a lock, since nothing can be written there: it must not be open elsewhere"
@@ -46,11 +49,31 @@ UNLOCKED: Final = "read without a lock, since nothing can be written there: it m
 _DENIALS: Final = frozenset((errno.EACCES, errno.EPERM, errno.EROFS))
 
 
-class _Identity(msgspec.Struct, frozen=True):
+class Seat(msgspec.Struct, frozen=True):
+    """Ties a directory to one member of one cluster."""
+
+    cluster: str
+    """The cluster's id, which changes when a cluster is recovered from one member."""
+    number: int
+    """The member's number, or 0 while founding, joining or recovering is incomplete."""
+    address: str = ""
+    """HOST:PORT at which other members reach this one."""
+    ticket: str = ""
+    """The random name under which the directory asks to join; empty for a founder."""
+
+
+class _Identity(msgspec.Struct, frozen=True, omit_defaults=True):
     format: int
     uuid: str
     crc32c: int | None = None
-    """Checksum of the format and UUID; absent in files written by older versions or by salvage."""
+    """Checksum of the format and UUID; absent in files written by older versions."""
+    seat: Seat | None = None
+    seat_crc32c: int | None = None
+    """A separate checksum, so that releases without clusters report another format rather than damage."""
+
+    @property
+    def seat_checksum(self) -> int | None:
+        return crc32c(msgspec.json.encode(self.seat)) if self.format == MEMBER_FORMAT else None
 
     @property
     def checksum(self) -> int:
@@ -89,6 +112,7 @@ def open_directory(
     known: str | None = None,
     note: str = "",
     lock: Lock | None = None,
+    as_member: bool = False,
 ) -> tuple[str, Lock]:
     """Lock a data directory, initialising it if needed, and return the database's UUID and the lock.
 
@@ -100,6 +124,7 @@ def open_directory(
         known: the expected UUID, if known; a damaged identity file is rewritten with it.
         note: text for other processes that find the directory locked; see ``core.lock_file``.
         lock: the lock, if the caller already holds it.
+        as_member: accept the directory of a cluster member.
 
     Raises:
         DatabaseLocked: another process has the database open.
@@ -118,12 +143,18 @@ def open_directory(
     try:
         # Check again under the lock: two processes may both have found the directory empty.
         if not vfs.exists(f"{path}/{IDENTITY}"):
-            _write_identity(vfs, path, new_uuid())
+            write_identity(vfs, path, new_uuid())
         if not any(vfs.exists(f"{path}/{name}") for name in SUPERBLOCKS):
             # The creating process may have died of a failed sync, leaving files visible but not durable.
             vfs.sync_directory(path)
         _refuse_strangers(vfs, path)
-        return read_identity(vfs, path), lock
+        found = _read(vfs, path)
+        if found.seat is not None and not as_member:
+            raise ForeignDirectory(
+                f"{path} belongs to a member of a cluster, and cannot be opened as a single database.",
+                hint=f"Start the member with `memoradb serve --data {path}`.",
+            )
+        return found.uuid, lock
     except BaseException:
         lock.release()
         raise
@@ -171,9 +202,10 @@ def _no_database(path: str) -> ForeignDirectory:
     return ForeignDirectory(f"There is no database at {path}.", hint="It can be made by opening it with create=True.")
 
 
-def _write_identity(vfs: Vfs, path: str, uuid: str) -> None:
-    identity = _Identity(FORMAT, uuid)
-    identity = msgspec.structs.replace(identity, crc32c=identity.checksum)
+def write_identity(vfs: Vfs, path: str, uuid: str, seat: Seat | None = None) -> None:
+    """Atomically replace the identity file of a locked directory."""
+    identity = _Identity(FORMAT if seat is None else MEMBER_FORMAT, uuid, seat=seat)
+    identity = msgspec.structs.replace(identity, crc32c=identity.checksum, seat_crc32c=identity.seat_checksum)
     vfs.write_atomically(f"{path}/{IDENTITY}", msgspec.json.encode(identity))
 
 
@@ -182,7 +214,7 @@ def upgrade_directory(vfs: Vfs, path: str) -> None:
     """Raise the format of a locked directory, so that older versions refuse it. Call this before the first write."""
     found = msgspec.json.decode(vfs.read(f"{path}/{IDENTITY}"), type=_Identity)
     if found.format < FORMAT:
-        _write_identity(vfs, path, found.uuid)
+        write_identity(vfs, path, found.uuid)
 
 
 def _check_identity(vfs: Vfs, path: str, known: str | None) -> None:
@@ -191,7 +223,7 @@ def _check_identity(vfs: Vfs, path: str, known: str | None) -> None:
     except CorruptionError:
         if known is None:
             raise
-        _write_identity(vfs, path, known)
+        write_identity(vfs, path, known)
         return
     if known not in (None, found):
         raise ForeignDirectory(f"{path} holds the graph {found}, not {known}.", hint="Give another directory.")
@@ -199,6 +231,16 @@ def _check_identity(vfs: Vfs, path: str, known: str | None) -> None:
 
 def read_identity(vfs: Vfs, path: str) -> str:
     """Read and validate the identity file at ``path``, and return the database's UUID."""
+    return _read(vfs, path).uuid
+
+
+@_denials_told()
+def read_seat(vfs: Vfs, path: str) -> Seat | None:
+    """Return the directory's seat in a cluster, or None if it holds a single database or none."""
+    return _read(vfs, path).seat if vfs.exists(f"{path}/{IDENTITY}") else None
+
+
+def _read(vfs: Vfs, path: str) -> _Identity:
     identity = f"{path}/{IDENTITY}"
     try:
         found = msgspec.json.decode(vfs.read(identity), type=_Identity)
@@ -207,9 +249,11 @@ def read_identity(vfs: Vfs, path: str) -> str:
         raise CorruptionError(f"{identity} is damaged: {error}.", file=identity) from error
     if found.crc32c not in (None, found.checksum):
         raise CorruptionError(f"{identity} is damaged: it fails its checksum.", file=identity)
-    if found.format not in FORMATS_READ:
+    if found.format not in (*FORMATS_READ, MEMBER_FORMAT):
         raise other_format(path, found.format, FORMAT)
-    return uuid
+    if found.seat_crc32c != found.seat_checksum:
+        raise CorruptionError(f"{identity} is damaged: its seat fails its checksum.", file=identity)
+    return msgspec.structs.replace(found, uuid=uuid)
 
 
 _SYSTEMS: Final = frozenset(("lost+found", "Thumbs.db", "desktop.ini", "System Volume Information", "$RECYCLE.BIN"))

@@ -15,7 +15,6 @@ from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
 
-import msgspec
 from msgspec import Struct, field
 from msgspec.structs import replace
 
@@ -39,7 +38,7 @@ from ..log.reader import LogReader, SegmentEnd
 from ..log.record import encode
 from ..log.segment import SegmentHeader, decode_header, encode_header, segment_name, segment_numbers
 from ..log.superblock import Superblock, read_superblocks, write_superblock
-from .directory import FORMAT, IDENTITY, UNLOCKED, lock_to_read, read_identity, refuse_inside
+from .directory import IDENTITY, UNLOCKED, lock_to_read, read_identity, refuse_inside, write_identity
 from .recovery import recover
 
 _PIECE_BYTES = 1 << 20
@@ -323,7 +322,7 @@ class _Salvage:
             log.commit(log.index)
         write_superblock(vfs, target, Superblock(1, reader.sequence, states_of(reader.groups)))
         # Write the identity last, so that an incomplete copy is not recognised as a database.
-        vfs.write_atomically(f"{target}/{IDENTITY}", msgspec.json.encode({"format": FORMAT, "uuid": uuid}))
+        write_identity(vfs, target, uuid)
 
     def _copy_file(self, path: str, size: int | None = None, length: int = 0) -> None:
         """Copy a file, or only its first ``size`` bytes padded with zeros to ``length``."""

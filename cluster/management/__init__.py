@@ -1,0 +1,1 @@
+"""Operating a cluster: membership, leadership, upgrades and status."""
