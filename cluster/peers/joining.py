@@ -1,0 +1,98 @@
+"""The connection of a machine that has the join token but no certificate yet. Both ends block.
+
+    member   the authority's certificate, in the clear; the joiner compares it with the token's fingerprint
+    both     TLS, in which the member proves that this authority signed its certificate
+    joiner   the token and a request
+    member   the authority's key and an answer; an empty key refuses the token
+
+So the token is only ever sent to a member of the cluster that it names.
+"""
+
+from __future__ import annotations
+
+import hmac
+import re
+import socket
+import ssl
+import time
+from collections.abc import Callable
+from typing import Final
+
+from memoradb.core.errors import AuthenticationError, ConnectionLost
+
+from .addresses import HANDSHAKE_SECONDS, Purpose, dial
+from .authority import Authority, fingerprint
+from .tls import Credentials, explain, trusting
+
+ANSWER_SECONDS: Final = 40.0
+"""Time that a joiner waits for the cluster's answer."""
+
+_HINT: Final = "Use the join token that `memoradb cluster init` printed for this cluster."
+
+
+def join(address: str, token: str, request: bytes) -> tuple[Authority, bytes]:
+    """Send ``request`` to the member at ``address``; return the cluster's authority and the answer.
+
+    Raises:
+        AuthenticationError: the token is wrong, or another cluster's.
+        ConnectionLost: no member answered; the caller may retry.
+    """
+    parts = re.fullmatch(r"memoradb-([0-9a-f]{32})-[0-9a-f]{32}", token.strip())
+    if parts is None:
+        raise AuthenticationError("This is not a join token.", hint=_HINT)
+    try:
+        with dial(address, Purpose.JOIN) as plain:
+            certificate = _receive(plain)
+            if fingerprint(certificate) != parts[1]:
+                raise AuthenticationError(f"The join token is for another cluster than that at {address}.", hint=_HINT)
+            with trusting(certificate.decode(), is_server=False).wrap_socket(plain) as secure:
+                _send(secure, parts[0].encode(), request)
+                key = _receive(secure, ANSWER_SECONDS)
+                if not key:
+                    raise AuthenticationError(f"The cluster at {address} refuses the join token.", hint=_HINT)
+                return Authority(certificate, key), _receive(secure)
+    except ssl.SSLCertVerificationError as error:
+        raise AuthenticationError(f"Cannot join at {address}: {explain(error)}.") from error
+    except OSError as error:
+        raise ConnectionLost(
+            f"Cannot join at {address}: {explain(error)}.", hint="Give a running member's cluster address."
+        ) from error
+
+
+def answer_joiner(
+    plain: socket.socket, authority: Authority, credentials: Credentials, answer: Callable[[bytes], bytes]
+) -> None:
+    """Check a joiner's token and send it ``answer(request)``.
+
+    Raises:
+        AuthenticationError: the token is wrong.
+        OSError: the connection failed, or the joiner was too slow.
+    """
+    plain.settimeout(HANDSHAKE_SECONDS)
+    _send(plain, authority.certificate)
+    with credentials.joining.wrap_socket(plain, server_side=True) as secure:
+        token, request = _receive(secure), _receive(secure)
+        if not hmac.compare_digest(token, authority.token.encode()):
+            _send(secure, b"")
+            raise AuthenticationError("Its join token is wrong.")
+        _send(secure, authority.key, answer(request))
+
+
+def _send(connection: socket.socket, *fields: bytes) -> None:
+    """Send each field after two bytes of length, which limit what a stranger can make a member buffer."""
+    connection.sendall(b"".join(len(field).to_bytes(2) + field for field in fields))
+
+
+def _receive(connection: socket.socket, seconds: float = HANDSHAKE_SECONDS) -> bytes:
+    deadline = time.monotonic() + seconds
+
+    def read(size: int) -> bytes:
+        data = b""
+        while len(data) < size:
+            connection.settimeout(max(0.001, deadline - time.monotonic()))
+            if not (piece := connection.recv(size - len(data))):
+                raise ConnectionError("the connection was closed")
+            data += piece
+        return data
+
+    return read(int.from_bytes(read(2)))
