@@ -426,18 +426,19 @@ class ConsensusError(MemoraDBError):
 
 
 class NotLeader(ConsensusError):
-    """This member is not the leader; ``leader`` is the leader's id, or 0 if it is unknown."""
+    """This member is not the leader; ``leader`` is the leader's id and ``address`` its URL, if they are known."""
 
     code = "Neo.ClientError.Cluster.NotALeader"
     gqlstatus = "51N01"
     retryable = True
 
-    def __init__(self, message: str, *, leader: int = 0) -> None:
-        super().__init__(message, hint="Ask the leader." if leader else "Try again in a moment: an election is on.")
-        self.leader = leader
+    def __init__(self, message: str, *, leader: int = 0, address: str = "") -> None:
+        hint = f"Ask the leader{address and f' at {address}'}."
+        super().__init__(message, hint=hint if leader else "Try again in a moment: an election is on.")
+        self.leader, self.address = leader, address
 
     def to_dict(self) -> dict[str, object]:
-        return super().to_dict() | {"leader": self.leader}
+        return super().to_dict() | {"leader": self.leader, "address": self.address}
 
 
 class ProposalDropped(ConsensusError):

@@ -137,6 +137,8 @@ class Database(Imports, Exports, HasMemory):
     """
 
     chosen_models: Chosen | None = None
+    member: Any = None
+    """In a cluster, a ``server.cluster.member.Member``, which this layer cannot import."""
 
     def __init__(
         self,

@@ -58,6 +58,13 @@ class WriterLock:
             self._wait(check)
         self._owner, self._depth = get_ident(), 1
 
+    def try_acquire(self) -> bool:
+        """Acquire the lock if it is free and has no waiters. Return whether it was."""
+        if self.waiting or not self._lock.acquire(False):
+            return False
+        self._owner, self._depth = get_ident(), 1
+        return True
+
     def _wait(self, check: Callable[[], None] | None) -> None:
         self.waiting.add(get_ident())
         try:

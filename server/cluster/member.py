@@ -1,0 +1,61 @@
+"""What the server needs of a cluster's member. It finds one in ``Database.member``."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from socket import socket
+from ssl import SSLContext, SSLObject
+from typing import Protocol
+
+
+class Credentials(Protocol):
+    """The current settings for mutual TLS between members."""
+
+    @property
+    def server(self) -> SSLContext: ...
+
+    @property
+    def client(self) -> SSLContext: ...
+
+
+class Member(Protocol):
+    """A running member. It is thread-safe, and only ``dial`` blocks. Callbacks may run on any thread."""
+
+    on_forwarding: Callable[[socket], None] | None
+    """Takes each socket that another member opened with ``dial``."""
+
+    @property
+    def number(self) -> int: ...
+
+    @property
+    def credentials(self) -> Credentials: ...
+
+    @property
+    def leader(self) -> int:
+        """The leader's number, or 0 if it is unknown."""
+        ...
+
+    @property
+    def leading(self) -> int:
+        """The term while this member accepts writes, and otherwise 0."""
+        ...
+
+    def address_of(self, number: int) -> str:
+        """Return a URL at which a member serves clients, or an empty string."""
+        ...
+
+    def watch(self, callback: Callable[[], None]) -> None:
+        """Call back whenever commits were published, the store was replaced, or the leader has changed."""
+        ...
+
+    def read_barrier(self, done: Callable[[bool], None]) -> None:
+        """Call ``done(True)`` once all earlier commits of the cluster are published here; else with False or never."""
+        ...
+
+    def dial(self, number: int) -> socket:
+        """Connect to a member for forwarding, or raise ``ConnectionLost``. The caller starts TLS."""
+        ...
+
+    def admit(self, peer: SSLObject, /) -> int:
+        """Return the number of the member behind a TLS connection, or raise ``AuthenticationError``."""
+        ...
