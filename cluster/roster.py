@@ -56,7 +56,7 @@ class Roster(Struct, frozen=True):
 
     def has_removed(self, number: int) -> bool:
         """Return whether ``number`` belongs to a former member."""
-        return number < self.next_number and number not in self.members
+        return 0 < number < self.next_number and number not in self.members
 
     def encode(self) -> bytes:
         """Encode the roster as the context of a membership change."""

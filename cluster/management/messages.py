@@ -8,7 +8,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import ConsensusError, MembershipRefused
 
-from ..roster import Contact, Roster
+from ..roster import Contact
 
 Action: TypeAlias = Literal["status", "join", "transfer", "drain", "resume", "remove", "replace", "finalize"]
 
@@ -32,7 +32,6 @@ class Outcome(Struct, frozen=True):
     """The name of the rule that refused the command, ``TIMEOUT``, or empty on success."""
     member: int = 0
     """The member concerned: after ``join`` the new number, after ``transfer`` the leader."""
-    roster: Roster = Roster()
 
     def check(self) -> Outcome:
         """Return a successful outcome.

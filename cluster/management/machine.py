@@ -1,0 +1,198 @@
+"""The voter's management state machine. It has no clock, network or disk.
+
+Members send each other reports, so each can tell the cluster's status without a leader. Any member accepts a command.
+It first waits for fresh reports, then repeats the command to the current leader until it gets an outcome. Notes may be
+lost, delayed or duplicated; Raft's own checks keep membership changes safe.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+import msgspec
+from msgspec import Struct
+from msgspec.structs import replace
+
+from memoradb.consensus.codec import Note
+from memoradb.consensus.member import Member
+
+from ..roster import Membership, Roster
+from .leader import Leader, no_successor, removed
+from .messages import Command, Outcome
+from .status import Condition, Report, Status
+
+REPORT_TICKS: Final = 50
+"""Ticks between a member's reports."""
+SILENCE_TICKS: Final = 200
+"""Ticks without a report after which a member counts as unreachable."""
+RETRY_TICKS: Final = 5
+"""Ticks between repetitions of a command."""
+COMMAND_TICKS: Final = 1_000
+"""Ticks after which a command times out."""
+
+
+class _Order(Struct, frozen=True, tag="Order"):
+    id: int
+    command: Command
+    silent: tuple[int, ...]
+    """The members that the sender does not hear."""
+
+
+class _Reply(Struct, frozen=True, tag="Reply"):
+    id: int
+    outcome: Outcome
+
+
+class _Pending(Struct):
+    command: Command
+    since: int
+    awaited: set[int]
+    """The members that have not reported since the command arrived."""
+
+
+_decode = msgspec.msgpack.Decoder(Report | _Order | _Reply).decode
+
+
+class Management:
+    """One member's management. Its notes go to the member's outbox."""
+
+    def __init__(
+        self, member: Member, roster: Callable[[], Roster], applied: Callable[[], int], transfer: Callable[[int], None]
+    ) -> None:
+        """Start without reports.
+
+        Args:
+            member: the Raft member.
+            roster: returns the committed roster.
+            applied: returns the last entry that the engine has applied.
+            transfer: starts handing leadership to a member.
+        """
+        self._member, self._core = member, member.core
+        self._roster, self._applied, self._transfer = roster, applied, transfer
+        self.condition = Condition()
+        """What the engine last said about itself."""
+        self.outcomes: list[tuple[int, Outcome]] = []
+        """The ids and outcomes of finished commands, for the caller to take."""
+        self.has_news = False
+        """Whether the engine should get ``status`` again. The caller resets it."""
+        self._clock = self._report_at = self._retry_at = self._leader = 0
+        self._heard: dict[int, tuple[int, Report]] = {}
+        """Each member's latest report, and the tick of its arrival."""
+        self._pending: dict[int, _Pending] = {}
+
+    def status(self) -> Status:
+        """Return the cluster as this member sees it."""
+        core, reports = self._core, self._recent()
+        own = Report(core.term, core.log.committed, self._applied(), core.doubts, tuple(reports), self.condition)
+        # A member that may not campaign never forgets a silent leader.
+        leader = core.leader if core.election_elapsed <= 2 * core.config.election_ticks else 0
+        return Status(core.id, leader, Membership(core.configuration, self._roster()), {**reports, core.id: own})
+
+    def _recent(self) -> dict[int, Report]:
+        oldest, roster = self._clock - SILENCE_TICKS, self._roster()
+        return {n: report for n, (at, report) in self._heard.items() if at > oldest and not roster.has_removed(n)}
+
+    # --- inputs
+
+    def submit(self, id: int, command: Command) -> None:
+        """Accept a command under an id that this member has never used. Its outcome will appear in ``outcomes``."""
+        self._pending[id] = _Pending(command, self._clock, set(self._recent()))
+        self._report(*self._roster().members, asks=True)
+        self._advance()
+
+    def receive(self, note: Note) -> None:
+        """Process a note from another member."""
+        try:
+            message = _decode(note.data)
+        except (msgspec.MsgspecError, ValueError):
+            return  # a later release may send kinds that this one does not know
+        if isinstance(message, Report):
+            is_back = note.sender not in self._recent()
+            self._heard[note.sender] = (self._clock, message)
+            for pending in self._pending.values():
+                pending.awaited.discard(note.sender)
+            if message.asks or is_back:
+                self._report(note.sender)
+        elif isinstance(message, _Reply):
+            self._finish(message.id, message.outcome)
+        elif outcome := self._pursue(message):
+            self._send(note.sender, _Reply(message.id, outcome))
+
+    def tick(self, count: int = 1) -> None:
+        """Advance the clock."""
+        self._clock += min(count, REPORT_TICKS)  # a member that was paused must not blame the others for the silence
+        if self._leader != self._core.leader:
+            self._leader, self.has_news = self._core.leader, True
+        if self._pending and self._clock >= self._retry_at:
+            self._advance()
+        if self._clock >= self._report_at:
+            self._report_at, self.has_news = self._clock + REPORT_TICKS, True
+            self._report(*self._roster().members)
+            if leader := self._as_leader():
+                leader.tend()
+
+    @property
+    def ticks_left(self) -> int:
+        """Ticks until ``tick`` has work to do."""
+        return max(1, (self._retry_at if self._pending else self._report_at) - self._clock)
+
+    # --- commands
+
+    def _advance(self) -> None:
+        self._retry_at = self._clock + RETRY_TICKS
+        for id, pending in list(self._pending.items()):
+            if outcome := self._attempt(id, pending):
+                self._finish(id, outcome)
+
+    def _attempt(self, id: int, pending: _Pending) -> Outcome | None:
+        status, command = self.status(), pending.command
+        if not pending.awaited.isdisjoint(status.reports):
+            return None  # each will report, or turn out to be unreachable
+        if command.action == "status":
+            return Outcome()
+        if command.action == "remove" and self._roster().has_removed(command.member):
+            return removed(command.member)  # the leader no longer answers a member that removed itself
+        if self._clock - pending.since >= COMMAND_TICKS:
+            reason = "" if status.leader else f" {status.why_leaderless()}"
+            return Outcome(f"No leader completed `{command.action}` in time.{reason}", "TIMEOUT")
+        if not status.leader:
+            return None
+        if command.action == "transfer" and not command.member:
+            # Choose once, or each new leader would pass leadership on again.
+            command = pending.command = replace(command, member=status.successor())
+            if not command.member:
+                return no_successor(status)
+        order = _Order(id, command, tuple(sorted(self._roster().members.keys() - status.reports)))
+        return self._pursue(order) if status.leader == status.member else self._send(status.leader, order)
+
+    def _pursue(self, order: _Order) -> Outcome | None:
+        # Wait while a member that the sender misses is falling silent here, too.
+        ages = (self._clock - self._heard[n][0] for n in order.silent if n in self._heard)
+        if any(REPORT_TICKS < age < SILENCE_TICKS for age in ages):
+            return None
+        leader = self._as_leader()
+        return leader and leader.pursue(order.command)
+
+    def _as_leader(self) -> Leader | None:
+        core = self._core
+        is_ready = core.leader == core.id and core.log.applied > 0 and core.log.term(core.log.applied) == core.term
+        if not is_ready or core.transferee or core.pending_change > core.log.applied or not self._roster().members:
+            return None
+        return Leader(self._member, self.status(), self._transfer)
+
+    def _finish(self, id: int, outcome: Outcome) -> None:
+        if self._pending.pop(id, None):
+            self.outcomes.append((id, outcome))
+            self.has_news = True
+
+    # --- notes
+
+    def _report(self, *numbers: int, asks: bool = False) -> None:
+        report = replace(self.status().reports[self._core.id], asks=asks)
+        for number in numbers:
+            if number != self._core.id:
+                self._send(number, report)
+
+    def _send(self, to: int, message: Report | _Order | _Reply) -> None:
+        self._member.outbox.append(Note(self._core.id, to, msgspec.msgpack.encode(message)))
