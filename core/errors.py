@@ -260,6 +260,14 @@ class WriteConflict(TransactionError):
     retryable = True
 
 
+class DuplicateRequest(TransactionError):
+    """The log already has a transaction with this request id, at position ``first``."""
+
+    def __init__(self, message: str, *, first: int = 0) -> None:
+        super().__init__(message, hint="Give each write its own request id.")
+        self.first = first
+
+
 class DeadlineExceeded(TransactionError):
     """The statement ran longer than its timeout."""
 

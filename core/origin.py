@@ -11,11 +11,11 @@ from .errors import LimitError, TypeMismatch
 from .limits import ORIGIN_TEXT_MAX
 
 
-class Origin(Struct, frozen=True):
+class Origin(Struct, frozen=True, omit_defaults=True):
     """The client, tool and reason behind a transaction. Every field is optional.
 
     >>> Origin("claude", tool="store").updated(Origin(tool="update", reason="a correction"))
-    Origin(principal='claude', tool='update', reason='a correction', request=None, answer=None)
+    Origin(principal='claude', tool='update', reason='a correction', request=None, answer=None, after=None)
     """
 
     principal: str | None = None
@@ -28,6 +28,8 @@ class Origin(Struct, frozen=True):
     """The idempotency key that identifies a write when the client resends it after a lost reply."""
     answer: bytes | None = None
     """The write's encoded result, stored if it is at most ``limits.ANSWER_BYTES_MAX`` bytes."""
+    after: int | None = None
+    """A position that was committed before the request's first attempt. It is not logged."""
 
     def __post_init__(self) -> None:
         for name in ("principal", "tool", "reason", "request"):

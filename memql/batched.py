@@ -168,6 +168,8 @@ class BatchedRun:
             finally:
                 statement.own = None
         self._commits += 1
+        if self._origin is not None:  # a request commits once, so only its first batch names it
+            self._origin = replace(self._origin, request=None, answer=None)
         self._counters = Counters(*map(add, astuple(self._counters), astuple(committed.counters)))
         self._position, self._transaction = committed.position, committed.transaction or self._transaction
         return found, overlay

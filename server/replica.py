@@ -252,7 +252,7 @@ class Replica:
         """Apply committed entries, skipping those already applied as leader; see ``StateMachine``."""
         last = entries[-1].index
         ahead = self._ahead
-        changes: list[tuple[int, bytes]] = []
+        changes: list[tuple[int, int, int, bytes]] = []
         for entry in entries:
             if ahead and ahead[0][0] <= entry.index:
                 if ahead[0] != (entry.index, entry.term):
@@ -260,7 +260,7 @@ class Replica:
                     return
                 ahead.popleft()
             elif entry.kind is EntryKind.COMMAND:
-                changes.append((entry.index, entry.payload))
+                changes.append((entry.index, 0, entry.time_us, entry.payload))
         if changes:
             self.engine.follow(changes)
         else:

@@ -16,8 +16,8 @@ from __future__ import annotations
 
 import threading
 import uuid as uuids
-from collections.abc import Callable, Iterable
-from contextlib import suppress
+from collections.abc import Callable, Generator, Iterable
+from contextlib import contextmanager, suppress
 from itertools import count
 from typing import TypeVar
 from weakref import ref
@@ -26,6 +26,7 @@ from memoradb.core.cancellation import CURRENT, check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     DatabaseClosed,
+    DuplicateRequest,
     OutcomeUnknown,
     ReadOnlyDatabase,
 )
@@ -56,7 +57,14 @@ from .transactions.gil_handoff import GilHandoff
 from .transactions.new_indexes import NewIndexes
 from .transactions.preemptible import PreemptibleTransaction
 from .transactions.sequencer import LocalSequencer, MemorySequencer, Sequencer
-from .transactions.transaction import Committed, ExplicitTransaction, Isolation, Transaction, check_begin
+from .transactions.transaction import (
+    Committed,
+    ExplicitTransaction,
+    Isolation,
+    Transaction,
+    check_begin,
+    store_replaced,
+)
 from .transactions.validation import check_commit
 from .transactions.writer_lock import WriterLock
 from .vector.vector_index import Source, VectorIndex
@@ -221,7 +229,7 @@ class Engine:
                 history_cache=history_cache,
             )
             if background:
-                engine.store.builder = IndexBuilder(engine.store, engine.writer_lock)
+                engine.start_background()
                 engine._gil_handoff = GilHandoff(engine._clock)
             return engine
         path = path.rstrip("/") or "/"
@@ -252,16 +260,25 @@ class Engine:
             lock.release()
             raise
         if background and engine._idle is not None and engine.checkpointer is not None:
-            store.builder = IndexBuilder(store, engine.writer_lock)
-            store.builder.on_built = engine.checkpointer.index_built
-            store.builder.resume()
             engine._idle.start()
-            engine.checkpointer.start()
+            engine.start_background()
             if store.position > checkpoint:
                 engine.checkpointer.add_replay(recovery_ns)
                 engine.checkpointer.touch()
             engine._gil_handoff = GilHandoff(engine._clock) if writer.is_relaxed else None
         return engine
+
+    def start_background(self) -> None:
+        """Start the threads that build indexes and write checkpoints."""
+        self._start_builder(self.store)
+        if self.checkpointer is not None:
+            self.checkpointer.start()
+
+    def _start_builder(self, store: GraphStore) -> None:
+        store.builder = IndexBuilder(store, self.writer_lock)
+        if self.checkpointer is not None:
+            store.builder.on_built = self.checkpointer.index_built
+        store.builder.resume()
 
     # --- reading
 
@@ -340,22 +357,26 @@ class Engine:
 
         Raises:
             ConfigurationError: the isolation level or timeout is invalid.
+            DuplicateRequest, OutcomeUnknown: see ``outcome``.
         """
-        transaction = self._begin_locked(Transaction) if exclusive else self._begin_explicit(isolation, timeout_ms)
-        return _with_origin(transaction, origin)
+        if exclusive:
+            return _with_origin(self._begin_locked(Transaction, origin), origin)
+        return _with_origin(self._begin_explicit(isolation, timeout_ms), origin)
 
     def begin_preemptible(self, origin: Origin | None = None, is_favoured: bool = False) -> PreemptibleTransaction:
         """Begin a transaction that is exclusive until it keeps other writers waiting; a favoured one for longer."""
-        transaction = self._begin_locked(PreemptibleTransaction)
+        transaction = self._begin_locked(PreemptibleTransaction, origin)
         self.writer_lock.offer(is_favoured)
         return _with_origin(transaction, origin)
 
-    def _begin_locked(self, kind: type[_T]) -> _T:
+    def _begin_locked(self, kind: type[_T], origin: Origin | None) -> _T:
         if self._closed:
             raise DatabaseClosed("The database is closed.")
         check_cancelled()
         self.writer_lock.acquire(check_cancelled)
         try:
+            if origin is not None:
+                self._check_new(origin)  # before a retry can fail on the effects of its first attempt
             return kind(self, self.store.head())
         except BaseException:
             self.writer_lock.release()
@@ -391,6 +412,26 @@ class Engine:
         """
         return self.history.answered(request, since_us)
 
+    def outcome(self, request: str, after: int | None = None) -> Answered | None:
+        """Look a request up in the request table, and wait for its commit. Return None if it is not in the log.
+
+        Call this when a write raises DuplicateRequest. If the log no longer has the entry, only the position is set.
+
+        Raises:
+            OutcomeUnknown: the table does not reach back to ``after``, or leadership was lost during the wait.
+        """
+        store = self.store
+        position = None if store.requests is None else store.requests.find(request, after)
+        if position is None:
+            return None
+        self._publish(store, position)
+        return self.history.answer_at(position)
+
+    def _check_new(self, origin: Origin) -> None:
+        if origin.request is not None and (table := self.store.requests):
+            if first := table.find(origin.request, origin.after):
+                raise DuplicateRequest(f"The request is already in the log, at position {first}.", first=first)
+
     def monotonic_ns(self) -> int:
         """Read the monotonic clock used for deadlines."""
         return self._clock.monotonic_ns()
@@ -406,8 +447,14 @@ class Engine:
 
     def commit(self, transaction: Transaction) -> Committed:
         """Validate, log and apply a transaction, wait for its commit, and publish it. Ends the transaction."""
+        store = transaction.overlay.base.store
         committed = self.submit(transaction)
-        self._publish(committed.position)
+        try:
+            self._publish(store, committed.position)
+        except OutcomeUnknown:
+            if committed.transaction is None:
+                raise store_replaced() from None
+            raise
         if self._timed:
             self.expire(self._clock.monotonic_ns())
         if committed.transaction is not None:
@@ -415,7 +462,7 @@ class Engine:
                 self._gil_handoff.end()
             if self._idle is not None:
                 self._idle.touch()
-                assert self.checkpointer is not None
+            if self.checkpointer is not None:
                 self.checkpointer.touch()
         return committed
 
@@ -481,6 +528,10 @@ class Engine:
         ``ready`` is ``changeset`` itself, or its ``prepared`` equivalent.
         """
         self._check_writable()
+        if transaction.overlay.base.store is not self.store:
+            raise store_replaced()
+        if (origin := changeset.origin) is not None:
+            self._check_new(origin)
         check_commit(self.store, transaction, changeset if indexes is None else indexes.catch_up())
         past, sequencer = self._past, self._sequencer
         if self.space is not None:
@@ -494,6 +545,8 @@ class Engine:
             past.append(position, number, time_us, changeset)
         elif self._log_records is not None:
             self._log_records.append(position, number, time_us, payload)
+        if origin is not None and origin.request is not None and self.store.requests:
+            self.store.requests.add(origin.request, position)
         began = self._clock.monotonic_ns()
         try:
             apply(self.store, ready, position, indexes and indexes.built)
@@ -515,11 +568,16 @@ class Engine:
         with self._timing:
             # Leave the current microsecond open: a caller may read, write and read again within one clock tick.
             self._passed_us = max(self._passed_us, min(time_us, self._clock.now_ns() // 1_000 - 1))
-            position = self._appended
+            store, position = self.store, self._appended
         with suppress(ReadOnlyDatabase, OutcomeUnknown):  # the pending commits will never become visible
-            self._publish(position)
-            while self.position < position and self._failed is None and not self._closed:
+            self._publish(store, position)
+            while self.position < position and self.store is store and self._failed is None and not self._closed:
                 self.history.wait_beyond(position - 1, 1.0)  # a writer is about to apply this position
+
+    def not_before(self, time_us: int) -> None:
+        """Give later commits at least this time, which another member's clock has put into the log."""
+        with self._timing:
+            self._passed_us = max(self._passed_us, time_us - 1)
 
     def _check_writable(self) -> None:
         if self._closed:
@@ -534,11 +592,14 @@ class Engine:
                 hint="Open the database again in the child.",
             )
 
-    def _publish(self, position: int) -> None:
-        """Wait until ``position`` is committed, then publish it."""
-        if self.store.snapshot().position >= position:
+    def _publish(self, store: GraphStore, position: int) -> None:
+        """Wait until ``position`` of ``store`` is committed, then publish it."""
+        if store.snapshot().position >= position:
             return
-        self.publish(self._sequencer.wait(position))
+        if store is self.store:
+            self.publish(self._sequencer.wait(position))
+        if store is not self.store and store.snapshot().position < position:  # another entry may have that position
+            raise OutcomeUnknown("Leadership changed before the change was committed.")
 
     def publish(self, position: int) -> None:
         """Make the changes up to ``position``, which must be committed, visible to readers."""
@@ -546,19 +607,18 @@ class Engine:
             self.store.publish(position)
         self.history.published()
 
-    def follow(self, changes: Iterable[tuple[int, bytes]]) -> None:
-        """Apply and publish commits replicated from elsewhere, given as ordered (position, payload) pairs.
+    def follow(self, changes: Iterable[tuple[int, int, int, bytes]]) -> None:
+        """Apply and publish commits from elsewhere, each given as (position, transaction, time_us, payload).
 
         Raises:
             CorruptionError: a changeset cannot be decoded. The database refuses writes until it is reopened.
         """
-        with uninterrupted(), self.writer_lock:
-            self._check_writable()
-            replay, size = Replay(self.store, keep_undo=True), 0
-            if self._log_records is not None:
-                self._log_records.skip()
+        with self._overtaking():
+            replay, size, began = Replay(self.store, keep_undo=True), 0, self._clock.monotonic_ns()
             try:
-                for position, payload in changes:
+                for position, transaction, time_us, payload in changes:
+                    if self._log_records is not None:
+                        self._log_records.append(position, transaction, time_us, payload)
                     replay.add(position, payload)
                     size += len(payload)
                     self.commits += 1
@@ -567,6 +627,47 @@ class Engine:
                 self._failed = error
                 raise
             self.memory.grew(2 * size, self.store)
+            if self.checkpointer is not None:
+                # Recovery merges small changesets far better than a follower can, so only large ones count.
+                if size >= PACED_BYTES_MIN:
+                    self.checkpointer.add_replay(self._clock.monotonic_ns() - began)
+                if self.store.folds_elsewhere:
+                    self.checkpointer.touch()
+
+    def replace_store(self, store: GraphStore, checkpointed: int | None = None) -> None:
+        """Continue with ``store``, a committed state at or after the published one, dropping unpublished changes.
+
+        Running reads finish on their snapshots. Open transactions end with WriteConflict, and commits that wait for the
+        sequencer with OutcomeUnknown. ``checkpointed`` is the position of a newly adopted checkpoint.
+        """
+        old = self.store
+        if old.builder is not None:
+            old.builder.cancel()
+        with self._overtaking():
+            store.succeed(old)
+            if self.checkpointer is not None:
+                self.checkpointer.replace_store(store, checkpointed)
+            if old.builder is not None:
+                self._start_builder(store)
+            if self._log_records is not None:
+                self._log_records.restart(store.position)
+            for transaction in self.open_transactions():
+                transaction.abort(store_replaced)
+            with self._timing:
+                self.store, self._appended = store, store.position
+            self.memory.measure(store)
+
+    @contextmanager
+    def _overtaking(self) -> Generator[None]:
+        """Lock the store for a committed change, taking the writer lock from a long statement if need be."""
+        with uninterrupted():
+            self.writer_lock.acquire(check_cancelled)
+            try:
+                self._check_writable()
+                with self._publish_lock:
+                    yield
+            finally:
+                self.writer_lock.release()
         self.history.published()
 
     def _measure_memory(self) -> None:

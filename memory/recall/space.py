@@ -115,7 +115,7 @@ def _reader(view: GraphView, layer: MemoryLayer) -> TextReader:
     assert isinstance(plain, Overlay | Snapshot)
     if isinstance(plain, Overlay) and not plain.counters.contains_updates:
         plain = plain.base
-    position = plain.position if isinstance(plain, Snapshot) else None
-    if known is None or position is None or known.position != position:
-        known = layer.stand_in = StandIn(_INDEX, plain, position, known)
+    state = (plain.schema_version, plain.position) if isinstance(plain, Snapshot) else None
+    if known is None or state is None or known.state != state:
+        known = layer.stand_in = StandIn(_INDEX, plain, state, known)
     return known.index.reader(0, plain.text_graph())

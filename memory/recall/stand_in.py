@@ -16,10 +16,10 @@ class StandIn:
     """An immutable index of one view. Only the nodes that differ from those of ``other`` are analysed."""
 
     def __init__(
-        self, definition: IndexDefinition, view: GraphView, position: int | None, other: StandIn | None
+        self, definition: IndexDefinition, view: GraphView, state: tuple[int, int] | None, other: StandIn | None
     ) -> None:
-        self.position = position
-        """The log position of the view, or None if it has uncommitted changes."""
+        self.state = state
+        """The view's schema version and position, or None if it has changes. A replaced store may reuse positions."""
         self._values: dict[int, tuple[Value, ...]] = {}
         if other is None or other.index.reader(0).version.count > 2 * other.index.reader(0).corpus().size:
             self.index, known = FulltextIndex(definition), {}

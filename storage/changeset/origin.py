@@ -52,6 +52,14 @@ def split(payload: bytes) -> tuple[bytes, bytes]:
     return payload[_HEAD:end], payload[end:]
 
 
+def request_of(raw: bytes) -> str | None:
+    """Return only the request id of an encoded origin, which is several times faster than ``decode_origin``."""
+    try:
+        return _decode(raw)[3]
+    except (msgspec.MsgspecError, UnicodeDecodeError) as error:
+        raise _malformed(error) from error
+
+
 def decode_origin(raw: bytes) -> Origin | None:
     """Decode an origin returned by ``split``, or return None if it is empty.
 
@@ -63,4 +71,8 @@ def decode_origin(raw: bytes) -> Origin | None:
     try:
         return Origin(*_decode(raw))
     except (msgspec.MsgspecError, UnicodeDecodeError, MemoraDBError) as error:
-        raise CorruptionError(f"The origin of a changeset cannot be understood: {error}.") from error
+        raise _malformed(error) from error
+
+
+def _malformed(error: Exception) -> CorruptionError:
+    return CorruptionError(f"The origin of a changeset cannot be understood: {error}.")

@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Final
 from memoradb.core import limits
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.clock import Clock
-from memoradb.core.errors import CorruptionError, SnapshotTooOld, StorageError
+from memoradb.core.errors import ConsensusError, CorruptionError, SnapshotTooOld, StorageError
 from memoradb.core.heap import give_back_freed_memory
 
 from ..disk.vfs import Vfs
@@ -80,7 +80,7 @@ class Checkpointer:
         path: str,
         writer: LogWriter,
         lock: AbstractContextManager[object],
-        publish: Callable[[int], None],
+        publish: Callable[[GraphStore, int], None],
         clock: Clock,
         retention: Retention | None = None,
         checkpointed: int | None = None,
@@ -95,7 +95,7 @@ class Checkpointer:
             path: the data directory.
             writer: the log writer.
             lock: the writer lock.
-            publish: waits until a position is committed and makes it visible to readers.
+            publish: waits until a store's position is committed and makes it visible to readers.
             clock: used to determine the age of checkpoints.
             retention: how much history to keep; None keeps all of it.
             checkpointed: position of the latest checkpoint, or None if there is none.
@@ -138,6 +138,19 @@ class Checkpointer:
             newest = next(newest_manifests(self._vfs, self._path), None)
             self._log_bytes_known = 0 if newest is None else newest.log_bytes
         return self._log_bytes_known
+
+    def replace_store(self, store: GraphStore, checkpointed: int | None) -> None:
+        """Continue with another store; see ``Engine.replace_store``. Requires the writer lock."""
+        store.folds_elsewhere = self._store.folds_elsewhere
+        self._store = store
+        if checkpointed is not None:
+            self._checkpointed = self._position_at_last = checkpointed
+            self._bytes_at_last = self._bytes_counted = self._writer.bytes
+            self._log_bytes_known, self._replay_ns = None, 0
+
+    def paused(self) -> AbstractContextManager[object]:
+        """Return a context that waits for a running checkpoint and keeps further ones from starting."""
+        return self._working
 
     # --- scheduling
 
@@ -197,7 +210,7 @@ class Checkpointer:
     def _try(self) -> None:
         try:
             self.checkpoint()
-        except (StorageError, SnapshotTooOld):
+        except (StorageError, SnapshotTooOld, ConsensusError):
             self.failures += 1
             self._replay_ns, self._lacks_index = 0, False
             self._bytes_at_last = self._writer.bytes
@@ -275,7 +288,7 @@ class Checkpointer:
                 bytes_then = self._writer.bytes
             try:
                 self._writer.sync()
-                self._publish(pin.snapshot.position)
+                self._publish(pin.store, pin.snapshot.position)
                 log_bytes = self._log_bytes + bytes_then - self._bytes_counted
                 written = self._write(pin, place, at, members, log_bytes, check)
                 self._writer.check_in_place()
@@ -353,17 +366,18 @@ class Checkpointer:
 
     def _fold(self, at_rest: bool) -> None:
         """Merge large adjacency deltas into new bases."""
-        for adjacency in list(self._store.adjacency.values()):
+        store = self._store
+        for adjacency in list(store.adjacency.values()):
             if not adjacency.is_due(at_rest):
                 continue
             made = None
-            for step in adjacency.folded(self._store.nodes.count):
+            for step in adjacency.folded(store.nodes.count):
                 made = step
                 self._give_way()
             if made is not None:
                 with self._lock:
                     adjacency.install(made)
-                    self._store.refresh()
+                    store.refresh()
 
     def _forget(self) -> None:
         """Delete what the retention policy no longer needs, and compress files used only for history."""

@@ -26,6 +26,7 @@ from ..graph.slots import RelationshipTable
 from ..index.rebuilt import RebuiltIndex
 from ..properties.column import PropertyColumn
 from ..store.graph_store import GraphStore
+from ..store.requests import RequestTable
 from ..store.snapshot import Snapshot
 from ..text.fulltext import FulltextIndex
 from ..vector.vector_index import VectorIndex
@@ -51,6 +52,7 @@ class Pin:
         }
         self.types = [(type, store.adjacency[type], store.live_by_type[type]) for type in store.types]
         self.indexes = dict(store.indexes)
+        self.requests = [] if store.requests is None else store.requests.dump()
         self.bases = dict(store.adjacency_states())
 
     def names(self) -> Iterator[tuple[str, PropertyColumn]]:
@@ -98,6 +100,7 @@ def dump(pin: Pin) -> Iterator[Section]:
     definitions = [definition_to_value(index.definition) for index in pin.indexes.values()]
     about: dict[str, Any] = {"definitions": definitions, "uuid": store.uuid, "position": snapshot.position}
     yield Section("nodes/indexes", {}, about)
+    yield from pin.requests
     if snapshot.notes:
         yield Section("nodes/notes", {"notes": np.frombuffer(encode(snapshot.notes), np.uint8)}, {})
     for i, index in enumerate(pin.indexes.values()):
@@ -145,6 +148,7 @@ def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
     indexes = sections["nodes/indexes"].metadata
     store = GraphStore(str(indexes["uuid"]), postpones)
     store.position = indexes["position"]
+    store.requests = RequestTable.load(sections)
     if "nodes/notes" in sections:
         store.notes = decode(sections["nodes/notes"].arrays["notes"].tobytes())
     types = sections["edges/types"].metadata

@@ -19,6 +19,7 @@ from memoradb.core.codec import crc32c, digest
 from memoradb.core.errors import CorruptionError, StorageError
 
 from ..disk.file_format import other_format
+from ..disk.holds import held_files
 from ..disk.section import DataFile, Section
 from ..disk.vfs import Vfs
 from ..log.groups import GroupState
@@ -125,6 +126,9 @@ def newest_manifests(vfs: Vfs, directory: str) -> Iterator[Manifest]:
             yield read_manifest(vfs, directory, number)
         except CorruptionError:
             continue  # recovery skips it, and ``check`` reports it
+        except StorageError:
+            if vfs.exists(f"{directory}/metadata/{manifest_name(number)}"):  # otherwise removed since the listing
+                raise
 
 
 class Written(Struct, frozen=True):
@@ -169,9 +173,13 @@ def write_manifest(vfs: Vfs, directory: str, manifest: Manifest) -> Manifest:
     manifest = msgspec.structs.replace(manifest, crc32c=0)
     manifest = msgspec.structs.replace(manifest, crc32c=_checksum(msgspec.to_builtins(manifest)))
     vfs.make_directory(f"{directory}/metadata")
-    raw = msgspec.json.format(msgspec.json.encode(manifest), indent=1)
-    vfs.write_atomically(f"{directory}/metadata/{manifest_name(manifest.number)}", raw)
+    vfs.write_atomically(f"{directory}/metadata/{manifest_name(manifest.number)}", encode_manifest(manifest))
     return manifest
+
+
+def encode_manifest(manifest: Manifest) -> bytes:
+    """Return the contents of a manifest's file."""
+    return msgspec.json.format(msgspec.json.encode(manifest), indent=1)
 
 
 def _write_section(vfs: Vfs, directory: str, section: Section, changed: set[str], rest: Callable[[], None]) -> Section:
@@ -201,7 +209,7 @@ def holds(vfs: Vfs, path: str, hashed: str) -> bool:
 
 def _open_section(vfs: Vfs, directory: str, file: DataFile, cold: ColdCache) -> Section:
     path = f"{directory}/{file.path}"
-    data = _data(vfs, path, cold)
+    data = map_data(vfs, path, cold)
     if len(data) != file.size:
         raise CorruptionError(
             f"{path} has {len(data)} bytes, its manifest says {file.size}.", file=path, offset_bytes=len(data)
@@ -211,7 +219,7 @@ def _open_section(vfs: Vfs, directory: str, file: DataFile, cold: ColdCache) -> 
     return decode_section(data, path, file, vfs.map_over)
 
 
-def _data(vfs: Vfs, path: str, cold: ColdCache) -> Data:
+def map_data(vfs: Vfs, path: str, cold: ColdCache) -> Data:
     """Map a data file, falling back to its compressed version.
 
     Raises:
@@ -248,7 +256,7 @@ def verify_checkpoint(vfs: Vfs, directory: str, manifest: Manifest) -> list[Corr
     for file in manifest.files:
         path = f"{directory}/{file.path}"
         try:
-            data = _data(vfs, path, cold_cache(0))
+            data = map_data(vfs, path, cold_cache(0))
             hashed = digest(data if isinstance(data, memoryview) else data[:])
         except CorruptionError as error:
             found.append(error)
@@ -267,7 +275,7 @@ def verify_checkpoint(vfs: Vfs, directory: str, manifest: Manifest) -> list[Corr
 def collect(vfs: Vfs, directory: str, keep: Collection[int]) -> None:
     """Remove the manifests whose numbers are not in ``keep``, and the data files that are then unreferenced.
 
-    Unrecognised files are left alone. Manifests are removed durably before any data file, so a crash leaves only
+    Held and unrecognised files stay. Manifests are removed durably before any data file, so a crash leaves only
     orphaned files, which the next call removes.
     """
     numbers = manifest_numbers(vfs, directory)
@@ -279,10 +287,12 @@ def collect(vfs: Vfs, directory: str, keep: Collection[int]) -> None:
         kept = [read_manifest(vfs, directory, number) for number in numbers if number in keep]
     except CorruptionError:
         return  # a damaged manifest may reference any file, so keep them all until it is removed
-    named = {file.path for manifest in kept for file in manifest.files}
+    held = held_files(vfs, directory)
+    named = {file.path for manifest in kept for file in manifest.files} | held
     for folder in FOLDERS:
         for name in vfs.list(f"{directory}/{folder}"):
-            if _DATA_FILE.fullmatch(name) and f"{folder}/{name.removesuffix(PACKED)}" not in named:
+            needed = held if name.endswith(".tmp") else named  # a holder may still be receiving its file
+            if _DATA_FILE.fullmatch(name) and f"{folder}/{name.partition('.')[0]}.bin" not in needed:
                 vfs.remove(f"{directory}/{folder}/{name}")
 
 
@@ -292,7 +302,7 @@ def pack_cold(vfs: Vfs, directory: str, numbers: Sequence[int], rest: Callable[[
     Each compressed file is durable before the original is removed.
     """
     manifests = [read_manifest(vfs, directory, number) for number in sorted(numbers)]
-    warm = {file.path for manifest in manifests[-KEPT:] for file in manifest.files}
+    warm = {file.path for manifest in manifests[-KEPT:] for file in manifest.files} | held_files(vfs, directory)
     cold = {file.path for manifest in manifests[:-KEPT] for file in manifest.files} - warm
     count = 0
     for path in sorted(cold):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from itertools import count
 from typing import Final
 
@@ -177,6 +178,8 @@ class History:
         if transaction < 0:
             raise ArgumentError(f"A transaction has a number of 0 or more, not {transaction}.")
         mark = self._records.mark_of_transaction(transaction + 1)
+        if mark.is_replicated and transaction == mark.transaction:
+            mark = self._records.mark_of_transaction(transaction)
         if transaction == mark.transaction:
             return mark.position
         if transaction > mark.transaction:
@@ -204,7 +207,7 @@ class History:
                 horizon=self.horizon,
                 hint="The setting `history` says how much of the past is kept.",
             )
-        found = mark.position
+        found = min(mark.position, self._present().position)
         for entry in self._records.entries(mark.position, self._present().position):
             if entry.time_us > time_us:
                 break
@@ -238,6 +241,14 @@ class History:
             self._requests.update(origin.request for origin in origins if origin and origin.request is not None)
             self._searched = after, max(upto, newest)
             return self._search(request, since_us) if request in self._requests else None
+
+    def answer_at(self, position: int) -> Answered:
+        """Return the outcome of the request that committed at ``position``, as far as the log still has it."""
+        with suppress(HistoryUnavailable):
+            for entry in self._records.entries(position - 1, position):
+                origin = entry.origin()
+                return Answered(entry.transaction, position, origin and origin.answer)
+        return Answered(0, position, None)
 
     def _search(self, request: str, since_us: int) -> Answered | None:
         after = self.position_at(since_us - 1)

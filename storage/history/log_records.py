@@ -23,6 +23,7 @@ from ..log.reader import LogReader
 from ..log.record import RecordKind
 from ..log.segment import decode_header, segment_name, segment_numbers
 from ..store.graph_store import GraphStore
+from ..store.replay import Replay
 from .records import Entry, Mark
 
 NEWEST_BYTES_MAX: Final = 1 << 20
@@ -40,7 +41,7 @@ class _Kept(Struct, frozen=True):
     @property
     def horizon(self) -> int:
         """The oldest log position whose state can be rebuilt."""
-        if self.first == 1:
+        if self.first == 1 and not (self.manifests and self.manifests[0].is_foreign):
             return 0
         return self.manifests[0].position if self.manifests else 0
 
@@ -58,6 +59,8 @@ class LogRecords:
         self._lock = threading.Lock()
         self._places: list[LogPlace] = [START]
         """Known log locations, sorted by record index."""
+        self._marks: list[Mark] = []
+        """A committed entry near each of the locations that reading has added."""
         self._cold = cold_cache()
         """Cache of decompressed data from old checkpoints."""
         self._manifests: dict[int, Manifest] = {}
@@ -87,32 +90,52 @@ class LogRecords:
                 self._newest_after = oldest.position
                 self._newest_bytes -= size
 
-    def skip(self) -> None:
-        """Clear the cache of recent entries, because replicated entries bypass ``append``."""
+    def restart(self, position: int) -> None:
+        """Drop the cached entries, which may have been overwritten. ``append`` continues after ``position``."""
         with self._lock:
             self._newest.clear()
-            self._newest_after, self._newest_bytes = None, 0
+            self._newest_after, self._newest_bytes = position, 0
 
     # --- log locations
 
-    def remember(self, place: LogPlace) -> None:
+    def _remember(self, place: LogPlace, mark: Mark) -> None:
         """Add a log location to the sparse index, unless a nearby one is already known."""
         with self._lock:
             where = bisect.bisect_left(self._places, place.index, key=_index)
             near = self._places[max(0, where - 1) : where + 1]
             if all(abs(known.index - place.index) >= HISTORY_MARK_RECORDS // 2 for known in near):
                 self._places.insert(where, place)
+                self._marks.append(mark)
 
-    def _place(self, key: Callable[[LogPlace], int], most: int) -> LogPlace:
-        """Return the last retained location with ``key(place) <= most``, or else the oldest one."""
+    def _place(self, after: int) -> LogPlace:
+        """Return the last retained location before the entries after a position."""
         kept = self._kept()
         with self._lock:
-            known = [p for p in (*self._places, *self._begun()) if p.segment >= kept.first and p.index >= kept.horizon]
-        # On ties, prefer the manifest: after a checkpoint from another replica it is more complete than the log's.
-        places = sorted((*known, *(manifest.place for manifest in kept.manifests)), key=_index)
+            places = [place for place in (*self._places, *self._begun()) if place.segment >= kept.first]
+        places = [place for place in places if place.index <= after]
+        # The place of another member's checkpoint is where the replaced log ended, whatever its index.
+        places += (manifest.place for manifest in kept.manifests if manifest.position <= after)
         if not places:
-            raise CorruptionError(f"{self._path} has neither a log from its beginning nor a checkpoint.")
-        return places[max(0, bisect.bisect_right(places, most, key=key) - 1)]
+            raise self._baseless()
+        return max(places, key=lambda place: (place.segment, place.sequence))
+
+    def _mark(self, key: Callable[[Mark], int], most: int) -> Mark:
+        """Return the last retained mark with ``key(mark) <= most``, or else the oldest one."""
+        kept = self._kept()
+        with self._lock:
+            states = [place.group(0) for place in (START, *self._begun()) if place.segment >= kept.first]
+            marks = self._marks.copy()
+        states = [state for state in states if not state.term or state.committed >= state.index]  # others may be cut
+        states += (manifest.at or manifest.place.group(0) for manifest in kept.manifests)
+        marks += (Mark(state.index, state.transaction, state.time_us, state.term > 0) for state in states)
+        horizon = kept.horizon
+        marks = sorted((mark for mark in marks if mark.position >= horizon), key=_position)
+        if not marks:
+            raise self._baseless()
+        return marks[max(0, bisect.bisect_right(marks, most, key=key) - 1)]
+
+    def _baseless(self) -> CorruptionError:
+        return CorruptionError(f"{self._path} has neither a log from its beginning nor a checkpoint.")
 
     def _begun(self) -> list[LogPlace]:
         """Return the start location of each segment, read from its header."""
@@ -153,10 +176,10 @@ class LogRecords:
         """Return the checkpoints at or before ``position``, newest first."""
         return tuple(m for m in reversed(self._kept().manifests) if m.position <= position)
 
-    def base(self, position: int) -> GraphStore:
+    def base(self, position: int, postpones: bool = False) -> GraphStore:
         for manifest in self._nearest(position):
             try:
-                return open_store(self._vfs, self._path, manifest, self._cold)
+                return open_store(self._vfs, self._path, manifest, self._cold, postpones)
             except CorruptionError:
                 continue  # an older checkpoint plus more replay gives the same state
         horizon = self.horizon
@@ -166,7 +189,17 @@ class LogRecords:
                 horizon=horizon,
                 hint="The setting `history` says how much of the past is kept.",
             )
-        return GraphStore(self._uuid)
+        return GraphStore(self._uuid, postpones)
+
+    def state_at(self, position: int, postpones: bool = False) -> GraphStore:
+        """Rebuild a member's store, with its request table, at a committed position."""
+        store = self.base(position, postpones)
+        store.keep_requests()
+        replay = Replay(store)
+        for entry in self.entries(store.position, position):
+            replay.add(entry.position, entry.logged())
+        replay.flush()
+        return store
 
     def distance(self, position: int) -> int:
         return position - next((m.position for m in self._nearest(position)), 0)
@@ -185,14 +218,16 @@ class LogRecords:
         if near:
             yield from (entry for entry, _ in newest if after < entry.position <= upto)
             return
-        reader = LogReader(self._vfs, f"{self._path}/log", self._uuid, start=self._place(_index, after))
+        reader = LogReader(self._vfs, f"{self._path}/log", self._uuid, start=self._place(after))
         unmarked = 0
         try:
             for record in reader.records(upto=upto):
                 check_cancelled()
                 unmarked += 1
                 if unmarked >= HISTORY_MARK_RECORDS:
-                    self.remember(reader.place)
+                    self._remember(
+                        reader.place, Mark(record.index, record.transaction, record.time_us, record.term > 0)
+                    )
                     unmarked = 0
                 if record.index > after and record.kind is RecordKind.CHANGESET:
                     if record.erased:
@@ -207,13 +242,13 @@ class LogRecords:
             raise _forgotten(after, horizon) from error  # the segment was deleted during the read
 
     def mark_at(self, position: int) -> Mark:
-        return _mark(self._place(_index, position))
+        return self._mark(_position, position)
 
     def mark_of_transaction(self, transaction: int) -> Mark:
-        return _mark(self._place(lambda place: place.transaction, transaction - 1))
+        return self._mark(lambda mark: mark.transaction, transaction - 1)
 
     def mark_of_time(self, time_us: int) -> Mark:
-        return _mark(self._place(lambda place: place.time_us, time_us))
+        return self._mark(lambda mark: mark.time_us, time_us)
 
     def metrics(self) -> dict[str, int | float]:
         found = self._cold.statistics
@@ -237,5 +272,5 @@ def _index(place: LogPlace) -> int:
     return place.index
 
 
-def _mark(place: LogPlace) -> Mark:
-    return Mark(place.index, place.transaction, place.time_us)
+def _position(mark: Mark) -> int:
+    return mark.position

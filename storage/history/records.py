@@ -12,7 +12,7 @@ from memoradb.core.errors import CorruptionError
 from memoradb.core.origin import Origin
 
 from ..changeset import Changeset, decode
-from ..changeset.origin import decode_origin, split
+from ..changeset.origin import decode_origin, join, split
 from ..store.graph_store import GraphStore
 
 
@@ -31,6 +31,11 @@ class Entry(msgspec.Struct, frozen=True, gc=False):
         """Create an entry from a log payload, splitting off the origin."""
         origin, body = split(payload)
         return Entry(position, transaction, time_us, body, origin)
+
+    def logged(self) -> bytes:
+        """Return the log payload that ``of`` was given."""
+        assert isinstance(self.payload, bytes)
+        return join(self.encoded_origin, self.payload) if self.encoded_origin else self.payload
 
     def origin(self) -> Origin | None:
         """Decode the commit's provenance, or return None if it has none.
@@ -81,6 +86,8 @@ class Mark(Struct, frozen=True):
     position: int
     transaction: int
     time_us: int
+    is_replicated: bool = False
+    """If so, the mark may lie after its transaction's entry, since such a log also has entries without a changeset."""
 
 
 class Records(Protocol):

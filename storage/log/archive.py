@@ -13,6 +13,7 @@ from typing import Final
 
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
+from ..disk.holds import is_segment_held
 from ..disk.vfs import Vfs
 from .place import segments
 from .record import decode
@@ -98,7 +99,7 @@ class Archive:
         return offset
 
     def forget(self, floors: Mapping[int, int]) -> None:
-        """Remove the segments that end before every group's index in ``floors``, which defaults to 0.
+        """Remove the segments that end before every group's index in ``floors``, which defaults to 0, unless held.
 
         Raises:
             StorageError: a segment cannot be removed.
@@ -107,6 +108,8 @@ class Archive:
             for (header, _), (after, _) in pairwise(segments(self._vfs, self._directory)):
                 # Only segments that end strictly earlier go: a checkpoint may point to a segment's very end.
                 if any(state.index >= floors.get(state.group, 0) for state in after.groups):
+                    return
+                if is_segment_held(self._vfs, self._directory.rpartition("/")[0], header.number):
                     return
                 self._remove(header.number)
 

@@ -113,7 +113,7 @@ class LogReader:
             CorruptionError, ForeignDirectory: see ``stream``.
         """
         log = self.group(group)
-        if upto is not None and log.index >= upto:
+        if upto is not None and log.committed >= upto:
             return
         open_entries: deque[Record] = deque()
         try:

@@ -36,6 +36,8 @@ from memoradb.core.limits import RECORD_BYTES_MAX
 
 _BODY: Final = struct.Struct("<BHIIQQQQQQQ16sI")
 _BODY_AT: Final = 5
+OUTLINE: Final = struct.Struct("<5xBHI4xQQ")
+"""A record's kind, group, length, sequence number and index."""
 HEADER_BYTES: Final = _BODY_AT + _BODY.size
 ALIGNMENT: Final = 8
 SEQUENCE_WORD: Final = 2

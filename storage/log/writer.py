@@ -18,6 +18,7 @@ from memoradb.core.limits import RECORD_BYTES_MAX, SEGMENT_BYTES_FIRST
 from ..disk.vfs import File, Vfs
 from .archive import Archive
 from .durability import GROUP_WAIT_SECONDS, check_durability
+from .entries import LogEntries
 from .group_commit import GroupCommit
 from .groups import AUDIT_BYTES, GROUP_MAX, HARD_STATE_BYTES_MAX, GroupLog, GroupState, states_of
 from .open_segment import OpenSegment
@@ -105,6 +106,7 @@ class LogWriter:
                 log.commit(log.index)
         self.archive = Archive(vfs, directory, lambda: pause(REST_SECONDS))
         """Compresses and removes full segments."""
+        self.entries = LogEntries(vfs, directory, lambda: self._end)
         company = (lambda: pause(GROUP_WAIT_SECONDS)) if durability == "group" else None
         self._commit_group = GroupCommit(self._sequence, self._sync, company)
 
@@ -288,6 +290,14 @@ class LogWriter:
     def appended(self) -> int:
         """Sequence number of the last appended record."""
         return self._sequence
+
+    @property
+    def _end(self) -> tuple[int, int]:
+        """The active segment's number and the last sequence number, read without waiting for a slow append."""
+        while True:
+            number, sequence = self._segment.header.number, self._sequence
+            if number == self._segment.header.number:
+                return number, sequence
 
     @property
     def durable(self) -> int:

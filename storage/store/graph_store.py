@@ -44,6 +44,7 @@ from ..properties.undo import UndoLog
 from ..text.fulltext import FulltextIndex
 from ..vector.vector_index import VectorIndex
 from ..view import Element, IndexDefinition, IndexKind
+from .requests import RequestTable
 from .statistics import Measured
 
 if TYPE_CHECKING:
@@ -113,6 +114,7 @@ class GraphStore:
         self.indexes: dict[str, Index] = {}
         self.notes: dict[str, Value] = {}
         """Transactional metadata hidden from queries, such as the progress of an import. Copy-on-write."""
+        self.requests: RequestTable | None = None
         self.builder: IndexBuilder | None = None
         """Builds large indexes in the background. If None, they are built synchronously."""
         self.postpones = postpones
@@ -138,6 +140,18 @@ class GraphStore:
     def statistics(self) -> Statistics:
         """Statistics of the latest applied state. Writer only."""
         return self.pin().statistics
+
+    def keep_requests(self) -> None:
+        """Keep a request table from this position on, or continue the checkpoint's. Call this before replay."""
+        self.requests = self.requests or RequestTable(self.position)
+        _ = self.requests.positions  # before other threads can ask
+
+    def succeed(self, old: GraphStore) -> None:
+        """Take version numbers that ``old`` never had, so that nothing cached for it matches this store."""
+        self.schema_version, self.generation = old.schema_version + 1, old.generation + 2
+        self.undo.clock = old.undo.clock
+        self.refresh()
+        self.publish(self.position)
 
     # --- ids
 

@@ -1,6 +1,6 @@
 """Background builds of large indexes and of vector graphs, which do not block writers.
 
-Only an open database has a builder. Replicas and historical views fill indexes synchronously and build no graphs.
+Only an open database has a builder. Historical views fill indexes synchronously and build no graphs.
 Closing discards an unfinished build, or the current step of a graph. Recovery leaves it to the next builder.
 """
 
@@ -164,8 +164,12 @@ class IndexBuilder:
             self.on_built()
         return True
 
-    def _join(self, seconds: float | None = None) -> None:
+    def cancel(self) -> None:
+        """Cancel unfinished builds without waiting for their threads, and start no more."""
         self._stopping.set()
+
+    def _join(self, seconds: float | None = None) -> None:
+        self.cancel()
         with self._completed:
             threads = list(self._threads.values())
         for thread in threads:

@@ -23,7 +23,7 @@ from memoradb.core.errors import CorruptionError
 from ..changeset import Changeset, decode
 from ..changeset.batch import Batch, Created, Merged, Values, can_merge, column_of
 from ..changeset.compact import shape_of
-from ..changeset.origin import split
+from ..changeset.origin import request_of, split
 from ..graph.bitmaps import bitmap_of
 from ..index import upkeep
 from ..index.index import Index
@@ -66,7 +66,9 @@ class Replay:
         check_cancelled()
         if isinstance(payload, bytes):
             try:
-                _, payload = split(payload)  # the origin does not affect the graph
+                origin, payload = split(payload)
+                if origin and (table := self._store.requests) and (request := request_of(origin)) is not None:
+                    table.add(request, position)
                 shape = shape_of(payload)
                 changeset = None if shape is not None else decode(payload)
             except CorruptionError as error:

@@ -11,12 +11,20 @@ released, and later statements and the commit raise DeadlineExceeded.
 from __future__ import annotations
 
 import threading
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.errors import Cancelled, ConfigurationError, DeadlineExceeded, TransactionClosed, TransactionError
+from memoradb.core.errors import (
+    Cancelled,
+    ConfigurationError,
+    DeadlineExceeded,
+    TransactionClosed,
+    TransactionError,
+    WriteConflict,
+)
 from memoradb.core.origin import Origin
 
 from ..overlay import Overlay
@@ -42,6 +50,11 @@ def check_begin(isolation: str, timeout_ms: int | None) -> None:
         )
     if timeout_ms is not None and (type(timeout_ms) is not int or timeout_ms < 0):
         raise ConfigurationError(f"timeout_ms is a number of milliseconds, not {timeout_ms!r}.")
+
+
+def store_replaced() -> WriteConflict:
+    """Build the error for a transaction that began before ``Engine.replace_store``."""
+    return WriteConflict("The state that the transaction read was replaced by the cluster's.", hint="Run it again.")
 
 
 class Committed(msgspec.Struct, frozen=True):
@@ -172,8 +185,8 @@ class ExplicitTransaction(Transaction):
         self._guard = threading.Lock()
         """Protects state transitions. It is never held while a statement runs."""
         self._is_running = False
-        self._is_aborted = False
-        self._is_terminated = False
+        self._aborted: Callable[[], TransactionError] | None = None
+        """Builds the error that tells the owner why the transaction was rolled back."""
         self.number = next(engine.numbers)
         self.began_ns = engine.monotonic_ns()
 
@@ -183,7 +196,7 @@ class ExplicitTransaction(Transaction):
     def check_committable(self) -> None:
         if self._deadline_ns is not None:
             self.expire_if_due(self._engine.monotonic_ns())
-        if self._is_aborted:
+        if self._aborted is not None:
             raise self._closed()
 
     @property
@@ -196,7 +209,7 @@ class ExplicitTransaction(Transaction):
 
     @property
     def is_ended(self) -> bool:
-        return not self.is_open and not self._is_aborted
+        return not self.is_open and self._aborted is None
 
     def begin_statement(self) -> None:
         """Mark the start of a statement. Its view stays valid until ``end_statement``.
@@ -229,29 +242,29 @@ class ExplicitTransaction(Transaction):
         raise self._closed()
 
     def _closed(self) -> TransactionError:
-        if self._is_terminated:
-            return Cancelled("The transaction was terminated, and was rolled back.")
-        if self._is_aborted:
-            return DeadlineExceeded(
-                f"The transaction was open longer than its {self._timeout_ms} ms, and was rolled back.",
-                hint="Run it again, with a larger timeout_ms where it needs more.",
-            )
-        return super()._closed()
+        return super()._closed() if self._aborted is None else self._aborted()
+
+    def _timed_out(self) -> TransactionError:
+        return DeadlineExceeded(
+            f"The transaction was open longer than its {self._timeout_ms} ms, and was rolled back.",
+            hint="Run it again, with a larger timeout_ms where it needs more.",
+        )
 
     def expire_if_due(self, now_ns: int) -> None:
         """Roll back if the deadline has passed. Thread-safe; a running statement keeps its view."""
         if self._deadline_ns is not None and now_ns > self._deadline_ns:
-            self._abort(is_terminated=False)
+            self.abort(self._timed_out)
 
     def terminate(self) -> None:
         """Roll back from any thread. The owner's next statement or commit raises Cancelled."""
-        self._abort(is_terminated=True)
+        self.abort(lambda: Cancelled("The transaction was terminated, and was rolled back."))
 
-    def _abort(self, is_terminated: bool) -> None:
+    def abort(self, error: Callable[[], TransactionError]) -> None:
+        """Roll back from any thread. The owner's next statement or commit raises ``error()``."""
         with self._guard:
             if not self.is_open:
                 return
-            self._is_terminated, self._is_aborted, self.is_open = is_terminated, True, False
+            self._aborted, self.is_open = error, False
             if not self._is_running:
                 self._let_go()
         self._engine.forget(self)

@@ -1,0 +1,94 @@
+"""Holds, with which any process keeps data files and log segments from being removed while it reads them.
+
+``metadata/hold-N.json`` says what is held, and counts only while ``metadata/hold-N`` is locked. The operating system
+therefore ends the holds of a process that dies. The empty lock files are reused, since removing one would race with
+locking it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from itertools import count
+from typing import Final, Self
+
+import msgspec
+
+from memoradb.core.errors import DatabaseLocked, StorageError
+
+from .vfs import Vfs
+
+_NAME: Final = re.compile(r"hold-\d+\.json")
+
+
+class _Held(msgspec.Struct, frozen=True):
+    files: list[str]
+    segment: int | None
+
+
+class Hold:
+    """A hold, from construction until ``release`` or the end of its context."""
+
+    def __init__(self, vfs: Vfs, path: str, files: Iterable[str] = (), segment: int | None = None) -> None:
+        """Hold ``files`` of the data directory ``path``, which need not exist yet, and the log from ``segment`` on.
+
+        Raises:
+            StorageError: the hold cannot be written.
+        """
+        self._vfs = vfs
+        self._file: str | None = None
+        vfs.make_directory(f"{path}/metadata")
+        for number in count(1):
+            with suppress(DatabaseLocked):
+                self._lock = vfs.lock(f"{path}/metadata/hold-{number}")
+                self._file = f"{path}/metadata/hold-{number}.json"
+                break
+        assert self._file is not None
+        try:
+            vfs.write_atomically(self._file, msgspec.json.encode(_Held(list(files), segment)), sync_directory=False)
+        except BaseException:
+            self.release()
+            raise
+
+    def release(self) -> None:
+        """End the hold; idempotent. The next checkpoint removes what only the hold has kept."""
+        file, self._file = self._file, None
+        if file is not None:
+            with suppress(StorageError):
+                self._vfs.remove(file)
+            self._lock.release()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.release()
+
+
+def held_files(vfs: Vfs, path: str) -> set[str]:
+    """Return the data files that are held, relative to the data directory ``path``."""
+    return {file for held in _holds(vfs, path) for file in held.files}
+
+
+def is_segment_held(vfs: Vfs, path: str, number: int) -> bool:
+    """Return whether a log segment of the data directory ``path`` is held."""
+    return any(held.segment is not None and held.segment <= number for held in _holds(vfs, path))
+
+
+def _holds(vfs: Vfs, path: str) -> list[_Held]:
+    """Return the live holds, and remove those of dead processes."""
+    found: list[_Held] = []
+    for name in filter(_NAME.fullmatch, vfs.list(f"{path}/metadata")):
+        file = f"{path}/metadata/{name}"
+        try:
+            lock = vfs.lock(file.removesuffix(".json"))
+        except StorageError:  # locked, or another user's
+            with suppress(StorageError, msgspec.MsgspecError):  # released since the listing
+                found.append(msgspec.json.decode(vfs.read(file), type=_Held))
+            continue
+        try:
+            vfs.remove(file)
+        finally:
+            lock.release()
+    return found
