@@ -4,7 +4,7 @@ The log is divided into blocks of ``BLOCK`` positions. The first read of a block
 a few kilobytes, which are persisted in groups. Missing or damaged files are rebuilt from the log. Ids are stored modulo
 2^32, so the index has false positives but no false negatives.
 
-Blocks that were read, including the unfinished last one, are also indexed in memory by spans of ``SPAN_BYTES``.
+Blocks that were read, including the unfinished last one, are also indexed in memory by shorter spans.
 """
 
 from __future__ import annotations
@@ -34,8 +34,10 @@ BLOCK: Final = 4_096
 """Number of log positions per block."""
 FILE_BLOCKS: Final = 64
 """Number of blocks per index file."""
-SPAN_BYTES: Final = 64 * 1024
+SPAN_BYTES: Final = 512 * 1024
 """Bytes of encoded changesets after which a span ends."""
+SPAN_POSITIONS: Final = 512
+"""A span also ends at each multiple of this position, and thus with its block."""
 _SPANNED_BLOCKS_MAX: Final = 64
 """Number of blocks whose spans are kept."""
 _MASK: Final = 0xFFFFFFFF
@@ -108,7 +110,7 @@ class ChangeIndex:
         for entry in self._records.entries(after, upto):
             rest.append(entry)
             size += len(entry.payload) if isinstance(entry.payload, bytes) else 0
-            if size >= SPAN_BYTES:
+            if size >= SPAN_BYTES or entry.position % SPAN_POSITIONS == 0:
                 parts.append(ids := changed_ids(rest))
                 spans[after] = entry.position, ids
                 if ids.names(element, identity):

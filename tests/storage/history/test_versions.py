@@ -182,6 +182,13 @@ def test_a_second_search_reads_only_the_spans_that_name_the_element(monkeypatch:
         found = [entry.position for entry in index.entries_of(Element.NODE, 3, after, upto)]
         assert found == [position for position in (4, 14) if after < position <= upto]
     assert read == [3, 4, 13, 14]
+    monkeypatch.setattr("memoradb.storage.history.change_index.SPAN_BYTES", 1 << 20)
+    monkeypatch.setattr("memoradb.storage.history.change_index.SPAN_POSITIONS", 4)
+    index = ChangeIndex(Counted())  # pyright: ignore[reportArgumentType]
+    for _ in range(2):
+        read.clear()
+        assert [entry.position for entry in index.entries_of(Element.NODE, 3, 0, 14)] == [4, 14]
+    assert read == [1, 2, 3, 4, 13, 14]
     engine.close()
 
 

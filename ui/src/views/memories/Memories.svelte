@@ -1,4 +1,8 @@
 <!-- @component The first page: the list of memories and, beside it, the open one. -->
+<script lang="ts" module>
+  let isLogIndexed = false;
+</script>
+
 <script lang="ts">
   import { tick } from 'svelte';
   import { SvelteMap } from 'svelte/reactivity';
@@ -43,6 +47,12 @@
     void [inputs(), skip];
     scroller.scrollTo(0, 0);
     lastPosition = 0;
+  });
+  // A server indexes its log when it is first asked for a history. Have that done before a memory is opened.
+  $effect(() => {
+    if (isLogIndexed || !rows[0] || route.id) return;
+    isLogIndexed = true;
+    fetch('api/memory/history', { method: 'POST', body: JSON.stringify({ id: rows[0].id, limit: 0 }) }).catch(() => {});
   });
 
   const linkOf = (id: string) => document.getElementById(`row-${id}`);
