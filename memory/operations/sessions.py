@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
 from string import Template
 from typing import Annotated, Any, Final
 
@@ -34,15 +35,18 @@ WITH s, max(id(m)) AS node, count(*) AS memories
 MATCH (last) WHERE id(last) = node
 WITH s, memories, node, last.at AS at ORDER BY at DESC, node DESC SKIP $skip LIMIT $limit
 RETURN s.id AS session, s.title AS title, at, memories"""
-_FIRST: Final = (
-    "m.at >= $start AND m.at < $end WITH m ORDER BY m.at, id(m) LIMIT $shown RETURN m.id, m.content, m.status"
-)
-_INSIDE: Final = f"MATCH (:Session {{id: $session}})<-[:IN_SESSION]-(m) WHERE {_FIRST}"
-_OUTSIDE: Final = f"MATCH (m:Memory) WHERE NOT EXISTS {{ (m)-[:IN_SESSION]->() }} AND {_FIRST}"
-_WEEKS: Final = """\
-UNWIND range(51, 0, -1) AS ago WITH date({timezone: $zone}) - duration({weeks: ago}) AS day
-WITH day, datetime({date: day + duration('P1D'), timezone: $zone}) AS until
-RETURN toString(day), until - duration('P7D'), until"""
+_FIRST: Final = "m.at >= $start AND m.at < $end WITH m ORDER BY m.at, id(m) LIMIT $shown"
+_INSIDE: Final = f"""\
+UNWIND $sessions AS session
+CALL (session) {{ MATCH (:Session {{id: session}})<-[:IN_SESSION]-(m) WHERE {_FIRST} RETURN m }}
+RETURN session, m.id, m.content, m.status ORDER BY m.at, id(m)"""
+_OUTSIDE: Final = f"""\
+MATCH (m:Memory) WHERE NOT EXISTS {{ (m)-[:IN_SESSION]->() }} AND {_FIRST}
+RETURN null, m.id, m.content, m.status"""
+_WEEK_ENDS: Final = """\
+UNWIND range(0, 52) AS ago WITH date({timezone: $zone}) - duration({weeks: ago}) AS day
+RETURN toString(day), datetime({date: day + duration('P1D'), timezone: $zone})"""
+_PERIOD: Final = "MATCH (m:Memory) RETURN min(m.at), max(m.at)"
 _COUNT: Final = "MATCH (m:Memory) WHERE m.at >= $start AND m.at < $end RETURN count(*)"
 
 
@@ -83,16 +87,26 @@ def timeline(
         ((date, before, end),) = days
         given: dict[str, Any] = {"start": bound(before), "end": bound(end), "skip": skip, "limit": limit - len(found)}
         statements.append(Template(_SESSIONS).substitute({name: repr(value) for name, value in given.items()}))
-        for place, (session, title, at, total) in enumerate(call.rows(_SESSIONS, **given), skip):
-            rows = call.rows(_OUTSIDE if session is None else _INSIDE, **given, session=session, shown=shown)
-            memories = [Mentioned(str(id), excerpt(str(text)), status or "active") for id, text, status in rows]
+        sessions = call.rows(_SESSIONS, **given)
+        names = [session for session, *_ in sessions]
+        rows = call.rows(_INSIDE, **given, sessions=names, shown=shown)
+        rows += call.rows(_OUTSIDE, **given, shown=shown) if None in names else []
+        for place, (session, title, at, total) in enumerate(sessions, skip):
+            own = (row for row in rows if row[0] == session)
+            memories = [Mentioned(str(id), excerpt(str(text)), status or "active") for _, id, text, status in own]
             found.append(Conversation(date, place, session, title, at, total, memories))
         skip = 0
-    weeks = {
-        last: call.rows(_COUNT, start=bound(start), end=bound(end))[0][0]
-        for last, start, end in call.rows(_WEEKS, zone=zone)
-    }
-    return Timeline(found, weeks, statements[0] if statements else "MATCH (m:Memory) RETURN min(m.at), max(m.at)")
+    return Timeline(found, _weeks(call, zone), statements[0] if statements else _PERIOD)
+
+
+def _weeks(call: Call, zone: str) -> dict[str, int]:
+    """Count the memories of each week, oldest first. Weeks before the first memory need no statement."""
+    ((uncounted,),) = call.rows("MATCH (m:Memory) RETURN count(*)")
+    weeks: dict[str, int] = {}
+    for (last, end), (_, start) in pairwise(call.rows(_WEEK_ENDS, zone=zone)):
+        weeks[last] = call.rows(_COUNT, start=bound(start), end=bound(end))[0][0] if uncounted else 0
+        uncounted -= weeks[last]
+    return dict(reversed(weeks.items()))
 
 
 _STORED: Final = """\
