@@ -37,6 +37,7 @@ MEMORIES: Final = 100_000
 WINDOWS: Final = 10
 CLICK_SECONDS: Final = 3
 ROUND_SECONDS: Final = 6
+TARGETS_MS: Final = {"click": 150, "change": 1_000}
 
 CLICKS: Final = {
     **{
@@ -132,8 +133,9 @@ def record(page: Page, server: Server, recall: bytes) -> list[Step]:
     ]
 
 
-def replay(address: str, cookie: str, steps: list[Step], seed: int) -> None:
-    """Imitate the windows for one round, each as a browser of its own."""
+def replay(address: str, cookie: str, steps: list[Step], seed: int) -> dict[str, list[float]]:
+    """Imitate the windows for one round, each as a browser of its own. Return the seconds that they waited."""
+    waits: dict[str, list[float]] = {kind: [] for kind in Step._fields}
     end, url = time.monotonic() + ROUND_SECONDS, urlsplit(address)
     shown = [number % len(steps) for number in range(seed, seed + WINDOWS)]
 
@@ -143,13 +145,18 @@ def replay(address: str, cookie: str, steps: list[Step], seed: int) -> None:
         assert response.status == 200, response.read()
         return response.read()
 
+    def repeat(connection: HTTPConnection, window: int, kind: str) -> None:
+        started = time.perf_counter()
+        for request in getattr(steps[shown[window]], kind):
+            send(connection, *request)
+        waits[kind].append(time.perf_counter() - started)
+
     def click(window: int) -> None:
         time.sleep(random.Random(seed * WINDOWS + window).uniform(0, CLICK_SECONDS))
         with closing(HTTPConnection(url.netloc)) as connection:
             while time.monotonic() < end:
                 shown[window] = (shown[window] + 1) % len(steps)
-                for request in steps[shown[window]].click:
-                    send(connection, *request)
+                repeat(connection, window, "click")
                 time.sleep(max(0, min(CLICK_SECONDS, end - time.monotonic())))
 
     def follow(window: int) -> None:
@@ -157,13 +164,12 @@ def replay(address: str, cookie: str, steps: list[Step], seed: int) -> None:
         with closing(HTTPConnection(url.netloc)) as connection:
             while time.monotonic() < end:
                 before, mark = mark, json.loads(send(connection, f"feed?after={mark}"))
-                step = steps[shown[window]]
-                for request in step.question if before.split("-")[0] == mark.split("-")[0] else step.change:
-                    send(connection, *request)
+                repeat(connection, window, "question" if before.split("-")[0] == mark.split("-")[0] else "change")
 
     with ThreadPoolExecutor(2 * WINDOWS) as pool:
         for running in [pool.submit(work, window) for work in (click, follow) for window in range(WINDOWS)]:
             running.result()
+    return waits
 
 
 def others(browser: Browser, server: Server, link: str, memories: int) -> list[Row]:
@@ -174,9 +180,11 @@ def others(browser: Browser, server: Server, link: str, memories: int) -> list[R
     }
     with browser.new_page() as page:
         page.goto(link)
+        page.wait_for_timeout(1_000)  # so that the first view's requests do not count as the first click's
         steps = record(page, server, clients["recall"])
         visit = page.url, "{name}={value}".format(**page.context.cookies()[0]), steps
     waits: dict[tuple[bool, str], list[float]] = {(busy, who): [] for busy in (False, True) for who in clients}
+    own: dict[str, list[float]] = {kind: [] for kind in TARGETS_MS}
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
         pool.submit(int).result()  # starts the process
         for number, busy in enumerate((False, True) * ROUNDS):
@@ -184,12 +192,25 @@ def others(browser: Browser, server: Server, link: str, memories: int) -> list[R
             with repeating(server, list(clients.values())) as answers:
                 while not wait([windows], 1).done:
                     store(server)
-            windows.result()
+            if waited := windows.result():
+                own = {kind: found + waited[kind] for kind, found in own.items()}
             for who, found in zip(clients, answers, strict=True):
                 assert {outcome for _, outcome in found} == {"ok"}
                 waits[busy, who] += [seconds for seconds, _ in found]
     p99 = {key: 1e3 * sorted(found)[len(found) * 99 // 100] for key, found in waits.items()}
-    return [Row(f"p99 beside ten windows, {who}", p99[True, who], p99[False, who], "quiet", "ms") for who in clients]
+    return [
+        *(Row(f"p99 beside ten windows, {who}", p99[True, who], p99[False, who], "quiet", "ms") for who in clients),
+        *(
+            Row(
+                f"those windows' median wait, {kind}",
+                1e3 * statistics.median(own[kind]),
+                TARGETS_MS[kind],
+                "target",
+                "ms",
+            )
+            for kind in own
+        ),
+    ]
 
 
 def main() -> None:

@@ -40,7 +40,7 @@ from .http.listener import HttpListener
 from .http.memory import MemoryHandler
 from .http.query import QueryHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
-from .http.window import FeedHandler, FileHandler, OperationHandler, Refreshes
+from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
 from .scheduler import QUICK_SWITCHES
 from .wire.listener import WireConnection
 
@@ -88,7 +88,7 @@ def make_application(endpoint: Endpoint) -> Application:
         ],
         default_handler_class=NotFoundHandler,
         default_handler_args=base,
-        refreshes=Refreshes(),
+        reads=SharedReads(),
         log_function=lambda handler: None,
     )
 

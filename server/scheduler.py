@@ -6,7 +6,8 @@ and runs freely. After ``LONG_NS`` of processor time it is *long*, and its cance
 - Long tasks run one at a time. Turns go round-robin to clients, however many tasks each has.
 - A long task stands back while short work is active, for a time proportional to the time that long tasks have run.
 - The holder of the writer lock needs no turn, and does not stand back while other writers wait for it.
-- A *background* task, such as a read of the window, takes no turns and stands back for all other tasks from its start.
+- *Background* tasks, such as the window's reads, take turns among themselves and stand back for all other tasks, both
+  from their start. Nothing stands back for them.
 
 A task can block anywhere, so nothing relies on its next check: both turns and the precedence of short work expire.
 """
@@ -72,8 +73,6 @@ class Task(Cancellation):
     """Whether the task has had its effect, so that it must no longer fail."""
     is_unwinding = False
     is_background = False
-    patience_ns = TURN_NS
-    """How long a background task may still be paused."""
     used_ns = 0
     """Processor time used so far."""
     thread: int | None = None
@@ -186,6 +185,65 @@ class Turns:
         return task
 
 
+class _Lane:
+    """Lets its tasks run one at a time, in turns. Thread-safe."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self._lock = threading.Lock()
+        self._turns = Turns()
+        self.holder: Task | None = None
+        self._turn_end_ns = 0
+        self._overdue: set[Task] = set()
+        """The tasks that lost their turn and have not checked since."""
+        self.owed_ns = 0
+        """How long its tasks may still be paused for the time that they have run."""
+
+    def pause_end_ns(self, used_ns: int) -> int:
+        """Return the time until which a task that has just run for ``used_ns`` may be paused."""
+        return self._clock.monotonic_ns() + min(self.owed_ns + STAND_BACK_RATIO * used_ns, LEASE_NS)
+
+    def enter(self, task: Task, now: int) -> None:
+        """Wait until it is a task's turn. Raise if the task is stopped meanwhile."""
+        if self.holder is task and now < self._turn_end_ns:
+            return
+        wake = task.wake = task.wake or threading.Event()
+        with self._lock:
+            self._overdue.discard(task)
+            self._turns.add(task)
+            if self.holder is task or self.holder is None:
+                self._pass_turn()
+        while True:
+            with self._lock:
+                self._expire_turn()
+                if task not in self._turns:
+                    return
+                wake.clear()
+            task.check_stopped()
+            wake.wait(WAKE_SECONDS)
+
+    def _expire_turn(self) -> None:
+        # Overdue tasks may be computing. Back off, or they would slow each other down until all were running at once.
+        lease_ns = LEASE_NS << min(2 * len(self._overdue), 4)
+        if self.holder is not None and self._clock.monotonic_ns() > self._turn_end_ns + lease_ns:
+            self._overdue.add(self.holder)
+            self._pass_turn()
+
+    def leave(self, task: Task) -> None:
+        """Give up a task's turn or its place in the queue."""
+        with self._lock:
+            self._overdue.discard(task)
+            self._turns.discard(task)
+            if self.holder is task:
+                self._pass_turn()
+
+    def _pass_turn(self) -> None:
+        self.holder = self._turns.take(after=self.holder and self.holder.client)
+        self._turn_end_ns = self._clock.monotonic_ns() + TURN_NS
+        if self.holder is not None and self.holder.wake is not None:
+            self.holder.wake.set()
+
+
 class Scheduler:
     """Paces the tasks that run in worker threads. Thread-safe."""
 
@@ -200,18 +258,10 @@ class Scheduler:
         """The running short tasks, and when their precedence expires."""
         self._active_ns = 0
         """The time of the latest ``note_activity``."""
-        self._owed_ns = 0
-        """How long long tasks may still be paused for the time that they have run."""
+        self._long, self._background = _Lane(self._clock), _Lane(self._clock)
         self.contended_until_ns = 0
-        self._lock = threading.Lock()
-        """Guards the queue and the turn."""
         self._unwinding = threading.Lock()
         """Makes tasks that are stopped together free their memory one at a time, since that holds the interpreter."""
-        self._turns = Turns()
-        self._holder: Task | None = None
-        self._turn_end_ns = 0
-        self._overdue: set[Task] = set()
-        """The tasks that lost their turn and have not checked since."""
 
     def note_activity(self) -> None:
         """Ask long tasks to stand back for a moment, because an event loop is handling a request."""
@@ -239,18 +289,21 @@ class Scheduler:
                 self._unwinding.release()
             CURRENT.reset(previous)
             task.thread = None
-            self.note_activity()
+            if not task.is_background:
+                self.note_activity()
             if self._short.pop(task, None) is None:
-                self._leave(task)
+                self._lane(task).leave(task)
                 QUICK_SWITCHES.release()
+            if (waiting := self._background.holder) and waiting.wake:
+                waiting.wake.set()
 
     def pace(self, task: Task, now: int) -> None:
         """Account for the calling thread's work, and pause it if other work comes first."""
         elapsed = now - task.looked_ns
         used = self._cpu_ns() - task.looked_cpu_ns
         if used < STEP_NS and elapsed > 10 * STEP_NS:  # it polls while it waits for something else
-            if self._holder is task:
-                self._leave(task)
+            if (lane := self._lane(task)).holder is task:
+                lane.leave(task)
         else:
             task.used_ns += used
             if task.is_background:
@@ -264,68 +317,49 @@ class Scheduler:
             QUICK_SWITCHES.acquire()
         is_writer = self._writer_lock.is_mine()
         if is_writer:
-            self._leave(task)
-        elif self._holder is not task or now >= self._turn_end_ns:
-            self._await_turn(task)
-        end = self._clock.monotonic_ns() + min(self._owed_ns + STAND_BACK_RATIO * used_ns, LEASE_NS)
+            self._long.leave(task)
+        else:
+            self._take_turn(task, now)
+        end = self._long.pause_end_ns(used_ns)
         while (now := self._clock.monotonic_ns()) < end and self._is_short_work_active(task, now):
             if is_writer and self._writer_lock.present() > 1:
                 break
             self.contended_until_ns = now + CONTENDED_NS
             self._clock.sleep(min(PAUSE_NS, end - now))
-        self._owed_ns = max(0, end - now)
+        self._long.owed_ns = max(0, end - now)
 
     def _wait_for_quiet(self, task: Task, now: int, used_ns: int) -> None:
-        end = now + min(task.patience_ns + STAND_BACK_RATIO * used_ns, LEASE_NS)
-        while now < end and (self._holder is not None or self._is_short_work_active(task, now)):
-            self._clock.sleep(min(PAUSE_NS, end - now))
-            now = self._clock.monotonic_ns()
-        task.patience_ns = max(0, end - now)
+        self._take_turn(task, now)
+        end = self._background.pause_end_ns(used_ns)
+        assert task.wake is not None, "it has waited for a turn"
+        while (now := self._clock.monotonic_ns()) < end:
+            task.wake.clear()
+            if self._long.holder or self._is_short_task_running(now):
+                task.wake.wait((end - now) / 1e9)  # polling would take the interpreter from that task each time
+            elif self._is_short_work_active(task, now):
+                self._clock.sleep(LINGER_NS)
+            else:
+                break
+        self._background.owed_ns = max(0, end - now)
 
     def _is_short_work_active(self, task: Task, now: int) -> bool:
         since = max(task.started_ns, now - LINGER_NS)  # activity before the task's start was its own request
-        return self._active_ns > since or now < max(self._short.copy().values(), default=0)
+        return self._active_ns > since or self._is_short_task_running(now)
 
-    def _await_turn(self, task: Task) -> None:
-        wake = task.wake = task.wake or threading.Event()
-        with self._lock:
-            self._overdue.discard(task)
-            self._turns.add(task)
-            if self._holder is task or self._holder is None:
-                self._pass_turn()
+    def _is_short_task_running(self, now: int) -> bool:
+        return now < max(self._short.copy().values(), default=0)
+
+    def _take_turn(self, task: Task, now: int) -> None:
+        lane = self._lane(task)
         try:
-            while True:
-                with self._lock:
-                    self._expire_turn()
-                    if task not in self._turns:
-                        return
-                    wake.clear()
-                task.check_stopped()
-                wake.wait(WAKE_SECONDS)
+            lane.enter(task, now)
         except BaseException:
-            self._leave(task)
+            lane.leave(task)
             task.is_unwinding = task.is_unwinding or self._unwinding.acquire(timeout=UNWIND_SECONDS)
             raise
 
-    def _expire_turn(self) -> None:
-        # Overdue tasks may be computing. Back off, or they would slow each other down until all were running at once.
-        lease_ns = LEASE_NS << min(2 * len(self._overdue), 4)
-        if self._holder is not None and self._clock.monotonic_ns() > self._turn_end_ns + lease_ns:
-            self._overdue.add(self._holder)
-            self._pass_turn()
-
-    def _leave(self, task: Task) -> None:
-        with self._lock:
-            self._overdue.discard(task)
-            self._turns.discard(task)
-            if self._holder is task:
-                self._pass_turn()
-
-    def _pass_turn(self) -> None:
-        self._holder = self._turns.take(after=self._holder and self._holder.client)
-        self._turn_end_ns = self._clock.monotonic_ns() + TURN_NS
-        if self._holder is not None and self._holder.wake is not None:
-            self._holder.wake.set()
+    def _lane(self, task: Task) -> _Lane:
+        return self._background if task.is_background else self._long
 
 
 class _QuickSwitches:

@@ -98,7 +98,8 @@ class Session:
         """
         self._endpoint, self._core = endpoint, endpoint.core
         self._engine = self._core.database.query_engine
-        self._core.scheduler.note_activity()
+        if protocol != WINDOW:
+            self._core.scheduler.note_activity()
         token = self._token = endpoint.tokens.find(secret)
         if token is None and endpoint.tokens.required:
             raise _unauthenticated()
@@ -134,7 +135,8 @@ class Session:
     def _admit(self, continues: bool = False) -> None:
         """Raise unless the client may start a request now. One that ``continues`` earlier work may while draining."""
         endpoint, token = self._endpoint, self._token
-        self._core.scheduler.note_activity()
+        if not self.is_background:
+            self._core.scheduler.note_activity()
         if endpoint.tokens.required if token is None else not endpoint.tokens.is_valid(token):
             self._core.transactions.roll_back(self._owner)
             raise _unauthenticated()

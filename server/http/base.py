@@ -31,6 +31,8 @@ class Handler(BodyHandler):
     endpoint: Endpoint
     session: Session
     """Set by ``authenticate``."""
+    is_background = False
+    """Whether long statements go on while this connection is read and written."""
 
     def initialize(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
@@ -44,6 +46,7 @@ class Handler(BodyHandler):
     # --- access control
 
     def prepare(self) -> None:
+        self._stream.is_background = self.is_background
         try:
             self.check_origin()
             self.authenticate()

@@ -57,6 +57,7 @@ class ConsoleHandler(WindowHandler):
         elif action == "complete":
             await self.send_json(await self.session.perform(partial(_completions, request)))
         elif action == "schema":
+            self.session.is_background = True
             await self.send_json(await self.session.perform(_schema))
         else:
             encode, media_type = _FILES[action]

@@ -35,6 +35,9 @@ class _ShortHost(HTTPMessageDelegate):
 class _NotingStream(IOStream):
     """Calls ``note_activity`` before each system call, since a long task would take over the interpreter there."""
 
+    is_background = False
+    """Whether the latest request was a window's, for which no task stands back."""
+
     def __init__(self, unused: IOStream, note_activity: Callable[[], None]) -> None:
         assert unused.socket is not None
         super().__init__(unused.socket, unused.max_buffer_size, unused.read_chunk_size)
@@ -42,7 +45,8 @@ class _NotingStream(IOStream):
         self._note_activity = note_activity
 
     def read_from_fd(self, buf: bytearray | memoryview) -> int | None:
-        self._note_activity()
+        if not self.is_background:
+            self._note_activity()
         count = super().read_from_fd(buf)
         if count and self._is_new:
             self._is_new = False
@@ -52,7 +56,8 @@ class _NotingStream(IOStream):
         return count
 
     def write_to_fd(self, data: memoryview) -> int:
-        self._note_activity()
+        if not self.is_background:
+            self._note_activity()
         try:
             return super().write_to_fd(data)
         finally:

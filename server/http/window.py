@@ -10,15 +10,19 @@ import asyncio
 import gzip
 import hmac
 import random
-from functools import lru_cache
+from collections.abc import Awaitable, Callable, Hashable
+from contextlib import nullcontext
+from functools import lru_cache, partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from urllib.parse import quote, unquote
 
 from tornado.web import HTTPError
 
 from memoradb.core.errors import AuthenticationError, RemoteProtocolError
 from memoradb.memory.operation import Operation
+from memoradb.memory.operations.activity import activity
+from memoradb.memory.operations.questions import questions
 
 from ..endpoint import Endpoint
 from ..session import WINDOW, Session
@@ -40,6 +44,9 @@ BEAT_SECONDS: Final = 0.4
 
 BEATS_MAX: Final = 60
 """Beats after which the feed answers even if nothing has changed."""
+
+SHARED_SECONDS: Final = 2
+"""Time for which the answer to a read is kept for other windows."""
 
 
 def sign_in(handler: Handler, secret: str) -> bool:
@@ -65,6 +72,8 @@ def _opens(endpoint: Endpoint, secret: str) -> bool:
 
 class WindowHandler(Handler):
     """Admits requests that come from the window's own page and carry its cookie."""
+
+    is_background = True
 
     def set_default_headers(self) -> None:
         self.set_header("Content-Security-Policy", POLICY)
@@ -116,6 +125,7 @@ class FeedHandler(WindowHandler):
     """GET ``api/feed?after=MARK``: waits until the database's mark is another one, and returns it."""
 
     async def get(self) -> None:
+        self.session.is_background = True
         after = self.get_query_argument("after", "")
         for _ in range(BEATS_MAX):
             await asyncio.sleep(BEAT_SECONDS * random.uniform(0.75, 1.25))  # so that windows do not ask at once
@@ -127,28 +137,61 @@ class FeedHandler(WindowHandler):
         return "-".join(map(str, self.session.latest()))
 
 
-class Refreshes:
-    """Lets the refreshes of all windows run one at a time, and share recent answers."""
+class _Answer(NamedTuple):
+    number: int
+    """Counts the reads in the order in which they began."""
+    mark: object
+    """The state of the database when the read began."""
+    value: dict[str, object]
+
+
+class SharedReads:
+    """Lets windows share their answers, and runs their refreshes one at a time."""
 
     def __init__(self) -> None:
-        self.turn = asyncio.Lock()
-        self.answers: dict[object, dict[str, object]] = {}
+        self._turn = asyncio.Lock()
+        self._answers: dict[Hashable, _Answer] = {}
+        self._begun = 0
+
+    async def answer(
+        self,
+        key: Hashable,
+        mark: Callable[[], object],
+        read: Callable[[], Awaitable[dict[str, object]]],
+        is_refresh: bool,
+    ) -> dict[str, object]:
+        """Return an answer that includes all changes made before this call. Call ``read`` if there is none."""
+        earlier, wanted = self._begun, mark()
+
+        def usable() -> _Answer | None:
+            kept = self._answers.get(key)
+            return kept if kept and (kept.mark == wanted or kept.number > earlier) else None
+
+        async with self._turn if is_refresh and not usable() else nullcontext():
+            if (found := usable()) is None:
+                self._begun += 1
+                found = self._answers[key] = _Answer(self._begun, mark(), await read())
+                asyncio.get_running_loop().call_later(SHARED_SECONDS, self._expire, key, found.number)
+        return found.value
+
+    def _expire(self, key: Hashable, number: int) -> None:
+        if key in self._answers and self._answers[key].number == number:
+            del self._answers[key]
 
 
 class OperationHandler(WindowHandler, MemoryHandler):
-    """POST ``api/memory/NAME``. ``?refresh=version`` follows a change, and ``?refresh=activity`` also a question."""
+    """POST ``api/memory/NAME``. ``?refresh`` marks a read that follows the feed, for which no person waits."""
 
     async def result(self, operation: Operation[..., Any], inputs: dict[str, Any]) -> dict[str, object]:
-        self.session.is_background = not operation.writes
-        follows = self.get_query_argument("refresh", "")
-        if operation.writes or not follows:
-            return await super().result(operation, inputs)
-        refreshes: Refreshes = self.settings["refreshes"]
-        position, question = self.session.latest()
-        key = (position, follows == "activity" and question, self.session.principal, operation.name, repr(inputs))
-        if key not in refreshes.answers:
-            async with refreshes.turn:
-                if key not in refreshes.answers:
-                    refreshes.answers[key] = await super().result(operation, inputs)
-                    asyncio.get_running_loop().call_later(2 * BEAT_SECONDS, refreshes.answers.pop, key)
-        return refreshes.answers[key]
+        run = partial(super().result, operation, inputs)
+        if operation.writes:
+            return await run()
+
+        def mark() -> object:
+            position, question = self.session.latest()
+            return (position, question) if operation in (activity, questions) else position
+
+        self.session.is_background = True
+        reads: SharedReads = self.settings["reads"]
+        key = (self.session.principal, operation.name, repr(inputs))
+        return await reads.answer(key, mark, run, "refresh" in self.request.query_arguments)

@@ -3,6 +3,7 @@
 import sys
 import weakref
 from collections import Counter
+from unittest.mock import Mock
 
 import pytest
 
@@ -34,6 +35,12 @@ class Machine:
 
     def task(self, client: str = "a") -> Task:
         return Task(self.scheduler, client, self.clock)
+
+    def background(self) -> Task:
+        task = self.task("window")
+        task.is_background = True
+        task.wake = Mock(wait=Mock(side_effect=lambda seconds: self.clock.advance(round(seconds * 1e9))))
+        return task
 
     def work(self, task: Task, ns: int) -> int:
         """Compute for ``ns``, then check. Return the length of the pause."""
@@ -71,13 +78,33 @@ def test_a_long_task_stands_back_for_short_work_but_not_for_ever() -> None:
 @pytest.mark.parametrize("used_ns", [0, LONG_NS])
 def test_a_background_task_stands_back_for_any_other_and_holds_up_none(used_ns: int) -> None:
     machine, interval = Machine(), sys.getswitchinterval()
-    background = machine.task("window")
-    background.is_background = True
+    background = machine.background()
     with machine.scheduler.working(background), machine.scheduler.working(other := machine.task()):
         assert machine.work(other, used_ns) == 0
-        assert machine.work(background, STEP_NS) == TURN_NS + STAND_BACK_RATIO * (used_ns + STEP_NS)
+        assert machine.work(background, STEP_NS) == STAND_BACK_RATIO * (used_ns + STEP_NS)
         assert machine.work(background, STEP_NS) == STAND_BACK_RATIO * STEP_NS
     assert sys.getswitchinterval() == interval
+
+
+def test_a_background_task_sleeps_until_other_work_ends_and_its_own_end_pauses_nothing() -> None:
+    machine = Machine()
+    with machine.scheduler.working(background := machine.background()), machine.scheduler.working(machine.task()):
+        machine.work(background, LONG_NS)
+        assert background.wake.wait.call_count == 1
+        background.wake.reset_mock()
+    assert background.wake.set.call_count == 1
+    with machine.scheduler.working(long := machine.task()):
+        with machine.scheduler.working(machine.background()):
+            machine.work(long, LONG_NS)
+        assert machine.work(long, STEP_NS) == 0
+
+
+def test_background_tasks_run_one_at_a_time_unless_one_is_blocked() -> None:
+    machine = Machine()
+    first, second = machine.background(), machine.background()
+    with machine.scheduler.working(first), machine.scheduler.working(second):
+        assert machine.work(first, STEP_NS) == 0
+        assert machine.work(second, STEP_NS) > TURN_NS + LEASE_NS
 
 
 def test_undisturbed_work_pays_for_a_later_pause_and_then_all_tasks_take_small_steps() -> None:

@@ -1,5 +1,6 @@
 """Who gets into the window, and what ``memoradb window`` does when the store changes hands."""
 
+import asyncio
 import gzip
 import json
 import re
@@ -13,6 +14,7 @@ import pytest
 from memoradb.cli.serve import announcement
 from memoradb.server.config import ServerConfig
 from memoradb.server.core import core_of
+from memoradb.server.http.window import SharedReads
 from memoradb.server.proxy import contents_of
 from memoradb.server.tokens import add_token, revoke_token
 from memoradb.server.window_key import FILE
@@ -91,12 +93,32 @@ def test_the_feed_tells_of_changes_and_questions(db, link) -> None:
 
 
 def test_windows_share_a_refresh_until_something_changes(db, link, monkeypatch) -> None:
-    monkeypatch.setattr("memoradb.server.http.window.BEAT_SECONDS", 1e9)
+    monkeypatch.setattr("memoradb.server.http.window.SHARED_SECONDS", 1e9)
     owner = Visitor(link)
-    assert {owner.ask("api/memory/recent?refresh=version", {}).status for _ in range(10)} == {200}
+    assert {owner.ask("api/memory/recent?refresh", {}).status for _ in range(10)} == {200}
     assert core_of(db).served.by_protocol["window"] == 1
     owner.store()
-    assert b"ferry" in owner.ask("api/memory/recent?refresh=version", {}).body
+    assert b"ferry" in owner.ask("api/memory/recent?refresh", {}).body
+
+
+def test_a_queued_refresh_takes_an_answer_begun_after_it_came_but_no_older_one() -> None:
+    async def answers() -> list[dict]:
+        reads, go, waiting = SharedReads(), asyncio.Event(), []
+
+        async def read() -> dict:
+            position = len(waiting)
+            await go.wait()
+            return {"position": position}
+
+        for _ in range(4):  # each comes after another change
+            waiting.append(asyncio.create_task(reads.answer("key", waiting.__len__, read, is_refresh=True)))
+            await asyncio.sleep(0)
+        go.set()
+        return await asyncio.gather(*waiting)
+
+    first, second, *later = asyncio.run(answers())
+    assert (first, second) == ({"position": 1}, {"position": 4})
+    assert all(answer is second for answer in later)
 
 
 def test_the_command_opens_a_held_store_to_its_owner_alone_and_takes_it_over(db) -> None:

@@ -1,6 +1,6 @@
 // Requests to the server: memory operations and statements.
 
-import { live, type Counter } from './live.svelte';
+import { live } from './live.svelte';
 
 /** The server's problem document. */
 export interface Problem {
@@ -21,15 +21,15 @@ export class Failure extends Error {
   }
 }
 
-let refresh: Counter | undefined;
+let refresh = false;
 
-/** Mark the requests that `start` sends at once as refreshes, whose answers the server shares between windows. */
-export function inBackground<T>(start: () => T, follows: Counter = 'version'): T {
-  refresh = follows;
+/** Mark the requests that `start` sends at once as refreshes, which the user does not wait for. */
+export function inBackground<T>(start: () => T): T {
+  refresh = true;
   try {
     return start();
   } finally {
-    refresh = undefined;
+    refresh = false;
   }
 }
 
@@ -38,7 +38,7 @@ export async function post(path: string, body: string, signal?: AbortSignal): Pr
   const awaited = refresh ? 0 : 1;
   queueMicrotask(() => (live.requests += awaited)); // later, so that a calling effect does not depend on it
   try {
-    const response = await fetch(`api/${path}${refresh ? `?refresh=${refresh}` : ''}`, {
+    const response = await fetch(`api/${path}${refresh ? '?refresh' : ''}`, {
       method: 'POST',
       body,
       signal,

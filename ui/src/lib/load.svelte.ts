@@ -24,7 +24,7 @@ class Loader<T> {
       this.#take(read());
     });
     $effect(() => {
-      if (!this.#running && live[follows] !== this.#version) untrack(() => this.#take(inBackground(read, follows)));
+      if (!this.#running && live[follows] !== this.#version) untrack(() => this.#take(inBackground(read)));
     });
   }
 
