@@ -73,6 +73,10 @@ class StatementResult:
             return self._values
         return found
 
+    def pieces(self) -> Sequence[Sequence[Shown]]:
+        """Return the batches, each a sequence of columns, without converting them."""
+        return [self.values] if self._pieces is None else self._pieces
+
     def rows(self) -> Iterator[tuple[Value, ...]]:
         """Iterate over the rows, converting one batch at a time to limit memory use."""
         if self._pieces is None:

@@ -11,7 +11,7 @@ It is thread-safe and holds no client state: callers own their transactions and 
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from traceback import clear_frames
 from typing import TYPE_CHECKING, Final
@@ -92,6 +92,8 @@ class QueryEngine:
     costs: Costs = DEFAULT_COSTS
     import_directory: str = ""
     """The default for ``Options.import_directory``."""
+    run_read: Callable[[Statement, Prepared, Mapping[str, Value], GraphView, Options], StatementResult] | None = None
+    """Replaces ``run`` for auto-commit reads, so that a server can move long ones to other processes."""
     preparation: Preparation = field(init=False)
     running: Running = field(default_factory=Running, init=False)
     """The statement that the current thread is running; detects procedures that call back into the database."""
@@ -252,6 +254,8 @@ class QueryEngine:
             logical = prepared.plan.logical
             try:
                 if logical.read_only or options.read_only or logical.mode is StatementMode.EXPLAIN:
+                    if statement is not None and (run_read := self.run_read) is not None:
+                        return run_read(statement, prepared, given, snapshot, options)
                     return self.run(text, prepared, given, snapshot, options)
                 if statement is None or (prepared.plan.line is not None and self.storage.store.is_settled):
                     own = self.storage.begin(exclusive=True, origin=options.origin)

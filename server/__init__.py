@@ -6,6 +6,7 @@ Start with ``app``, which starts and stops the listeners according to ``config``
 - A ``session`` is one client. It enters through an ``endpoint``: a server's ports, or the door of a shared directory.
   All endpoints of a database share one ``core``, with its counters and ``transactions``.
 - ``workers`` gives each client its share of threads, and ``scheduler`` makes long statements take turns.
+- ``readers/`` moves long reads to other processes.
 - ``transport/`` bounds connections and bytes in flight, and decodes and encodes large messages in pieces.
 - ``items`` implements the simple node, edge and vector API.
 - ``changes``, ``summary`` and ``retried`` provide the change feed, statement summaries and results of retried writes.

@@ -262,9 +262,9 @@ def running(database: Database, config: ServerConfig) -> Iterator[Server]:
     Raises:
         ConfigurationError: see ``Server.start``.
     """
+    server = Server(database, config)
     runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)
     loop = runner.get_loop()
-    server = Server(database, config)
 
     def run() -> None:
         with runner:  # closing cancels leftover tasks. The calling thread cannot do that if it runs another loop.

@@ -34,6 +34,7 @@ class ServerConfig:
     import_directory: str | None = None
     mcp_memory_file: str = ""
     """The file that the ``server-memory`` tools import first, from MEMORY_FILE_PATH."""
+    workers: int = 0
 
     def check(self, has_named_tokens: bool = False) -> None:
         """Raise ``ConfigurationError`` if a port is invalid or a non-loopback host has no token."""

@@ -26,6 +26,11 @@ class Endpoint:
         self.config = config or ServerConfig()
         self.tokens = Tokens(None if self.is_local else database.storage.path, self.config.token)
         self.config.check(self.tokens.required)
+        self.readers = None
+        if self.config.workers:
+            from .readers.pool import ReaderPool
+
+            self.readers = ReaderPool(database.query_engine, self.config.workers)
         self.core = core_of(database)
         self.workers = Workers(self.core.scheduler)
         self.core.workers.append(self.workers)
@@ -66,9 +71,11 @@ class Endpoint:
         self.core.scheduler.note_activity()
 
     def close(self) -> None:
-        """End the worker threads and flush the log."""
+        """End the worker threads and readers, and flush the log."""
         self.is_draining = self.is_stopped = True
         self.workers.close()
+        if self.readers is not None:
+            self.readers.close()
         self.log.close()
         if self.workers in self.core.workers:
             self.core.workers.remove(self.workers)

@@ -31,7 +31,7 @@ def health(endpoint: Endpoint) -> dict[str, object]:
 
 def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
     """Return all metrics. The caller reads ``history_horizon`` in a worker, since that reads files."""
-    core = endpoint.core
+    core, readers = endpoint.core, endpoint.readers
     served, storage = core.served, core.database.storage
     return {
         **storage.metrics(),
@@ -41,6 +41,9 @@ def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
         "statements": served.statements,
         "statements_running": core.running,
         "statements_on_loop": served.on_loop,
+        "statements_in_readers": readers.answered if readers else 0,
+        "readers_ready": len(readers.ready) if readers else 0,
+        "readers_replaced": readers.replaced if readers else 0,
         "statements_slow": endpoint.log.slow,
         "statement_errors": served.errors,
         "statement_log_dropped": endpoint.log.dropped,

@@ -115,6 +115,7 @@ _DECLARED: Final = (
         "sample", None, "Fill a new database with this sample graph first.", choices=("python", "people", "memories")
     ),
     Setting("timeout_ms", _SERVER.query_timeout_ms, "Time limit for each statement."),
+    Setting("workers", _SERVER.workers, "Number of reader processes that run long reads.", bounds=(0, 256)),
     Setting("grace_seconds", _SERVER.grace_seconds, "How long running statements may continue at shutdown."),
     Setting("body_bytes_max", _SERVER.body_bytes_max, "Maximum size of an HTTP request body.", bounds=(1, 1 << 30)),
     Setting(

@@ -191,10 +191,13 @@ class LogRecords:
             )
         return GraphStore(self._uuid, postpones)
 
-    def state_at(self, position: int, postpones: bool = False) -> GraphStore:
-        """Rebuild a member's store, with its request table, at a committed position."""
+    def state_at(self, position: int, postpones: bool = False, keeps_requests: bool = True) -> GraphStore:
+        """Rebuild the store at a committed position, by default with a request table."""
         store = self.base(position, postpones)
-        store.keep_requests()
+        if keeps_requests:
+            store.keep_requests()
+        else:
+            store.requests = None
         replay = Replay(store)
         for entry in self.entries(store.position, position):
             replay.add(entry.position, entry.logged())
