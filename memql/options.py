@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from typing import Final
+from typing import Final, Literal, TypeAlias
 
 from msgspec import Struct
 
@@ -13,6 +13,8 @@ from memoradb.core.values import Value
 
 from .exec.runtime.context import KernelUse
 from .result import StatementResult
+
+CommitMode: TypeAlias = Literal["wait", "submit", "refuse"]
 
 
 class Options(Struct):
@@ -29,6 +31,8 @@ class Options(Struct):
         origin: the principal and reason to record with the statement's changes.
         answer: encodes the result that is stored as the response to ``origin.request``.
         import_directory: the absolute path that LOAD CSV may read below; empty turns it off. None uses the engine's.
+        commit: whether an auto-commit write waits for its commit, leaves that to the caller (``submit``), or raises
+            ``NotLeader`` before it starts (``refuse``).
     """
 
     timeout_ms: int | None = None
@@ -43,6 +47,7 @@ class Options(Struct):
     origin: Origin | None = None
     answer: Callable[[StatementResult], bytes] | None = None
     import_directory: str | None = None
+    commit: CommitMode = "wait"
 
 
 PLAIN_OPTIONS: Final = Options()

@@ -27,6 +27,7 @@ from memoradb.core.errors import (
     DeadlineExceeded,
     MemoraDBError,
     MemQLError,
+    NotLeader,
     ParameterMissing,
     SemanticError,
     SnapshotTooOld,
@@ -257,6 +258,8 @@ class QueryEngine:
                     if statement is not None and (run_read := self.run_read) is not None:
                         return run_read(statement, prepared, given, snapshot, options)
                     return self.run(text, prepared, given, snapshot, options)
+                if options.commit == "refuse":
+                    raise NotLeader("The statement writes.")
                 if statement is None or (prepared.plan.line is not None and self.storage.store.is_settled):
                     own = self.storage.begin(exclusive=True, origin=options.origin)
                 elif logical.is_batched:
@@ -543,7 +546,7 @@ def _commit(transaction: OwnTransaction, result: StatementResult, options: Optio
     """Commit an auto-commit transaction, and record its log position and number in the summary."""
     if options.answer is not None:
         transaction.origin = structs.replace(transaction.origin or Origin(), answer=options.answer(result))
-    committed = transaction.commit()
+    committed = transaction.commit(options.commit != "submit")
     result.summary.position, result.summary.transaction = committed.position, committed.transaction
     return committed
 

@@ -183,6 +183,10 @@ class Server:
             self._wire = await loop.create_server(
                 lambda: WireConnection(self.endpoint, self._connections), sock=next(sockets)
             )
+        if self.endpoint.gateway is not None:
+            from .cluster.forwarded import accept_links
+
+            accept_links(self.endpoint, self._connections)
         self._in_background(self._warm_up())
         if config.mcp_port:
             self._in_background(self._serve_mcp(next(sockets)))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, cast
 from weakref import WeakValueDictionary
 
 from memoradb.database import Database
@@ -67,6 +67,21 @@ class SessionCore:
         """The statement log of each running server that keeps one."""
         self.short: set[str] = set()
         """The statements that may run on an event loop."""
+        self.writes: dict[str, bool] = {}
+        """In a cluster, the statements known to need the leader, and whether each may run on an event loop."""
+        self.forwarded_position = 0
+        """The leader's position after the latest forwarded request. Reads wait for it."""
+        self._noting = threading.Lock()
+
+    @property
+    def bookmark(self) -> int:
+        """A committed position that includes all that clients have read or written through this process."""
+        return max(self.database.storage.position, self.forwarded_position)
+
+    def note_forwarded(self, position: int) -> None:
+        """Advance ``forwarded_position``."""
+        with self._noting:
+            self.forwarded_position = max(self.forwarded_position, position)
 
     @property
     def running(self) -> int:
@@ -90,13 +105,24 @@ class SessionCore:
             query not in self.short
             and summary.query_type == "r"
             and summary.as_of is None  # a historical snapshot may have to be rebuilt first
-            and len(query) <= SHORT_TEXT_MAX
-            # SHOW TRANSACTIONS and LOAD CSV depend on what the client may do.
-            and not any(word in query.upper() for word in ("CALL", "TRANSACTION", "CSV"))
+            and _is_restartable(query)
         ):
             if len(self.short) >= SHORT_MAX:
                 self.short.clear()
             self.short.add(query)
+
+    def classify_write(self, query: str, summary: Summary | None = None) -> None:
+        """Remember that a statement needs the leader and, after a run, whether it is short."""
+        if len(self.writes) >= SHORT_MAX:
+            self.writes.clear()
+        if len(query) <= SHORT_TEXT_MAX:
+            is_short = summary is not None and summary.time_ns - summary.compile_ns <= 2 * SHORT_NS
+            self.writes[query] = is_short and "w" in cast(Summary, summary).query_type and _is_restartable(query)
+
+
+def _is_restartable(query: str) -> bool:
+    # SHOW TRANSACTIONS and LOAD CSV depend on what the client may do.
+    return len(query) <= SHORT_TEXT_MAX and not any(word in query.upper() for word in ("CALL", "TRANSACTION", "CSV"))
 
 
 _cores: Final[WeakValueDictionary[int, SessionCore]] = WeakValueDictionary()

@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Final
+from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.database import Database
 
 from .config import ServerConfig
 from .core import core_of
+from .scheduler import Task
 from .statement_log import StatementLog
+from .terms import Standing
 from .tokens import Tokens
 from .window_key import read_key
 from .workers import Workers
+
+if TYPE_CHECKING:
+    from .cluster.gateway import Gateway
 
 POLL_SECONDS: Final = 0.005
 
@@ -40,21 +45,37 @@ class Endpoint:
         self.is_draining = False
         """Whether only open transactions may start further work."""
         self.is_stopped = False
+        self.held: dict[Task, object] = {}
+        """The requests that wait for the cluster, with their sessions."""
+        self.gateway: Gateway | None = None
+        self.session_class: Any = None
+        if database.member is not None:
+            from .cluster import gateway, session
+
+            self.gateway, self.session_class = gateway.Gateway(self.core), session.MemberSession
+
+    def standing(self) -> Standing:
+        """Return what an answer says about this server."""
+        if self.gateway is None:
+            return Standing(self.core.database.storage.position)
+        return Standing(self.core.bookmark, self.gateway.member.number, self.gateway.member.leader)
 
     async def drain(self, seconds: float) -> None:
         """Refuse new work and wait up to ``seconds`` for running requests. Then cancel the rest and roll back."""
         self.is_draining = True
         loop = asyncio.get_running_loop()
         end = loop.time() + seconds
-        while self.workers.tasks and loop.time() < end:
+        while (self.workers.tasks or self.held) and loop.time() < end:
             await asyncio.sleep(POLL_SECONDS)
         self.is_stopped = True
-        for task in self.workers.tasks:
+        for task in (*self.workers.tasks, *self.held):
             task.cancel()
-        while self.workers.tasks:
+        while self.workers.tasks or self.held:
             await asyncio.sleep(POLL_SECONDS)
         await asyncio.sleep(0)  # let the last handlers send their responses
         self.core.transactions.roll_back_endpoint(self)
+        if self.gateway is not None:
+            self.gateway.close()
 
     def expect_takeover(self) -> None:
         """Keep recovery short, because a joined process will take over the store if this one ends."""

@@ -4,20 +4,28 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.errors import ConnectionLost, OutcomeUnknown
+import orjson
+
+from memoradb.core.errors import ConnectionLost, MemoraDBError, OutcomeUnknown
 from memoradb.core.limits import ANSWER_BYTES_MAX
 from memoradb.core.origin import PARTIAL_ANSWER
 from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
 
-from .client.answers import decode_result
-from .http.values import msgpack_pieces
+from .attempts import COMMITTED
+from .client.answers import decode_result, remote_error
+from .http.values import json_bytes, msgpack_pieces
 
 CLOCK_STEP_US: Final = 5_000_000
 """Microseconds by which the clock may have stepped back while a request was in flight."""
 
 KEPT_ROWS_MAX: Final = 1_000
 """Maximum rows of a result that is stored with its transaction."""
+
+MESSAGE_MAX: Final = 10_000
+"""Maximum characters of a stored error message."""
+
+_FAILED: Final = PARTIAL_ANSWER + b"!"
 
 
 def kept_answer(result: StatementResult) -> bytes:
@@ -29,6 +37,17 @@ def kept_answer(result: StatementResult) -> bytes:
     return answer
 
 
+def kept_error(error: MemoraDBError) -> bytes:
+    """Encode an error as the outcome of a request."""
+    return _FAILED + json_bytes(error.to_dict() | {"message": error.message[:MESSAGE_MAX]})
+
+
+def check_kept_error(found: Answered, query: str | None = None) -> None:
+    """Raise the error that was stored as the outcome of a request, if any."""
+    if found.answer and found.answer.startswith(_FAILED):
+        raise remote_error(orjson.loads(found.answer[len(_FAILED) :]), query)
+
+
 def kept_result(found: Answered, query: str) -> StatementResult:
     """Rebuild the result of a committed statement from its stored form.
 
@@ -36,17 +55,20 @@ def kept_result(found: Answered, query: str) -> StatementResult:
         ConnectionLost: the result was too large to be stored.
         OutcomeUnknown: the statement commits in batches, and may not have finished.
     """
+    check_kept_error(found, query)
     if found.answer == PARTIAL_ANSWER:
         raise OutcomeUnknown(
             f"The process that ran the statement ended after committing some or all of its batches, starting with "
             f"transaction {found.transaction}.",
             hint="Check what is missing before you send it again.",
+            detail=COMMITTED,
         )
     if not found.answer:
         raise ConnectionLost(
             f"The statement has happened, as transaction {found.transaction}, but its many rows were lost with the "
             "process that ran it.",
             hint="Do not send it again; read what you need.",
+            detail=COMMITTED,
         )
     result = decode_result(found.answer, query)
     result.summary.position, result.summary.transaction = found.position, found.transaction

@@ -14,7 +14,7 @@ from collections.abc import Callable, Hashable, Mapping
 from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, Self, TypeVar, cast
 
 from msgspec import structs
 
@@ -25,8 +25,8 @@ from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.values import Value
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.question_log import Asked
+from memoradb.memql.options import CommitMode, Options
 from memoradb.memql.result import StatementResult
-from memoradb.memql.session import Options
 from memoradb.result import Result
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Committed, Isolation, Transaction
@@ -37,6 +37,7 @@ from .endpoint import POLL_SECONDS, Endpoint
 from .metrics import Metrics, collect
 from .retried import kept_answer
 from .scheduler import DECODING_NS, LONG_NS, Task
+from .terms import DEFAULT_TERMS, Terms, max_age_ms, unknown_bookmark
 from .tokens import UNNAMED
 from .transactions import Owner
 
@@ -71,6 +72,15 @@ def bearer(header: str) -> str | None:
 class Session:
     """An authenticated client, for the duration of a connection or of one request. Use it on the endpoint's loop."""
 
+    is_member = False
+    terms = DEFAULT_TERMS
+    """The terms of the current request."""
+    _commits: CommitMode = "wait"
+
+    def __new__(cls, endpoint: Endpoint, *_: Any, **__: Any) -> Self:
+        """Create a ``MemberSession`` on a member of a cluster, so that no protocol can bypass it."""
+        return object.__new__(endpoint.session_class or cls)
+
     def __init__(
         self,
         endpoint: Endpoint,
@@ -81,6 +91,7 @@ class Session:
         address: str = "",
         is_connection: bool = False,
         import_directory: str = "",
+        is_forwarded: bool = False,
     ) -> None:
         """Authenticate a client.
 
@@ -92,6 +103,7 @@ class Session:
             address: the client's host or process.
             is_connection: whether transactions end with this session, instead of belonging to the token.
             import_directory: a local process's directory for LOAD CSV. Clients of a server get the server's.
+            is_forwarded: whether another member has authenticated the client, and sets its time limits.
 
         Raises:
             AuthenticationError: a token is required, and this one is not valid.
@@ -101,7 +113,8 @@ class Session:
         if protocol != WINDOW:
             self._core.scheduler.note_activity()
         token = self._token = endpoint.tokens.find(secret)
-        if token is None and endpoint.tokens.required:
+        self._is_forwarded = is_forwarded
+        if token is None and not is_forwarded and endpoint.tokens.required:
             raise _unauthenticated()
         self.protocol = protocol
         self.principal = token.name if token else name[:NAME_MAX].encode("utf-8", "replace").decode() or protocol
@@ -120,7 +133,9 @@ class Session:
         self._owner = Owner(endpoint, token, object() if is_connection else None)
         self._tasks: set[Task] = set()
         # A joined ``Database`` behaves like an embedded one, which has no time limit.
-        self._limit_ms = None if endpoint.is_local and is_connection else endpoint.config.query_timeout_ms
+        self._limit_ms = (
+            None if is_forwarded or (endpoint.is_local and is_connection) else endpoint.config.query_timeout_ms
+        )
 
     def close(self) -> None:
         """Cancel the session's requests, and roll back the transactions of its connection."""
@@ -132,12 +147,19 @@ class Session:
 
     # --- identity and limits
 
+    def expect(self, terms: Terms | None) -> None:
+        """Set the terms of the next request, or raise ``ArgumentError``. A single node satisfies every read level."""
+        self.terms = terms or DEFAULT_TERMS
+        if terms is not None and max_age_ms(terms.read) is None:
+            if terms.bookmark < 0 or (not self.is_member and terms.bookmark > self._core.bookmark):
+                raise unknown_bookmark(terms.bookmark)
+
     def _admit(self, continues: bool = False) -> None:
         """Raise unless the client may start a request now. One that ``continues`` earlier work may while draining."""
         endpoint, token = self._endpoint, self._token
         if not self.is_background:
             self._core.scheduler.note_activity()
-        if endpoint.tokens.required if token is None else not endpoint.tokens.is_valid(token):
+        if not (endpoint.tokens.is_valid(token) if token else self._is_forwarded or not endpoint.tokens.required):
             self._core.transactions.roll_back(self._owner)
             raise _unauthenticated()
         if endpoint.is_stopped if continues else endpoint.is_draining:
@@ -219,6 +241,7 @@ class Session:
                         origin=self._signed(origin, inside),
                         answer=None if task.request is None else kept_answer,
                         import_directory=self._imports,
+                        commit=self._commits,
                     )
                     if inside is None:
                         self._core.short.discard(query)
@@ -304,7 +327,7 @@ class Session:
 
     # --- transactions
 
-    def begin(
+    async def begin(
         self, name: Hashable, isolation: str = "serializable", timeout_ms: int | None = None, idle_ms: int | None = None
     ) -> None:
         """Begin a transaction under ``name``. Raises like ``OpenTransactions.begin``."""

@@ -83,6 +83,11 @@ class OpenTransactions:
         self._open[owner] = owned
         self._start_timer(owner, name)
 
+    def find(self, owner: Owner, name: Hashable) -> Transaction | None:
+        """Return an open transaction without reserving it, or None."""
+        found = self._open.get(owner, {}).get(name)
+        return None if found is None else found.storage
+
     @contextmanager
     def use(self, owner: Owner, name: Hashable) -> Generator[Transaction]:
         """Reserve a transaction for one statement.

@@ -294,6 +294,11 @@ class Engine:
         return self.store.snapshot().position
 
     @property
+    def leads(self) -> bool:
+        """Whether commits can start here, which in a cluster is true of one member only."""
+        return self._sequencer.leads
+
+    @property
     def uuid(self) -> str:
         """The UUID of the graph."""
         return self.store.uuid
@@ -445,12 +450,13 @@ class Engine:
         """Unregister a finished transaction."""
         self._timed.discard(transaction)
 
-    def commit(self, transaction: Transaction) -> Committed:
+    def commit(self, transaction: Transaction, wait: bool = True) -> Committed:
         """Validate, log and apply a transaction, wait for its commit, and publish it. Ends the transaction."""
         store = transaction.overlay.base.store
         committed = self.submit(transaction)
         try:
-            self._publish(store, committed.position)
+            if wait or self._sequencer.committed >= committed.position:  # it may have committed before it was applied
+                self._publish(store, committed.position)
         except OutcomeUnknown:
             if committed.transaction is None:
                 raise store_replaced() from None

@@ -43,6 +43,10 @@ class Chosen:
         self.storage = storage
         self._upkeeps: dict[str, ChosenUpkeep] = {}
         self._lock = threading.Lock()
+        self.resume()
+
+    def resume(self) -> None:
+        """Start the upkeep of the models that the store names."""
         for note in (ACTIVE, WANTED):
             self.upkeep(note)
 

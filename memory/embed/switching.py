@@ -47,7 +47,8 @@ class ChosenUpkeep(VectorUpkeep):
             self._model.unload()
             return None
         self._place = CURRENT if active == self._record else NEXT
-        if self._place is CURRENT and self._tidied != notes:
+        leads = self._database.storage.leads  # a follower only loads the model, for questions
+        if leads and self._place is CURRENT and self._tidied != notes:
             self._tidy()
         if self._position is None:
             try:
@@ -55,11 +56,11 @@ class ChosenUpkeep(VectorUpkeep):
             except Exception as error:  # third-party code may raise anything
                 return self._fail([], error)
             self.error = None
-        pause = super().step() if active else None
-        if self._place is NEXT and (pause is None or not self.waiting):
+        pause = super().step() if active or not leads else None
+        if leads and self._place is NEXT and (pause is None or not self.waiting):
             self._activate()
             return 0.0
-        if not self.waiting:
+        if self._place is CURRENT and not self.waiting:
             self._caught_up = notes
         return pause
 

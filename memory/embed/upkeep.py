@@ -19,7 +19,7 @@ import numpy as np
 from pyroaring import BitMap64
 
 from memoradb.core.columns import BoolArray, ConstantColumn, IntArray
-from memoradb.core.errors import DatabaseClosed, HistoryUnavailable, MemoraDBError
+from memoradb.core.errors import ConsensusError, DatabaseClosed, HistoryUnavailable, MemoraDBError, WriteConflict
 from memoradb.core.packed_vectors import VECTOR, Layout, Packed
 from memoradb.core.vector_columns import VectorColumn, matrix_of, vector_column
 from memoradb.storage.view import Element, GraphView
@@ -41,6 +41,8 @@ GATHER_SECONDS: Final = 0.05
 """Pause after catching up, so that memories stored one by one share a commit of vectors."""
 IDLE_SECONDS: Final = 5.0
 """Interval at which an idle upkeep checks whether a question has revealed a new vector length."""
+FOLLOWER_SECONDS: Final = 0.5
+"""Interval at which the upkeep of a cluster's follower checks whether it leads."""
 _SCANNED: Final = 1_024
 
 
@@ -62,6 +64,8 @@ class VectorUpkeep:
         """Vector lengths seen. Each causes one scan, so an embedder that keeps changing cannot cause endless work."""
         self._position: int | None = None
         """Log position up to which changes have been read; None before the initial scan."""
+        self._has_followed = False
+        """Whether another member of the cluster did the work at the last step."""
         self._new = BitMap64()
         """Ids of nodes whose text needs a vector."""
         self._failed: dict[int, None] = {}
@@ -78,6 +82,12 @@ class VectorUpkeep:
 
     def step(self) -> float | None:
         """Embed and commit some texts. Return the seconds to wait at most afterwards, or None to wait for a commit."""
+        if not self._database.storage.leads:
+            self._position, self._has_followed = self._database.storage.position, True
+            self._new, self._failed = BitMap64(), {}
+            return None
+        if self._has_followed:  # find out what the previous leader left undone
+            self._position, self._has_followed = None, False
         self._follow()
         waiting, count = (self._new, COMMITTED_MAX) if self._new else (self._failed, 1)
         ids = list(islice(waiting, count))
@@ -204,9 +214,14 @@ class VectorUpkeep:
                     pause = self.step()
                 except DatabaseClosed:
                     return
+                except (ConsensusError, WriteConflict):  # the leader has changed
+                    pause = GATHER_SECONDS
                 except MemoraDBError as error:  # for example a full disk; the work stays queued
                     self.error, pause = error, PAUSE_SECONDS_MAX
-                if pause != 0.0:
+                if not self._database.storage.leads:
+                    time.sleep(pause or FOLLOWER_SECONDS)
+                    self._database.storage.snapshot()  # raises once the database is closed
+                elif pause != 0.0:
                     self._database.storage.history.wait_beyond(position, pause or IDLE_SECONDS)
                 elif not self._new:
                     time.sleep(GATHER_SECONDS)

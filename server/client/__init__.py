@@ -5,7 +5,7 @@ client requests MessagePack to preserve types that JSON lacks. Explicit transact
 wire protocol, and are identified by an id over HTTP.
 
 ``address`` chooses between ``http_client`` and ``wire_client``. They share ``answers`` (encoding and decoding),
-``connections`` (sockets) and ``transaction``.
+``connections`` (sockets), ``routing`` (the members of a cluster) and ``transaction``.
 """
 
 from .address import connect

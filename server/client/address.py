@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 from urllib.parse import urlsplit
 
@@ -14,22 +15,47 @@ from .wire_client import WireClient
 TIMEOUT_SECONDS = 300.0
 """How long a client waits for the server's next byte."""
 
+_PORTS = {"http": 8080, "memoradb": 7688}
 
-def connect(url: str, *, token: str | None = None, timeout: float = TIMEOUT_SECONDS) -> HttpClient | WireClient:
+
+def connect(
+    url: str | Sequence[str],
+    *,
+    token: str | None = None,
+    timeout: float = TIMEOUT_SECONDS,
+    read: str = "bookmark",
+    retry_seconds: float = 10.0,
+) -> HttpClient | WireClient:
     """Return a client for the server at ``url``: ``http://host:8080`` or ``memoradb://host:7688``.
 
+    Args:
+        url: the address. For a cluster, give several in a list or with commas: ``memoradb://a,b,c``.
+        token: the access token.
+        timeout: seconds to wait for the server's next byte.
+        read: the level of reads in a cluster: ``bookmark``, ``linearizable`` or ``stale:MILLISECONDS``.
+        retry_seconds: how long a request to a cluster is sent again after its first failure.
+
     Raises:
-        ConfigurationError: the scheme or port is invalid.
+        ConfigurationError: a scheme or port is invalid.
         ProtocolError: the server is unreachable.
         AuthenticationError: the server rejects the token.
     """
-    parts = urlsplit(url)
+    urls = [text.strip() for text in (url.split(",") if isinstance(url, str) else url)] or [""]
+    scheme = urls[0].partition("://")[0].lower() if "://" in urls[0] else ""
+    dials = [partial(dial, *_place(text, scheme), timeout=timeout) for text in urls]
+    if scheme == "http":
+        return HttpClient(dials, token, timeout, read, retry_seconds)
+    return WireClient(dials, token, timeout=timeout, read=read, retry_seconds=retry_seconds)
+
+
+def _place(url: str, scheme: str) -> tuple[str, int]:
+    if scheme not in _PORTS or not url:
+        raise ConfigurationError(f"`{url}` is no address: use http://host:port or memoradb://host:port.")
     try:
-        host, port = parts.hostname or "127.0.0.1", parts.port
+        parts = urlsplit(url if "://" in url else f"{scheme}://{url}")
+        place = parts.hostname or "127.0.0.1", parts.port or _PORTS[scheme]
     except ValueError as error:
         raise ConfigurationError(f"`{url}` is no address: {error}.") from None
-    if parts.scheme == "http":
-        return HttpClient(host, port or 8080, token, timeout)
-    if parts.scheme == "memoradb":
-        return WireClient(partial(dial, host, port or 7688, timeout), token)
-    raise ConfigurationError(f"`{url}` is no address: use http://host:port or memoradb://host:port.")
+    if parts.scheme != scheme:
+        raise ConfigurationError(f"`{url}` does not start with {scheme}://, as the first address does.")
+    return place

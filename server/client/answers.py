@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
 
 from memoradb.core import errors
 from memoradb.core.errors import ArgumentError, MemoraDBError
@@ -13,7 +13,43 @@ from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.result import StatementResult, Summary
 from memoradb.storage.view import Counters
 
-from ..wire.messages import decode_column, decode_value, encode_value, to_wire
+from ..wire.messages import Done, Failure, Message, Rows, decode_column, decode_value, encode_value, to_wire
+
+
+class Answer(NamedTuple):
+    """The complete response to one wire request."""
+
+    number: int
+    columns: tuple[str, ...]
+    values: list[list[Any]]
+    row_count: int
+    summary: dict[str, Any]
+
+    def result(self, query: str) -> StatementResult:
+        """Return the response to a statement as its result."""
+        return StatementResult(self.columns, self.values, self.row_count, summary_of(query, self.summary))
+
+
+def collect(receive: Callable[[], Message], number: int, query: str) -> Answer:
+    """Receive the messages that answer a wire request, and raise its error if it failed."""
+    values: list[list[Any]] = []
+    count = 0
+    while True:
+        match receive():
+            case Rows(id=n) | Done(id=n) | Failure(id=n) if n not in (number, -1):
+                continue  # left over from an interrupted statement
+            case Rows(count=more, columns=columns):
+                if not values:
+                    values = [[] for _ in columns]
+                for held, column in zip(values, columns, strict=True):
+                    held.extend(decode_column(column, more))
+                count += more
+            case Done(columns=names, summary=summary):
+                return Answer(number, tuple(names), values or [[] for _ in names], count, summary)
+            case Failure(error=error):
+                raise remote_error(error, query)
+            case other:
+                raise errors.RemoteProtocolError(f"A client does not take {type(other).__name__}.")
 
 
 def remote_error(fields: Mapping[str, Any], query: str | None = None) -> MemoraDBError:
@@ -26,6 +62,8 @@ def remote_error(fields: Mapping[str, Any], query: str | None = None) -> MemoraD
         error: MemoraDBError = kind(message, limit=str(fields.get("limit")), value=int(fields.get("value") or 0))
     elif issubclass(kind, errors.HistoryUnavailable):
         error = kind(message, horizon=int(fields.get("horizon") or 0))
+    elif issubclass(kind, errors.NotLeader):
+        error = kind(message, leader=int(fields.get("leader") or 0), address=str(fields.get("address") or ""))
     else:
         error = kind(message)
     for attribute in ("code", "gqlstatus", "kind", "phase", "detail", "hint"):

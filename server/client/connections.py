@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import socket
+import time
+from collections.abc import Callable
+from typing import Any
 
-from memoradb.core.errors import ProtocolError
+from memoradb.core.errors import MemoraDBError, ProtocolError
 
 
 def dial(host: str, port: int, timeout: float) -> socket.socket:
@@ -19,6 +22,41 @@ def dial(host: str, port: int, timeout: float) -> socket.socket:
         raise ProtocolError(f"No server answers at {host}:{port}: {error}.") from error
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return connection
+
+
+class WatchedSocket(socket.socket):
+    """Tells a slow answer from a frozen or unreachable server, by calling ``probe`` whenever it times out."""
+
+    def __init__(self, plain: socket.socket, seconds_max: float, probe: Callable[[], object]) -> None:
+        """Take over ``plain`` and its timeout. ``probe`` raises ``ProtocolError`` if the server is gone."""
+        seconds = plain.gettimeout()
+        super().__init__(fileno=plain.detach())
+        self.settimeout(seconds)
+        self._seconds_max, self._probe = seconds_max, probe
+
+    def _patiently(self, call: Callable[..., Any], *arguments: Any) -> Any:
+        end = time.monotonic() + self._seconds_max
+        while True:
+            try:
+                return call(*arguments)
+            except TimeoutError:
+                if time.monotonic() > end:
+                    raise
+            try:
+                self._probe()
+            except MemoraDBError as error:
+                raise ConnectionAbortedError("the server does not answer") from error
+
+    def recv(self, *arguments: Any) -> bytes:
+        return self._patiently(super().recv, *arguments)
+
+    def recv_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> int:
+        return self._patiently(super().recv_into, buffer, nbytes, flags)
+
+    def sendall(self, data: Any, flags: int = 0) -> None:
+        rest = memoryview(data)
+        while rest:
+            rest = rest[self._patiently(self.send, rest, flags) :]
 
 
 def is_dropped(connection: socket.socket) -> bool:

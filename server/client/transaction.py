@@ -35,6 +35,7 @@ class ClientTransaction(HasMemory):
         self, query: str, parameters: Mapping[str, Any] | None = None, *, timeout_ms: int | None = None
     ) -> Result:
         """Run a statement in the transaction. If it fails, it changes nothing and the transaction stays open."""
+        self.check_open()
         return self._execute(query, parameters, timeout_ms)
 
     @property

@@ -2,59 +2,46 @@
 
 from __future__ import annotations
 
+import math
 import socket
-import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, RemoteProtocolError, TransactionLost
 from memoradb.core.origin import PROGRAM, Origin
-from memoradb.core.values import Value
 from memoradb.memql.parameters import normalise
-from memoradb.memql.result import StatementResult
 from memoradb.result import Result, reported
 from memoradb.storage.transactions.transaction import Isolation
 
+from ..terms import Standing, Terms
 from ..wire.frames import FrameDecoder, encode_frame
 from ..wire.messages import (
     Begin,
     Cancel,
     Changes,
     Commit,
-    Done,
     Failure,
     Hello,
     Message,
     Outcome,
     Request,
     Rollback,
-    Rows,
     Run,
     Welcome,
-    decode_column,
     for_peer,
     from_frame,
     to_frame,
     to_wire,
 )
-from .answers import check_text, remote_error, sendable, summary_of
+from .answers import Answer, check_text, collect, remote_error, sendable
 from .connections import is_dropped
-from .transaction import ClientTransaction, Transactions
+from .routing import Dial, RoutingClient
+from .transaction import ClientTransaction
 
 if TYPE_CHECKING:
     from memoradb.memql.changes import CommittedChanges
     from memoradb.storage.history import Answered
-
-
-class _Answer(NamedTuple):
-    """The complete response to one request."""
-
-    number: int
-    columns: tuple[str, ...]
-    values: list[list[Any]]
-    row_count: int
-    summary: dict[str, Any]
 
 
 class WireTransaction(ClientTransaction):
@@ -63,7 +50,7 @@ class WireTransaction(ClientTransaction):
     origin: Origin | None = None
 
 
-class WireClient(Transactions):
+class WireClient(RoutingClient):
     """Runs statements over one wire connection, reconnecting if the server closed it between calls.
 
     Thread-safe; requests are serialised.
@@ -71,30 +58,43 @@ class WireClient(Transactions):
 
     def __init__(
         self,
-        dial: Callable[[], socket.socket],
+        dial: Dial | Sequence[Dial],
         token: str | None = None,
         watch: Callable[[], None] | None = None,
         import_directory: str = "",
+        *,
+        timeout: float = math.inf,
+        read: str = "bookmark",
+        retry_seconds: float = 0.0,
     ) -> None:
-        """Connect using ``dial``.
+        """Connect using ``dial``, or one of several. The keyword arguments are those of ``connect``.
 
         ``watch`` is called each time the socket times out during a read. Without it, a timeout closes the connection.
         """
-        self._dial = dial
+        super().__init__([dial] if callable(dial) else dial, timeout, read, retry_seconds)
         self._token = token
         self._watch = watch
         self._import_directory = import_directory
-        self._lock = threading.Lock()
         self._number = 0
-        self._is_closed = False
-        self._connect()
+        self._socket = socket.socket()
+        self._socket.close()  # stands for a connection that was dropped
+        self._routed(lambda _: None)
+
+    def _greet(self, dial: Dial, seconds: float) -> Standing | None:
+        with WireClient(partial(dial, timeout=seconds), self._token) as probe:
+            return probe._standing
+
+    def _disconnect(self) -> None:
+        self._socket.close()
 
     def _connect(self) -> None:
+        if not is_dropped(self._socket):
+            return
+        self._socket.close()
+        self._open.clear()
         self._socket = self._dial()
         self._decoder = FrameDecoder()
         self._waiting: list[Message] = []
-        self._first = self._number + 1
-        """The number of this connection's first request."""
         try:
             self._send(
                 Hello(self._token, PROGRAM.get() or "memoradb-python", self._import_directory, packed_lists=True)
@@ -120,8 +120,9 @@ class WireClient(Transactions):
         *,
         timeout_ms: int | None = None,
         read_only: bool = False,
+        read: str | None = None,
     ) -> Result:
-        return self.run(query, parameters, timeout_ms=timeout_ms, read_only=read_only)
+        return self.run(query, parameters, timeout_ms=timeout_ms, read_only=read_only, read=read)
 
     def run(
         self,
@@ -133,18 +134,19 @@ class WireClient(Transactions):
         transaction: int | None = None,
         origin: Origin | None = None,
         as_of: Any = None,
+        read: str | None = None,
     ) -> Result:
         """Run a statement like ``execute``, with additional options; see ``memql.options.Options``."""
         check_text(query)
         then = to_wire(normalise(as_of, "as_of"))
 
-        def request(number: int) -> Run:
+        def send(terms: Terms | None = None) -> Answer:
             given = for_peer(self._packed_lists, sendable, parameters)  # a new connection may reach another version
-            return Run(number, query, given, timeout_ms, read_only, transaction, origin, then)
+            fields = query, given, timeout_ms, read_only, transaction, origin, then, terms
+            return self._ask(lambda number: Run(number, *fields), query, transaction)
 
-        answer = self._ask(request, query, transaction)
-        summary = summary_of(query, answer.summary)
-        return Result(StatementResult(answer.columns, answer.values, answer.row_count, summary))
+        answer = self._routed(send, read, not read_only) if transaction is None else self._within(transaction, send)
+        return Result(answer.result(query))
 
     def changes(self, after: int = 0, *, wait_ms: int = 0) -> Iterator[CommittedChanges]:
         """Yield the transactions after a log position, like ``Database.changes``.
@@ -153,7 +155,7 @@ class WireClient(Transactions):
         """
         from memoradb.memql.changes import Change, CommittedChanges
 
-        while (answer := self._ask(partial(Changes, after=after, wait_ms=wait_ms))).row_count:
+        while (answer := self._query(Changes, after=after, wait_ms=wait_ms)).row_count:
             for row in zip(*answer.values, strict=True):
                 fields = dict(zip(answer.columns, row, strict=True))
                 fields["changes"] = tuple(Change(**change) for change in fields["changes"])
@@ -162,81 +164,59 @@ class WireClient(Transactions):
 
     def check_position(self, after: int) -> None:
         """Raise ``ArgumentError`` if ``after`` is not a valid starting position for ``changes``."""
-        self._ask(partial(Changes, after=after, limit=0))
+        self._query(Changes, after=after, limit=0)
 
     def outcome(self, request: str, since_us: int) -> Answered | None:
         """Look up whether a write committed after its response was lost; see ``Engine.answered``."""
         from memoradb.storage.history import Answered
 
-        found = self._ask(partial(Outcome, request=request, since_us=since_us)).summary
+        found = self._query(Outcome, request=request, since_us=since_us).summary
         return Answered(**found) if found else None
 
     # --- transactions
 
     def begin(self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None) -> WireTransaction:
         """Begin an explicit transaction, like ``Database.begin``. Use it as a context manager."""
-        number = self._ask(partial(Begin, isolation=isolation, timeout_ms=timeout_ms)).number
+        with self._lock:
+            self._open.add(number := self._query(Begin, isolation=isolation, timeout_ms=timeout_ms).number)
 
         def execute(query: str, parameters: Mapping[str, Any] | None, timeout_ms: int | None) -> Result:
             return self.run(query, parameters, timeout_ms=timeout_ms, transaction=number)
 
-        def end(commit: bool) -> None:
+        def end(commit: bool, terms: Terms | None) -> None:
             kind = partial(Commit, origin=transaction.origin) if commit else Rollback
-            self._ask(partial(kind, transaction=number), transaction=number)
+            self._ask(partial(kind, transaction=number, terms=terms), transaction=None if terms else number)
 
-        transaction = WireTransaction(execute, end)
+        transaction = WireTransaction(execute, lambda commit: self._end(number, commit, partial(end, commit)))
         return transaction
 
     # --- requests and answers
 
-    def _ask(self, request: Callable[[int], Request], query: str = "", transaction: int | None = None) -> _Answer:
-        """Build a request with the next request number, send it and collect the response.
+    def _query(self, kind: Callable[..., Request], **fields: Any) -> Answer:
+        """Send a request that is harmless to repeat."""
+        return self._routed(lambda terms: self._ask(partial(kind, terms=terms, **fields)))
+
+    def _ask(self, request: Callable[[int], Request], query: str = "", transaction: int | None = None) -> Answer:
+        """Build a request with the next request number, send it and collect the response. Call this under the lock.
 
         Raises:
             TransactionLost: ``transaction`` belonged to an earlier connection.
             ConnectionLost: the connection closed before the response was complete.
             MemoraDBError: the server reported an error.
         """
-        with self._lock:
-            if self._is_closed:
-                raise ProtocolError("The client is closed.")
-            if is_dropped(self._socket):
-                self._socket.close()
-                if transaction is None:
-                    self._connect()
-            if transaction is not None and (transaction < self._first or self._socket.fileno() < 0):
-                raise TransactionLost("The connection that the transaction belonged to is gone.", hint="Run it again.")
-            self._number += 1
-            number = self._number
-            self._send(request(number))
-            try:
-                return self._collect(number, query)
-            except KeyboardInterrupt:
-                self._send(Cancel(number))
-                raise
+        if transaction is not None and (transaction not in self._open or self.is_dropped):
+            raise TransactionLost("The connection that the transaction belonged to is gone.", hint="Run it again.")
+        self._number += 1
+        number = self._number
+        self._send(request(number))
+        try:
+            return self._collect(number, query)
+        except KeyboardInterrupt:
+            self._send(Cancel(number))
+            raise
 
-    def _collect(self, number: int, query: str) -> _Answer:
-        values: list[list[Value]] = []
-        count = 0
-        while True:
-            match self._receive():
-                case Failure(id=-1, error=error):
-                    self._socket.close()
-                    raise remote_error(error)
-                case Rows(id=n) | Done(id=n) | Failure(id=n) if n != number:
-                    continue  # left over from an interrupted statement
-                case Rows(count=more, columns=columns):
-                    if not values:
-                        values = [[] for _ in columns]
-                    for held, column in zip(values, columns, strict=True):
-                        held.extend(decode_column(column, more))
-                    count += more
-                case Done(columns=names, summary=summary):
-                    return _Answer(number, tuple(names), values or [[] for _ in names], count, summary)
-                case Failure(error=error):
-                    raise remote_error(error, query)
-                case other:
-                    raise RemoteProtocolError(f"A client does not take {type(other).__name__}.")
+    def _collect(self, number: int, query: str) -> Answer:
+        return collect(self._receive, number, query)
 
     # --- the connection
 
@@ -277,10 +257,16 @@ class WireClient(Transactions):
         except OSError as error:
             self._socket.close()
             raise ConnectionLost(f"The connection is gone: {error}.") from error
-        except ProtocolError:
+        except ProtocolError as error:
             self._socket.close()
+            if self._is_clustered:  # a damaged answer leaves the outcome as open as none
+                raise ConnectionLost(error.message) from error
             raise
-        return self._waiting.pop(0)
+        message = self._waiting.pop(0)
+        self._heard(getattr(message, "standing", None))
+        if type(message) is Failure and message.id == -1:
+            self._socket.close()
+        return message
 
     def close(self) -> None:
         """Close the connection. The server rolls back its open transactions."""

@@ -13,6 +13,7 @@ from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolErr
 
 from ..endpoint import Endpoint
 from ..session import Session, bearer
+from ..terms import HEADERS, Terms, from_headers, to_headers
 from ..transport.browsers import check_local
 from .body import BodyHandler
 from .errors import problem, status_of, title_of
@@ -22,6 +23,7 @@ T = TypeVar("T")
 DIGITS_MAX: Final = 19
 """Digits of the largest 64-bit integer."""
 
+_TERMS: Final = frozenset(HEADERS.values())
 _RULED_OUT: Final = re.compile(r";\s*q=0(\.0*)?\s*(;|$)")
 
 
@@ -50,6 +52,8 @@ class Handler(BodyHandler):
         try:
             self.check_origin()
             self.authenticate()
+            if hasattr(self, "session") and not _TERMS.isdisjoint(self.request.headers):
+                self.session.expect(from_headers(Terms, self.request.headers.get))
         except MemoraDBError as error:
             self.refuse(error, 403 if isinstance(error, RemoteProtocolError) else None)
             return
@@ -104,6 +108,10 @@ class Handler(BodyHandler):
         return int(text)
 
     # --- responses
+
+    def flush(self, include_footers: bool = False) -> Any:
+        self._headers.update(to_headers(self.endpoint.standing()))
+        return super().flush(include_footers)
 
     def fail(self, error: MemoraDBError, status: int | None = None) -> None:
         """Send a problem document."""

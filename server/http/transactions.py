@@ -19,7 +19,7 @@ class BeginHandler(Handler):
         if not isinstance(isolation, str):
             raise RemoteProtocolError("`isolation` must be a string.")
         name = secrets.token_urlsafe(18)  # unguessable, because clients may share a token or have none
-        self.session.begin(name, isolation, _milliseconds(body, "timeout_ms"), _milliseconds(body, "idle_ms"))
+        await self.session.begin(name, isolation, _milliseconds(body, "timeout_ms"), _milliseconds(body, "idle_ms"))
         self.answer({"id": name}, 201)
 
 

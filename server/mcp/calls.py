@@ -17,6 +17,7 @@ from memoradb.memql.syntax.suggest import did_you_mean
 
 from ..retried import CLOCK_STEP_US, kept_result
 from ..session import Session
+from ..terms import Terms
 from .catalogue import QUERY, REMIND, SKIP, Tool
 from .replies import first_part, model_value, shortened
 
@@ -57,8 +58,12 @@ async def perform(
 ) -> dict[str, Any]:
     """Run a tool's statement, unless it is a retried write that has committed."""
     if writes and origin.request is not None and first_sent_us is not None:
-        if done := await session.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
+        if session.is_member:
+            session.expect(Terms(repeated=True))
+        elif done := await session.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
             return work.present(kept_result(done, work.text))
+    elif writes and origin.request is not None and session.is_member and await session.outcome(origin.request, 0):
+        origin = Origin()  # the client has reused an id for a new call, which a cluster would take for a retry
     task, origin = session.task(work.timeout_ms), origin.updated(Origin(tool=MODEL_TOOL))
     return await session.run(work.text, work.parameters, work.present, task=task, read_only=not writes, origin=origin)
 

@@ -127,7 +127,8 @@ class WireConnection(FrameConnection):
                 self._worker = asyncio.get_running_loop().create_task(self._work(self._session))
                 self._welcomed = True
                 self._packed_lists = message.packed_lists
-                self._send(Welcome(f"MemoraDB/{__version__}", packed_lists=True))
+                welcome = Welcome(f"MemoraDB/{__version__}", packed_lists=True)
+                self._send(structs.replace(welcome, standing=self._endpoint.standing()))
             case Run() | Begin() | Commit() | Rollback() | Outcome() | Changes() if self._session is not None:
                 if message.id in self._pending:
                     # Close the connection: the client could not tell which request a failure with this id ends.
@@ -158,19 +159,22 @@ class WireConnection(FrameConnection):
 
     async def _work(self, session: Session) -> None:
         while not session.is_closed:
-            message = await self._queue.get()
-            try:
-                await self._answer(session, message)
-            except MemoraDBError as error:
-                self._send(Failure(message.id, error.to_dict()))
-            except Exception:
-                _log.exception("A statement failed inside the server.")
-                self._send(Failure(message.id, MemoraDBError("The server failed; its log says why.").to_dict()))
-            finally:
-                self._answered()
-                del self._pending[message.id], message  # an idle connection must not keep its last parameters
+            await self._serve(session, await self._queue.get())
             if not self._queue.empty():
                 await asyncio.sleep(0)  # pipelined reads that run on the loop would not yield by themselves
+
+    async def _serve(self, session: Session, message: Request) -> None:
+        try:
+            session.expect(message.terms)
+            await self._answer(session, message)
+        except MemoraDBError as error:
+            self._send(Failure(message.id, error.to_dict(), self._endpoint.standing()))
+        except Exception:
+            _log.exception("A statement failed inside the server.")
+            self._send(Failure(message.id, MemoraDBError("The server failed; its log says why.").to_dict()))
+        finally:
+            self._answered()
+            del self._pending[message.id]
 
     async def _answer(self, session: Session, message: Request) -> None:
         summary: dict[str, object] = dict(_NO_COUNTERS)
@@ -182,7 +186,7 @@ class WireConnection(FrameConnection):
                 await self._changes(session, message)
                 return
             case Begin(id=number, isolation=isolation, timeout_ms=timeout_ms):
-                session.begin(number, isolation, timeout_ms)
+                await session.begin(number, isolation, timeout_ms)
             case Commit(transaction=number, origin=origin):
                 committed = await session.commit(number, origin)
                 summary |= {"position": committed.position, "transaction": committed.transaction}
@@ -191,7 +195,7 @@ class WireConnection(FrameConnection):
             case Outcome(request=request, since_us=since_us):
                 answered = await session.outcome(request, since_us)
                 summary = {} if answered is None else structs.asdict(answered)
-        self._send(Done(message.id, [], summary))
+        self._send(Done(message.id, [], summary, self._endpoint.standing()))
 
     async def _changes(self, session: Session, message: Changes) -> None:
         def frames(found: Page) -> Payload:
@@ -199,7 +203,7 @@ class WireConnection(FrameConnection):
             for row in rows:
                 row[-1] = [change.to_dict() for change in row[-1]]
             columns = [list(column) for column in zip(*rows, strict=True)]
-            done = Done(message.id, list(COMMITTED), {"position": found.next})
+            done = Done(message.id, list(COMMITTED), {"position": found.next}, self._endpoint.standing())
             return checked(chain(row_frames(message.id, columns), (encode_frame(to_frame(done)),)), is_owed=False)
 
         encode = partial(for_peer, self._packed_lists, frames)
@@ -209,7 +213,7 @@ class WireConnection(FrameConnection):
         frames = await session.run(
             message.query,
             message.parameters,
-            lambda result: for_peer(self._packed_lists, answer_frames, message.id, result),
+            lambda result: for_peer(self._packed_lists, answer_frames, message.id, result, self._endpoint.standing()),
             task=self._pending[message.id],
             read_only=message.read_only,
             transaction=message.transaction,

@@ -21,6 +21,7 @@ from memoradb.core.packed_vectors import pack
 from memoradb.core.serde import decode, encode
 from memoradb.core.values import Node, Path, Relationship, Value
 
+from ..terms import Standing, Terms
 from ..transport.decoding import MALFORMED, decode_msgpack
 from .frames import Frame, FrameType
 
@@ -44,6 +45,16 @@ class Welcome(msgspec.Struct, tag=True):
     server: str
     packed_lists: bool = False
     """Whether the server reads packed lists of floats."""
+    standing: Standing | None = None
+
+
+class Client(msgspec.Struct, frozen=True, array_like=True):
+    """The client for which a member forwards a request. It counts only on a connection between members."""
+
+    principal: str
+    protocol: str
+    address: str
+    may_import: bool
 
 
 class Run(msgspec.Struct, tag=True):
@@ -58,6 +69,8 @@ class Run(msgspec.Struct, tag=True):
     origin: Origin | None = None
     """The principal and reason. Its ``request`` id lets ``Outcome`` find the statement if the response is lost."""
     as_of: Any = None
+    terms: Terms | None = None
+    client: Client | None = None
 
 
 class Begin(msgspec.Struct, tag=True):
@@ -66,6 +79,8 @@ class Begin(msgspec.Struct, tag=True):
     id: int
     isolation: str = "serializable"
     timeout_ms: int | None = None
+    terms: Terms | None = None
+    client: Client | None = None
 
 
 class Commit(msgspec.Struct, tag=True):
@@ -74,6 +89,8 @@ class Commit(msgspec.Struct, tag=True):
     id: int
     transaction: int
     origin: Origin | None = None
+    terms: Terms | None = None
+    client: Client | None = None
 
 
 class Rollback(msgspec.Struct, tag=True):
@@ -81,6 +98,7 @@ class Rollback(msgspec.Struct, tag=True):
 
     id: int
     transaction: int
+    terms: Terms | None = None
 
 
 class Outcome(msgspec.Struct, tag=True):
@@ -93,6 +111,7 @@ class Outcome(msgspec.Struct, tag=True):
     id: int
     request: str
     since_us: int
+    terms: Terms | None = None
 
 
 class Changes(msgspec.Struct, tag=True):
@@ -105,6 +124,7 @@ class Changes(msgspec.Struct, tag=True):
     after: int
     wait_ms: int = 0
     limit: int = 100
+    terms: Terms | None = None
 
 
 class Rows(msgspec.Struct, tag=True):
@@ -121,6 +141,7 @@ class Done(msgspec.Struct, tag=True):
     id: int
     columns: list[str]
     summary: dict[str, Any]
+    standing: Standing | None = None
 
 
 class Failure(msgspec.Struct, tag=True):
@@ -128,6 +149,7 @@ class Failure(msgspec.Struct, tag=True):
 
     id: int
     error: dict[str, Any]
+    standing: Standing | None = None
 
 
 class Cancel(msgspec.Struct, tag=True):

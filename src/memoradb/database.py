@@ -6,7 +6,7 @@ import os
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
@@ -159,15 +159,18 @@ class Database(Imports, Exports, HasMemory):
         self._closed = False
         self._close_lock = threading.Lock()
         register_functions(self.query_engine.functions)
-        if embedder is None and engine.store.notes:  # they may name a model, whose work starts now
-            from memoradb.memory.embed.choice import Chosen
-
-            self.chosen_models = Chosen(engine)
+        self._chosen = cache(partial(_chosen_models, engine)) if embedder is None else None
+        self._resume_models()
         self.question_log = QuestionLog(engine)
-        embedding = self.chosen_models or embedder
         self.query_engine.procedures.further["memory"] = partial(
-            _memory_procedures, engine, self.question_log, embedding
+            _memory_procedures, self.question_log, self._chosen or (lambda: embedder)
         )
+
+    def _resume_models(self) -> None:
+        """Start the embedding models that the graph's notes name. A member calls this when the notes change."""
+        if self._chosen is not None and self.storage.store.notes:
+            self.chosen_models = self._chosen()
+            self.chosen_models.resume()
 
     # --- statements
 
@@ -394,12 +397,17 @@ class Database(Imports, Exports, HasMemory):
         return f"<Database {self.path or 'in memory'}>"
 
 
-def _memory_procedures(engine: Engine, log: QuestionLog, embedder: Embedder | Chosen | None) -> Iterable[Procedure]:
-    # Imported lazily, so that opening a database does not load the memory layer.
+def _chosen_models(engine: Engine) -> Chosen:
     from memoradb.memory.embed.choice import Chosen
+
+    return Chosen(engine)
+
+
+def _memory_procedures(log: QuestionLog, embedder: Callable[[], Embedder | Chosen | None]) -> Iterable[Procedure]:
+    # Imported lazily, so that opening a database does not load the memory layer.
     from memoradb.memory.layer import MemoryLayer
 
-    return MemoryLayer(Chosen(engine) if embedder is None else embedder, log).procedures()
+    return MemoryLayer(embedder(), log).procedures()
 
 
 def options_of(

@@ -15,6 +15,11 @@ class Sequencer(Protocol):
     """Puts payloads into a total order and commits them."""
 
     @property
+    def leads(self) -> bool:
+        """Whether ``append`` accepts payloads at present."""
+        ...
+
+    @property
     def committed(self) -> int:
         """The highest committed position. Entries up to it are final."""
         ...
@@ -39,6 +44,8 @@ class Sequencer(Protocol):
 
 class LocalSequencer:
     """Commits entries once the local log has synced them, or on append under relaxed durability."""
+
+    leads = True
 
     def __init__(self, writer: LogWriter) -> None:
         self.writer = writer
@@ -65,6 +72,8 @@ class LocalSequencer:
 
 class MemorySequencer:
     """The sequencer of in-memory databases. It assigns positions and discards the payloads."""
+
+    leads = True
 
     def __init__(self) -> None:
         self.committed = 0

@@ -126,8 +126,10 @@ class Transaction:
         if not self.is_open:
             raise self._closed()
 
-    def commit(self) -> Committed:
+    def commit(self, wait: bool = True) -> Committed:
         """Make the changes durable, then visible. The transaction ends even if this fails.
+
+        Without ``wait``, the caller must withhold the result until its position is published; see ``Engine.submit``.
 
         Raises:
             WriteConflict: a concurrent commit changed data that this transaction wrote or read.
@@ -136,7 +138,7 @@ class Transaction:
             ReadOnlyDatabase, DiskFull: the log does not accept writes.
         """
         self.check_open()
-        return self._engine.commit(self)
+        return self._engine.commit(self, wait)
 
     def _closed(self) -> TransactionError:
         """Build the error for using a closed transaction."""
@@ -269,10 +271,10 @@ class ExplicitTransaction(Transaction):
                 self._let_go()
         self._engine.forget(self)
 
-    def commit(self) -> Committed:
+    def commit(self, wait: bool = True) -> Committed:
         self.begin_statement()
         try:
-            return self._engine.commit(self)
+            return self._engine.commit(self, wait)
         finally:
             self._is_running = False
             self.end()

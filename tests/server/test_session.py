@@ -184,7 +184,7 @@ def test_a_fault_is_counted_and_leaves_nothing_running() -> None:
 
 def test_a_statement_runs_inside_a_given_transaction() -> None:
     async def work(session: Session, core: SessionCore) -> None:
-        session.begin("t")
+        await session.begin("t")
         await session.run("CREATE (:T)", None, rows, transaction="t")
         assert await ask(session, "MATCH (t:T) RETURN count(t)") == [[0]]
         await session.commit("t")

@@ -21,6 +21,7 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.server.mcp.relay import Client, Relay
 from memoradb.sharing.attach import attach
 from memoradb.sharing.claim import Claim
+from memoradb.sharing.members import await_member
 
 from .ending import ended_from_outside
 from .mcp_holder import McpHolder, fail
@@ -109,6 +110,7 @@ class Conversation:
                 self._answer(self._relay.server_ended())
             server.close()
             time.sleep(self._standby.delay)
+            await_member(self._directory)
             if self._is_over:
                 return
             try:

@@ -29,7 +29,11 @@ def target_options(command: Any) -> Any:
     """Add ``--data``, ``--url`` and ``--token``, which select a directory or a server."""
     options: tuple[Any, ...] = (
         click.option("--token", envvar="MEMORADB_TOKEN", help="The server's token; also taken from MEMORADB_TOKEN."),
-        click.option("--url", help="A server, as http://HOST:PORT or memoradb://HOST:PORT, instead of a directory."),
+        click.option(
+            "--url",
+            help="A server, as http://HOST:PORT or memoradb://HOST:PORT, instead of a directory. "
+            "Separate the members of a cluster by commas.",
+        ),
         store_option(),
     )
     for option in options:

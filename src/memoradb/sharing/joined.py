@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Generator, Iterator, Mapping
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from socket import socket
@@ -15,15 +15,24 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 from msgspec import structs
 
 from memoradb.core.clock import Clock
-from memoradb.core.errors import ConnectionLost, DatabaseClosed, DatabaseLocked, OutcomeUnknown, TransactionLost
+from memoradb.core.errors import (
+    ConnectionLost,
+    DatabaseClosed,
+    DatabaseLocked,
+    ForeignDirectory,
+    NotLeader,
+    OutcomeUnknown,
+    TransactionLost,
+)
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.database import Database, Transaction, options_of
 from memoradb.memql.session import Options, QueryEngine
 from memoradb.memql.syntax.text import statement_text
 from memoradb.result import Result, reported
+from memoradb.server.attempts import in_doubt
 from memoradb.server.client.wire_client import WireClient, WireTransaction
-from memoradb.server.retried import CLOCK_STEP_US, kept_result
+from memoradb.server.retried import CLOCK_STEP_US, check_kept_error, kept_result
 from memoradb.storage.engine import Engine
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Isolation
@@ -31,6 +40,7 @@ from memoradb.storage.transactions.transaction import Isolation
 from .attach import attach
 from .call import Unreachable, call
 from .holder import holder_of
+from .members import await_member
 
 if TYPE_CHECKING:
     from memoradb.memql.changes import CommittedChanges
@@ -92,6 +102,7 @@ class JoinedDatabase(Database):
                 if not client.is_dropped:
                     return client
                 client.close()
+            await_member(self._absolute)
             found = attach(self._absolute, "wire", self._open_here)
             if isinstance(found, Database):
                 self._own = found
@@ -154,15 +165,17 @@ class JoinedDatabase(Database):
         request, since_us = new_request()
         origin = structs.replace(origin or Origin(), request=request)
         for attempt in range(HOLDERS_MAX):
-            place = self._place()
             asked_before = attempt > 0 and known is not None
+            with _unresolved() if asked_before else nullcontext():
+                place = self._place()
             if isinstance(place, Database):
                 found = place.storage.answered(request, since_us) if asked_before else None
                 return here(place) if found is None or known is None else known(found)
             try:
-                found = place.outcome(request, since_us) if asked_before else None
-                if found is None or known is None:
-                    return there(place, origin)
+                with _unresolved() if asked_before else nullcontext():
+                    found = place.outcome(request, since_us) if asked_before else None
+                    if found is None or known is None:
+                        return there(place, origin)
             except ConnectionLost:
                 continue
             finally:
@@ -228,10 +241,13 @@ class JoinedDatabase(Database):
         raise self._too_many()
 
     def _was_committed(self, request: str, since_us: int) -> bool:
-        found = self._ask(
-            lambda database: database.storage.answered(request, since_us),
-            lambda client, _: client.outcome(request, since_us),
-        )
+        with _unresolved():
+            found = self._ask(
+                lambda database: database.storage.answered(request, since_us),
+                lambda client, _: client.outcome(request, since_us),
+            )
+        if found is not None:
+            check_kept_error(found)
         return found is not None
 
     # --- change feed
@@ -372,6 +388,15 @@ class JoinedTransaction(Transaction):
             self.rollback()
         elif self._begun.is_open:
             self.commit()
+
+
+@contextmanager
+def _unresolved() -> Generator[None]:
+    """Report an unanswered write as in doubt if its member stays away, or comes back without a leader."""
+    try:
+        yield
+    except (ForeignDirectory, NotLeader) as error:
+        raise in_doubt(error.message) from error
 
 
 def _lost() -> TransactionLost:

@@ -14,6 +14,7 @@ from memoradb.core.origin import PROGRAM
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.leaving import asked_to_leave
+from memoradb.sharing.members import is_member
 
 from .events import parse
 
@@ -33,7 +34,7 @@ def main(store: str) -> None:
             capture(database, event)
     os.chdir(os.path.abspath(os.sep))  # the client's directory may be deleted or unmounted
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    while holder_of(store) is None:
+    while holder_of(store) is None and not is_member(store):
         with suppress(DatabaseLocked):  # another process won, or was only testing the lock
             return hold_until_idle(store)
 

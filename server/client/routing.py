@@ -1,0 +1,200 @@
+"""What both clients do for a cluster: choose a member, carry the bookmark, and send requests again."""
+
+from __future__ import annotations
+
+import math
+import os
+import socket
+import threading
+import time
+from collections.abc import Callable, Hashable, Sequence
+from typing import Final, TypeVar
+
+from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, TransactionClosed, TransactionLost
+
+from ..attempts import Attempts, lost_transaction
+from ..terms import DEFAULT_TERMS, Standing, Terms, max_age_ms
+from .connections import WatchedSocket
+from .transaction import Transactions
+
+T = TypeVar("T")
+
+Dial = Callable[..., socket.socket]
+"""Connects to one server. If a client has several, each takes a ``timeout``."""
+
+PATIENCE_SECONDS: Final = 0.5
+"""Silence after which a member is probed, and its time to answer. Doubles whenever a request meets a silent member."""
+
+SHUN_SECONDS: Final = 5.0
+"""Time for which a silent member is the last choice."""
+
+SURVEY_SECONDS: Final = 30.0
+"""Interval at which a client that did not find the leader among its addresses looks again."""
+
+HOLD_MS: Final = 2_000
+"""How long a member without a leader may hold the request of a client that has other addresses."""
+
+PAUSE_SECONDS: Final = 0.05
+"""Pause between attempts, from the second on."""
+
+
+class RoutingClient(Transactions):
+    """The base class of the clients. With one server outside a cluster, it sends each request once."""
+
+    def __init__(self, dials: Sequence[Dial], timeout: float, read: str, retry_seconds: float) -> None:
+        max_age_ms(read)
+        self.bookmark = 0
+        """The newest log position that this client has seen. Assign another client's to read that one's writes."""
+        self._dials, self._timeout, self._read, self._retry_seconds = list(dials), timeout, read, retry_seconds
+        """The first of the dials is in use."""
+        self._lock = threading.RLock()
+        self._is_closed = False
+        self._open: set[Hashable] = set()
+        """The transactions that are open on the server in use."""
+        self._standing: Standing | None = None
+        self._patience = PATIENCE_SECONDS
+        self._shunned: dict[Dial, float] = {}
+        self._surveyed = -math.inf, 0
+        """The time of the latest survey, and the leader that it found."""
+
+    def _greet(self, dial: Dial, seconds: float) -> Standing | None:
+        """Ask a server for its standing on a new connection, or raise ``ProtocolError``."""
+        raise NotImplementedError
+
+    def _connect(self) -> None:
+        """Connect through ``_dial`` unless the connection is intact, or raise ``ProtocolError``."""
+        raise NotImplementedError
+
+    def _disconnect(self) -> None:
+        raise NotImplementedError
+
+    def _heard(self, standing: Standing | None) -> None:
+        if standing is not None:
+            self._standing, self.bookmark = standing, max(self.bookmark, standing.bookmark)
+
+    @property
+    def _is_clustered(self) -> bool:
+        return self._standing is not None and self._standing.member > 0
+
+    # --- requests
+
+    def _routed(self, send: Callable[[Terms | None], T], read: str | None = None, writes: bool = False) -> T:
+        """Send a request, and again while that is safe and ``retry_seconds`` have not passed since it first failed."""
+        read = self._read if read is None else read
+        max_age_ms(read)
+        with self._lock:
+            self._check_open()
+            if len(self._dials) == 1 and not (self._is_clustered and self._retry_seconds):
+                self._connect()
+                is_single = self._standing is not None and not self._is_clustered
+                return send(None if is_single else Terms(read, self.bookmark))
+            attempts, key, after, end = Attempts(writes), os.urandom(12).hex() if writes else "", None, None
+            hold_ms = HOLD_MS if len(self._dials) > 1 else DEFAULT_TERMS.hold_ms
+            self._patience = PATIENCE_SECONDS
+            while True:
+                is_sent = False
+                try:
+                    self._choose()
+                    self._connect()
+                    if writes and self._standing is not None and not attempts.is_in_doubt:
+                        after = self._standing.bookmark
+                    is_sent = True
+                    return send(Terms(read, self.bookmark, key, after, attempts.is_in_doubt, hold_ms))
+                except MemoraDBError as error:
+                    if not (attempts.may_retry(error) if is_sent else isinstance(error, ProtocolError)):
+                        raise attempts.final(error) from None
+                    self._surveyed = -math.inf, 0
+                    pause, end = end and PAUSE_SECONDS, end or time.monotonic() + self._retry_seconds
+                    if time.monotonic() >= end or self._is_closed or not self._is_clustered:
+                        raise attempts.final(error) from None
+                time.sleep(pause or 0)
+
+    def _within(self, transaction: Hashable, send: Callable[[], T]) -> T:
+        """Send a request of an open transaction, which cannot move to another member."""
+        with self._lock:
+            self._check_open()
+            if not self._is_clustered:
+                return send()
+            if transaction not in self._open:
+                raise lost_transaction()
+            try:
+                return send()
+            except (ConnectionLost, TransactionClosed) as error:
+                self._open.discard(transaction)
+                self._surveyed = -math.inf, 0
+                raise lost_transaction() from error
+
+    def _end(self, transaction: Hashable, commit: bool, send: Callable[[Terms | None], object]) -> None:
+        """Commit or roll back. Any member can tell what became of a commit, so that is sent again like a write."""
+        with self._lock:
+            try:
+                if commit and self._is_clustered and self._retry_seconds and transaction in self._open:
+                    self._routed(send, writes=True)
+                elif commit and transaction in self._open:
+                    self._check_open()
+                    send(None)
+                else:
+                    self._within(transaction, lambda: send(None))
+            except TransactionLost:
+                if commit or not self._is_clustered:
+                    raise
+            finally:
+                self._open.discard(transaction)
+
+    def _check_open(self) -> None:
+        if self._is_closed:
+            raise ProtocolError("The client is closed.")
+
+    # --- members
+
+    def _dial(self) -> socket.socket:
+        dial = self._dials[0]
+        if len(self._dials) == 1:
+            return dial()
+        return WatchedSocket(dial(timeout=self._patience), self._timeout, lambda: self._probe(dial))
+
+    def _probe(self, dial: Dial) -> Standing:
+        began = time.monotonic()
+        try:
+            return self._greet(dial, self._patience) or Standing(0)
+        except ProtocolError:
+            if time.monotonic() - began >= self._patience:
+                self._shunned[dial] = time.monotonic() + SHUN_SECONDS
+                self._patience = min(2 * self._patience, self._timeout)
+            raise
+
+    def _choose(self) -> None:
+        """Look for a better member after a failure, or if this one does not lead and no transaction is open."""
+        if len(self._dials) == 1:
+            return
+        (surveyed, leader), standing = self._surveyed, self._standing
+        if standing is not None and surveyed > -math.inf:
+            is_recent = time.monotonic() < surveyed + (SURVEY_SECONDS if leader else PATIENCE_SECONDS)
+            if self._open or standing.member == standing.leader or (is_recent and standing.leader == leader):
+                return
+        dial, standing = self._survey()
+        self._standing, self._surveyed = standing, (time.monotonic(), standing.leader)
+        if at := self._dials.index(dial):
+            self._dials = self._dials[at:] + self._dials[:at]
+            self._open.clear()
+            self._disconnect()
+
+    def _survey(self) -> tuple[Dial, Standing]:
+        """Return the leader, or else a member that knows one, or else any that answers."""
+        found: list[tuple[Dial, Standing]] = []
+        problems, now = [], time.monotonic()
+        others_first = self._dials[1:] + self._dials[:1] if self._standing else self._dials
+        for dial in sorted(others_first, key=lambda dial: max(now, self._shunned.get(dial, now))):
+            if found and self._shunned.get(dial, now) > now:
+                break
+            try:
+                standing = self._probe(dial)
+            except ProtocolError as error:
+                problems.append(error.message)
+                continue
+            if standing.member == standing.leader:
+                return dial, standing
+            found.append((dial, standing))
+        if not found:
+            raise ProtocolError(f"No member answers. {' '.join(problems)}")
+        return max(found, key=lambda pair: pair[1].leader > 0)

@@ -1,0 +1,139 @@
+"""A follower's connection to the leader. The requests of all its clients share it, and are answered in any order."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import Callable
+from itertools import count
+from typing import Final, cast
+
+import msgspec
+
+from memoradb.core.errors import MemoraDBError
+
+from ..wire.frames import Frame, FrameDecoder, FrameType, encode_frame
+from ..wire.messages import Cancel, to_frame
+from .member import Member
+
+SILENCE_SECONDS: Final = 5
+"""Time after which an unfinished handshake or unacknowledged bytes end the connection."""
+
+
+class _Addressed(msgspec.Struct):
+    id: int
+
+
+_addressed: Final = msgspec.msgpack.Decoder(_Addressed).decode
+
+
+class Outbox:
+    """Joins what is sent during one turn of the loop into one TLS record and system call."""
+
+    def __init__(self, write: Callable[[bytes], None]) -> None:
+        self._write = write
+        self._pieces: list[bytes] = []
+
+    def add(self, data: bytes) -> None:
+        """Queue bytes for the end of this turn."""
+        if not self._pieces:
+            asyncio.get_running_loop().call_soon(self.flush)
+        self._pieces.append(data)
+
+    def flush(self) -> None:
+        """Send the queued bytes now."""
+        if self._pieces:
+            pieces, self._pieces = self._pieces, []
+            self._write(b"".join(pieces))
+
+
+class Link(asyncio.Protocol):
+    """Connects in the background, and calls ``on_change`` when it opens, closes or has answers."""
+
+    def __init__(self, member: Member, leader: int, on_change: Callable[[], None]) -> None:
+        self.leader = leader
+        self.numbers = count(1)
+        """Yields the ids of requests."""
+        self.is_open = self.is_closed = False
+        self._on_change = on_change
+        self._transport: asyncio.Transport | None = None
+        self._decoder, self._outbox = FrameDecoder(), Outbox(self._write)
+        self._answers: dict[int, list[Frame]] = {}
+        self._opening = asyncio.create_task(self._open(member))
+
+    async def _open(self, member: Member) -> None:
+        try:
+            connection = await asyncio.to_thread(member.dial, self.leader)
+            tune(connection)
+            transport, _ = await asyncio.get_running_loop().create_connection(
+                lambda: self,
+                sock=connection,
+                ssl=member.credentials.client,
+                server_hostname="",
+                ssl_handshake_timeout=SILENCE_SECONDS,
+            )
+            if not self.is_closed:
+                self.is_open = member.admit(transport.get_extra_info("ssl_object")) == self.leader
+        except (OSError, MemoraDBError):
+            pass  # the requests wait for another attempt
+        finally:
+            if not self.is_open:
+                self.close()
+            self._on_change()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast("asyncio.Transport", transport)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._transport = None
+        self.close()
+
+    def data_received(self, data: bytes) -> None:
+        try:
+            for frame in self._decoder.receive(data):
+                self._answers.get(_addressed(frame.payload).id, []).append(frame)
+        except (MemoraDBError, msgspec.MsgspecError):
+            self.close()
+        self._on_change()
+
+    def _write(self, data: bytes) -> None:
+        if self._transport is not None:
+            self._transport.write(data)
+
+    def send(self, data: bytes, number: int | None = None) -> None:
+        """Send an encoded frame. With its ``number``, keep the answer until ``take``."""
+        if number is not None:
+            self._answers[number] = []
+        self._outbox.add(data)
+
+    def cancel(self, number: int) -> None:
+        """Ask the leader to stop a request."""
+        self.send(encode_frame(to_frame(Cancel(number))))
+
+    def has_answered(self, number: int) -> bool:
+        """Return whether the answer to a request is complete."""
+        frames = self._answers[number]
+        return bool(frames) and frames[-1].type is not FrameType.ROWS
+
+    def take(self, number: int) -> list[Frame]:
+        """Remove and return the answer to a request. Cancel the request if the answer is incomplete."""
+        if not self.has_answered(number):
+            self.cancel(number)
+        return self._answers.pop(number)
+
+    def close(self) -> None:
+        """Disconnect. The leader then cancels the requests and rolls back the transactions."""
+        self.is_open, self.is_closed = False, True
+        transport, self._transport = self._transport, None
+        if transport is not None:
+            transport.abort()
+        self._on_change()
+
+
+def tune(connection: socket.socket) -> None:
+    """Make a forwarding connection send at once, and notice a peer that has vanished."""
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    options = {"NODELAY": 1, "KEEPIDLE": SILENCE_SECONDS, "KEEPINTVL": 1, "USER_TIMEOUT": SILENCE_SECONDS * 1_000}
+    for name, value in options.items():
+        if option := getattr(socket, f"TCP_{name}", None):
+            connection.setsockopt(socket.IPPROTO_TCP, option, value)

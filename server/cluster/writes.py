@@ -1,0 +1,166 @@
+"""Run writes on the leader, so that each request has one outcome and no outcome rests on an outdated state.
+
+A write is applied and proposed in one step. Its wait for a majority then happens on the event loop. A short write also
+runs there, which saves two handoffs between threads.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
+from typing import Any, Final, cast
+
+from msgspec import structs
+
+from memoradb.core.cancellation import Cancellation
+from memoradb.core.errors import (
+    DeadlineExceeded,
+    DuplicateRequest,
+    MemoraDBError,
+    NotLeader,
+    ProposalDropped,
+)
+from memoradb.core.origin import Origin
+from memoradb.memql.options import Options
+from memoradb.memql.result import StatementResult
+from memoradb.storage.history import Answered
+from memoradb.storage.store.requests import RequestTable
+from memoradb.storage.transactions.transaction import Committed, Transaction
+from memoradb.storage.view import Counters
+
+from ..attempts import REFUSALS, VERDICTS, in_doubt, lost_transaction
+from ..retried import check_kept_error, kept_answer, kept_error, kept_result
+from ..scheduler import Task
+from ..session import LOOP_BUDGET_NS
+from .gateway import CANCEL_SECONDS, Gateway, Hold
+
+OUTDATED: Final = "OutdatedRequest"
+"""The ``detail`` of the refusal of a request whose ``after`` is older than the table of requests."""
+
+SETTLED: Final = "cluster.settled"
+"""The graph note that a commit changes if its only purpose is to record the outcome of a request."""
+
+
+class Write:
+    """One attempt at a write, in one term of this member's leadership."""
+
+    def __init__(
+        self,
+        gateway: Gateway,
+        in_worker: Callable[[Task, Callable[[], Any]], Awaitable[Any]],
+        task: Task,
+        hold: Hold,
+        origin: Origin,
+    ) -> None:
+        self._gateway, self._in_worker, self._task, self._hold, self._origin = gateway, in_worker, task, hold, origin
+        self._storage = gateway.core.database.storage
+        self._term, self._store = gateway.member.leading, self._storage.store
+        self._requests = cast(RequestTable, self._store.requests)
+
+    async def statement(
+        self, query: str, parameters: Mapping[str, Any] | None, options: Options, is_repeated: bool
+    ) -> StatementResult:
+        """Run a statement, or return the result of an earlier attempt. Errors are as ``Attempts`` expects."""
+        if not is_repeated and (self._origin.after or 0) < self._requests.floor:
+            raise ProposalDropped("The request is too old to be told from a repetition.", detail=OUTDATED)
+        try:
+            try:
+                result = await self._execute(query, parameters, options)
+            except REFUSALS as error:
+                if self._is_applied():  # earlier batches of IN TRANSACTIONS
+                    raise in_doubt(error.message) from error
+                raise
+            except VERDICTS as error:
+                if not self._is_applied():
+                    await (self._record(kept_error(error)) if is_repeated else self._confirm())
+                raise
+            summary = result.summary
+            if summary.transaction is not None and summary.position is not None:
+                await self._committed(summary.position)
+            elif summary.query_type != "r":
+                await (self._record(kept_answer(result)) if is_repeated else self._confirm())
+        except DuplicateRequest as duplicate:
+            return kept_result(await self._first(duplicate), query)
+        return result
+
+    async def commit(self, transaction: Transaction | None) -> Committed:
+        """Commit a transaction. Without one, return the request's earlier commit, or rule it out for good."""
+        try:
+            if transaction is None:
+                await self._record(kept_error(lost_transaction()))
+                raise lost_transaction()
+            transaction.origin = self._origin
+            committed = await self._in_worker(self._task, partial(transaction.commit, wait=False))
+        except DuplicateRequest as duplicate:
+            check_kept_error(first := await self._first(duplicate))
+            return Committed(first.position, first.transaction, Counters())
+        await self._committed(committed.position)
+        return committed
+
+    def _is_applied(self) -> bool:
+        return self._requests.find(self._origin.request or "") is not None
+
+    async def _execute(self, query: str, parameters: Mapping[str, Any] | None, options: Options) -> StatementResult:
+        core, lock, result = self._gateway.core, self._storage.writer_lock, None
+        engine = core.database.query_engine
+        if core.writes.get(query) and lock.try_acquire():
+            budget = Cancellation(engine.clock, engine.clock.monotonic_ns() + LOOP_BUDGET_NS)
+            try:
+                result = engine.execute(query, parameters, options=structs.replace(options, cancellation=budget))
+            except DeadlineExceeded:
+                core.classify_write(query)  # it had no effect, and starts again in a worker
+            finally:
+                lock.release()
+        if result is None:
+            result = await self._in_worker(self._task, partial(engine.execute, query, parameters, options=options))
+            core.classify_write(query, result.summary)
+        return result
+
+    async def _committed(self, position: int) -> None:
+        """Wait until what this member applied up to ``position`` is committed, or raise ``OutcomeUnknown``."""
+        store, storage, member, task = self._store, self._storage, self._gateway.member, self._task
+
+        def is_decided() -> bool:
+            return store.snapshot().position >= position or storage.store is not store
+
+        await self._gateway.until(lambda: is_decided() or member.leader != member.number or task.is_stopped)
+        if not is_decided():
+            await self._gateway.until(lambda: is_decided() or task.is_stopped, self._hold.left())
+            await self._gateway.until(is_decided, CANCEL_SECONDS / 2 if task.is_stopped else 0)
+        if store.snapshot().position < position:
+            raise in_doubt("No majority has confirmed it.")
+
+    async def _confirm(self) -> None:
+        """Raise ``NotLeader`` unless the state that an attempt without effect has read was current."""
+        store, gateway = self._store, self._gateway
+        position = store.position
+        await gateway.catch_up(self._task, self._hold)
+        await gateway.until(lambda: store.snapshot().position >= position or not self._leads())
+        if not self._leads():
+            raise NotLeader("The leader has changed.")
+
+    def _leads(self) -> bool:
+        return 0 < self._term == self._gateway.member.leading and self._storage.store is self._store
+
+    async def _record(self, answer: bytes) -> None:
+        """Commit an outcome without effect, so that an attempt that is still on its way cannot have one."""
+
+        def submit() -> int:
+            with self._storage.begin(exclusive=True, origin=structs.replace(self._origin, answer=answer)) as own:
+                if not self._leads():
+                    raise NotLeader("The leader has changed.")
+                own.view.put_note(SETTLED, self._origin.request)
+                return own.commit(wait=False).position
+
+        await self._committed(await self._in_worker(self._task, submit))
+
+    async def _first(self, duplicate: DuplicateRequest) -> Answered:
+        """Return the commit of an earlier attempt."""
+        await self._committed(duplicate.first)
+        try:
+            found = await self._in_worker(self._task, partial(self._storage.outcome, self._origin.request or "", None))
+        except MemoraDBError as error:
+            raise in_doubt(error.message) from error
+        if found is None:
+            raise in_doubt("Its first attempt is no longer known.")
+        return found

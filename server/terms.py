@@ -1,0 +1,89 @@
+"""What requests and answers carry for the sake of clusters, in every protocol. A single node takes part too."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from functools import lru_cache
+from typing import Any, Final
+
+import msgspec
+
+from memoradb.core.errors import ArgumentError
+
+
+class Terms(msgspec.Struct, frozen=True, omit_defaults=True):
+    """How fresh a read must be, and how a write is recognised when it is sent again."""
+
+    read: str = "bookmark"
+    """The read level; see ``max_age_ms``."""
+    bookmark: int = 0
+    """A log position that a read at the level ``bookmark`` must include."""
+    key: str = ""
+    """The client's idempotency key."""
+    after: int | None = None
+    """A log position that was committed before the first attempt that may have had an effect."""
+    repeated: bool = False
+    """Whether an earlier attempt may have had an effect, or still may."""
+    hold_ms: int = 5_000
+    """How long a member may hold the request while it cannot reach a leader."""
+
+
+class Standing(msgspec.Struct, frozen=True, omit_defaults=True):
+    """What a server says about itself with each answer."""
+
+    bookmark: int
+    """A log position that includes all that the answer read or wrote."""
+    member: int = 0
+    """The server's number, or 0 outside a cluster."""
+    leader: int = 0
+    """The leader's number, or 0 if it is unknown."""
+
+
+DEFAULT_TERMS: Final = Terms()
+
+HEADERS: Final = {
+    "read": "Memoradb-Read",
+    "bookmark": "Memoradb-Bookmark",
+    "key": "Idempotency-Key",
+    "after": "Memoradb-After",
+    "repeated": "Memoradb-Repeated",
+    "hold_ms": "Memoradb-Hold-Ms",
+    "member": "Memoradb-Member",
+    "leader": "Memoradb-Leader",
+}
+"""The HTTP header for each field."""
+
+
+@lru_cache(maxsize=64)
+def max_age_ms(read: str) -> int | None:
+    """Return how long before a read its state must have been current, or None if the bookmark decides.
+
+    >>> max_age_ms("linearizable"), max_age_ms("bookmark"), max_age_ms("stale:500")
+    (0, None, 500)
+    """
+    found = re.fullmatch(r"bookmark|linearizable|stale:([0-9]{1,12})", str(read))
+    if found is None:
+        hint = "Use `bookmark`, `linearizable`, or `stale:500` for a state that is at most 500 ms old."
+        raise ArgumentError(f"There is no read level {read!r:.80}.", hint=hint)
+    return None if read == "bookmark" else int(found[1] or 0)
+
+
+def unknown_bookmark(bookmark: int) -> ArgumentError:
+    """Return the error for a bookmark that is not a position in the log."""
+    hint = "It may come from another database, or from before a recovery that lost writes. Start again from 0."
+    return ArgumentError(f"This database has no bookmark {bookmark}.", hint=hint)
+
+
+def to_headers(fields: Terms | Standing) -> dict[str, str]:
+    """Encode the fields that differ from their defaults as HTTP headers."""
+    return {HEADERS[name]: str(value) for name, value in msgspec.to_builtins(fields).items()}
+
+
+def from_headers(kind: type[Terms | Standing], header: Callable[[str], str | None]) -> Any:
+    """Decode a ``kind``, or return None if it has no header. Raise ``ArgumentError`` for an invalid one."""
+    given = {name: value for name in kind.__struct_fields__ if (value := header(HEADERS[name]))}
+    try:
+        return msgspec.convert(given, kind, strict=False) if given else None
+    except msgspec.ValidationError as error:
+        raise ArgumentError(f"A MemoraDB header is not valid: {error}.") from None

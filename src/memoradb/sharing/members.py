@@ -1,0 +1,28 @@
+"""The directory of a cluster's member can be joined, but only ``memoradb serve`` can hold it."""
+
+from __future__ import annotations
+
+import os
+import time
+from contextlib import suppress
+from typing import Final
+
+from .holder import holder_of
+
+RESTART_SECONDS: Final = 30.0
+"""How long a joiner waits for a member that has stopped to come back."""
+
+
+def is_member(directory: str) -> bool:
+    """Return whether a directory has a seat in a cluster. Unlike ``read_seat``, this imports and verifies nothing."""
+    with suppress(OSError), open(os.path.join(directory, "memoradb.json"), "rb") as identity:
+        return b'"seat"' in identity.read()
+    return False
+
+
+def await_member(directory: str) -> None:
+    """If a directory belongs to a member that is not running, give it time to restart."""
+    end = time.monotonic() + RESTART_SECONDS
+    with suppress(OSError):  # opening the directory reports what is wrong
+        while is_member(directory) and holder_of(directory) is None and time.monotonic() < end:
+            time.sleep(0.1)
