@@ -29,8 +29,18 @@ class Note(msgspec.Struct, frozen=True, array_like=True, tag=30):
     data: bytes
 
 
-PeerMessage: TypeAlias = Message | Transferred | Note
-"""Any message between members: a Raft message, part of a snapshot transfer, or a note."""
+class StateHash(msgspec.Struct, frozen=True, array_like=True, tag=31):
+    """A member's state hash at the entry that carries ``request``. Without a position, it asks for such an entry."""
+
+    sender: int
+    to: int
+    request: bytes
+    position: int = 0
+    hash: bytes = b""
+
+
+PeerMessage: TypeAlias = Message | Transferred | Note | StateHash
+"""Any message between members."""
 
 _FIRST_FORMAT: Final[dict[type, int]] = {AppendReply: 7, Heartbeat: 5, HeartbeatReply: 4}
 """Number of fields in format 1, for the message types that have gained fields since."""

@@ -20,9 +20,8 @@ from .codec import PeerMessage
 from .log_store import HARD_STATE, LogStore, encode_hard_state
 from .raft.core import RaftCore
 from .raft.membership import Change, Configuration, Refusal
-from .raft.messages import Entry, EntryKind, InstallSnapshot, Snapshot
+from .raft.messages import Entry, EntryKind, Message, Snapshot
 from .raft.ready import Read, Ready, Role, Write
-from .transfer import PIECE_BYTES, Ask, Download, Piece, Transferred
 
 
 class StateMachine(Protocol):
@@ -32,27 +31,15 @@ class StateMachine(Protocol):
         """Apply committed entries, delivered once and in order. ``configuration`` is the one after the last entry."""
         ...
 
-    def missing(self, snapshot: Snapshot) -> list[str]:
-        """Return the names of the parts that must be fetched before ``snapshot`` can be installed."""
-        ...
-
-    def part(self, name: str, offset: int, size: int) -> tuple[bytes, int] | None:
-        """Return up to ``size`` bytes of a snapshot part and its total size, or None if it no longer exists."""
-        ...
-
-    def keep(self, name: str, content: bytes) -> None:
-        """Store a downloaded snapshot part."""
-        ...
-
     def restore(self, snapshot: Snapshot) -> None:
-        """Replace the state and the log with ``snapshot``; both are durable on return."""
+        """Replace the state and the log with ``snapshot``. Both must be durable once the log store is."""
         ...
 
 
 class Member:
     """One server of a Raft group. Not thread-safe."""
 
-    __slots__ = ("_download", "_end", "_log", "_reads", "_writes", "answers", "core", "group", "machine", "outbox")
+    __slots__ = ("_end", "_log", "_reads", "_writes", "answers", "core", "group", "machine", "outbox")
 
     def __init__(self, core: RaftCore, log: LogStore, machine: StateMachine, group: int = 0) -> None:
         self.core = core
@@ -68,59 +55,26 @@ class Member:
         self._reads: list[Read] = []
         self._end = core.log.last_index
         """Index of the last entry passed to the log store."""
-        self._download: Download | None = None
         if core.config.lease_reads:
             core.votes_from = core.config.election_ticks
 
     # --- inputs
 
+    def step(self, message: Message) -> None:
+        """Pass a message to the core. One call of ``work`` then serves any number of them."""
+        with suppress(ConsensusError):  # a non-member's reply, or a dropped proposal that its client will retry
+            self.core.step(message)
+
     def receive(self, message: PeerMessage) -> None:
-        """Process a message from another member."""
-        if isinstance(message, (InstallSnapshot, Ask, Piece)):
-            self._transfer(message)
-        else:
-            with suppress(ConsensusError):  # a non-member's reply, or a dropped proposal that its client will retry
-                self.core.step(message)
+        """Process a Raft message from another member. Other messages are the application's, and are ignored."""
+        if isinstance(message, Message):
+            self.step(message)
         self.work()
 
     def tick(self, count: int = 1) -> None:
-        """Advance the clock by ``count`` ticks, and retry a stalled snapshot download."""
+        """Advance the clock by ``count`` ticks."""
         self.core.tick(count)
-        download = self._download
-        if download is not None:
-            download.silent += count
-            if download.silent >= self.core.config.election_ticks:
-                download.silent = 0
-                self.outbox.append(download.ask())
         self.work()
-
-    def _transfer(self, message: InstallSnapshot | Transferred) -> None:
-        """Serve a chunk of a snapshot, or start or continue a download."""
-        if isinstance(message, Ask):
-            self.core.snapshot_continues(message.sender)
-            found = self.machine.part(message.part, message.offset, PIECE_BYTES)
-            data, size = found or (b"", 0)
-            self.outbox.append(Piece(message.to, message.sender, message.part, message.offset, data, size))
-            return
-        if isinstance(message, InstallSnapshot):
-            missing = self.machine.missing(message.snapshot)
-            if not missing:
-                self.core.step(message)
-            self._download = Download(message, missing) if missing else None
-        elif self._download is not None:
-            part = self._download.take(message)
-            if not message.size:
-                self._download = None  # the leader will send a newer snapshot
-            elif part is not None:
-                self.machine.keep(*part)
-        download = self._download
-        if download is None:
-            return
-        if download.is_whole:
-            self._download = None
-            self.core.step(download.message)
-        else:
-            self.outbox.append(download.ask())
 
     def check_leads(self) -> None:
         """Check that this member is the leader and has applied everything that earlier leaders committed.
@@ -155,12 +109,16 @@ class Member:
             MembershipRefused: the change is invalid or currently unsafe.
             NotLeader, ProposalDropped: as for ``propose``.
         """
-        refusal = self.core.refusal(change) or self._risk(change)
-        if refusal is not None:
-            raise refusal.error()
+        self.check_change(change)
         index = self.core.propose((Entry(0, 0, EntryKind.MEMBERSHIP, change.encode()),))
         self.work()
         return index
+
+    def check_change(self, change: Change) -> None:
+        """Raise MembershipRefused if the change is invalid or currently unsafe."""
+        refusal = self.core.refusal(change) or self._risk(change)
+        if refusal is not None:
+            raise refusal.error()
 
     def _risk(self, change: Change) -> Refusal | None:
         """Return why the change could leave the group without a quorum, or None if it appears safe."""
@@ -252,7 +210,7 @@ class Member:
                     log.commit(min(committed, entry.index - 1), group)
                 self._end = log.append(entry.payload, entry.kind, term=entry.term, group=group, time_us=entry.time_us)
             assert self._end == write.entries[-1].index
-        if must_sync or self._writes:
+        if must_sync or self._writes or log.durable < log.appended:
             self._writes.append((log.appended, write))
         else:
             self._written(write)

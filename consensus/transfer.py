@@ -42,29 +42,29 @@ Transferred: TypeAlias = Ask | Piece
 class Download:
     """The receiver's state for a snapshot download in progress."""
 
-    __slots__ = ("_data", "_missing", "message", "silent")
+    __slots__ = ("_message", "_missing", "_offset")
 
     def __init__(self, message: InstallSnapshot, missing: list[str]) -> None:
-        self.message = message
+        self._message = message
         self._missing = missing
-        self._data = bytearray()
-        self.silent = 0
-        """Ticks since the last chunk arrived or was requested again."""
+        self._offset = 0
 
     def ask(self) -> Ask:
         """Return the request for the next chunk."""
-        return Ask(self.message.to, self.message.sender, self._missing[0], len(self._data))
+        return Ask(self._message.to, self._message.sender, self._missing[0], self._offset)
 
-    def take(self, piece: Piece) -> tuple[str, bytes] | None:
-        """Add a chunk; return (name, content) if it completes a part."""
-        if not self._missing or piece.part != self._missing[0] or piece.offset != len(self._data):
-            return None  # duplicate or stale chunk
-        self.silent = 0
-        self._data += piece.data
-        if len(self._data) < piece.size:
-            return None
-        whole, self._data = bytes(self._data), bytearray()
-        return self._missing.pop(0), whole
+    def expects(self, piece: Piece) -> bool:
+        """Return whether a chunk answers ``ask``, rather than being a duplicate or stale."""
+        return not self.is_whole and Ask(piece.to, piece.sender, piece.part, piece.offset) == self.ask()
+
+    def advance(self, piece: Piece) -> bool:
+        """Move past the expected chunk; return whether it completes its part."""
+        self._offset += len(piece.data)
+        if self._offset < piece.size:
+            return False
+        self._offset = 0
+        del self._missing[0]
+        return True
 
     @property
     def is_whole(self) -> bool:

@@ -25,6 +25,7 @@ from weakref import ref
 from memoradb.core.cancellation import CURRENT, check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
+    ConsensusError,
     DatabaseClosed,
     DuplicateRequest,
     OutcomeUnknown,
@@ -34,7 +35,7 @@ from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES
 from memoradb.core.origin import PROGRAM, Origin
 
 from .changeset import Changeset, encode
-from .checkpoint.checkpointer import Checkpointer
+from .checkpoint.checkpointer import Checkpointer, CheckpointLog
 from .checkpoint.retention import Retention
 from .disk.vfs import Lock, RealVfs, Vfs
 from .history import Answered, History
@@ -91,7 +92,7 @@ class Engine:
         memory_limit: int | None = None,
         retention: Retention | None = None,
         history_cache: int = HISTORY_VIEW_BYTES,
-        log: LogWriter | None = None,
+        log: CheckpointLog | None = None,
         members: Callable[[], str] = str,
     ) -> None:
         """Assemble an engine from its parts. Use ``open`` unless you supply a custom sequencer.
@@ -157,7 +158,7 @@ class Engine:
         """Access to past states and changes."""
         self._idle: IdleWatch | None = None
         self.checkpointer: Checkpointer | None = None
-        self._log = log
+        self._log = log if isinstance(log, LogWriter) else None
         if log is not None and path is not None:
             self.checkpointer = Checkpointer(
                 store,
@@ -171,8 +172,9 @@ class Engine:
                 checkpointed,
                 members=members,
             )
-            log.expect(self.writer_lock.present)
-            self._idle = IdleWatch(log, self._clock)
+        if self._log is not None:
+            self._log.expect(self.writer_lock.present)
+            self._idle = IdleWatch(self._log, self._clock)
 
     # --- opening
 
@@ -333,10 +335,9 @@ class Engine:
         found |= {"decoded_cache_bytes": decoded.bytes, "decoded_cache_hits": decoded.hits}
         found |= {"decoded_cache_misses": decoded.misses, "decoded_cache_hit_rate": decoded.hit_rate}
         found |= self.memory.metrics() | (self.space.metrics() if self.space is not None else {})
-        writer = self._log
-        if writer is not None:
-            assert self.checkpointer is not None
+        if self.checkpointer is not None:
             found |= {"checkpoints": self.checkpointer.count, "checkpoint_failures": self.checkpointer.failures}
+        if (writer := self._log) is not None:
             found |= {"log_bytes": writer.bytes, "log_syncs": writer.syncs, "durable_position": writer.durable}
             found |= {"log_segments": writer.segments, "log_archived_bytes": writer.archive.compressed_bytes}
         return found
@@ -575,7 +576,7 @@ class Engine:
             # Leave the current microsecond open: a caller may read, write and read again within one clock tick.
             self._passed_us = max(self._passed_us, min(time_us, self._clock.now_ns() // 1_000 - 1))
             store, position = self.store, self._appended
-        with suppress(ReadOnlyDatabase, OutcomeUnknown):  # the pending commits will never become visible
+        with suppress(ReadOnlyDatabase, ConsensusError):  # the pending commits will never become visible
             self._publish(store, position)
             while self.position < position and self.store is store and self._failed is None and not self._closed:
                 self.history.wait_beyond(position - 1, 1.0)  # a writer is about to apply this position
@@ -763,7 +764,7 @@ class Engine:
         try:
             # Do not hold the writer lock here: a checkpoint in another thread may be waiting for it.
             if not self._closed and self.failure is None:
-                with uninterrupted():
+                with uninterrupted(), suppress(ConsensusError):  # uncommitted changes get no checkpoint
                     if self.checkpointer is not None:
                         self.checkpointer.trim_log()
                     self.checkpoint()

@@ -348,7 +348,8 @@ def words(text: str) -> set[str]:
 
 def test_no_part_can_tell_whether_it_is_simulated() -> None:
     """Simulation results carry over to production only if no code branches on being simulated."""
-    paths = [*ROOT.glob("consensus/**/*.py"), *ROOT.glob("storage/**/*.py"), ROOT / "server/replica.py"]
+    paths = [*ROOT.glob("consensus/**/*.py"), *ROOT.glob("storage/**/*.py"), *ROOT.glob("cluster/voting/*.py")]
+    paths += [ROOT / f"cluster/{name}.py" for name in ("voter", "replica", "log_mirror")]
     assert len(paths) > 100
     telling = [
         f"{path.relative_to(ROOT)}: {word}"

@@ -117,6 +117,8 @@ class RaftCore:
         """Tick before which this member refuses votes, because it may have granted a lease before a restart."""
         self.election_timeout = 0
         """The randomised election timeout, in ticks."""
+        self.reluctance = 0
+        """Ticks that the caller adds to the election timeout while this member would be a poor leader."""
         self.election_elapsed = 0
         """Ticks since the last message from the leader or, on the leader, since the last quorum check."""
         self.heartbeat_elapsed = 0
@@ -231,7 +233,7 @@ class RaftCore:
             return
         self.election_elapsed += count
         if self.role is not Role.LEADER:
-            if self.election_elapsed >= self.election_timeout and self.can_lead:
+            if self.election_elapsed >= self.election_timeout + self.reluctance and self.can_lead:
                 self.election_elapsed = 0
                 election.campaign(self)
             return
@@ -254,7 +256,7 @@ class RaftCore:
         if self.role is Role.LEADER:
             until_heartbeat = self.config.heartbeat_ticks - self.heartbeat_elapsed
             return max(1, min(until_heartbeat, self.config.election_ticks - self.election_elapsed))
-        return max(1, self.election_timeout - self.election_elapsed) if self.can_lead else NEVER
+        return max(1, self.election_timeout + self.reluctance - self.election_elapsed) if self.can_lead else NEVER
 
     def send_heartbeats(self) -> None:
         """Send a round of heartbeats and reset the heartbeat timer."""
@@ -492,6 +494,13 @@ class RaftCore:
         if write.snapshot is not None:
             self.log.snapshot_written(write.snapshot.index)
             self._applied_to(write.snapshot.index, 0)
+
+    def entries_read(self) -> None:
+        """Report that the ``EntryStore`` now has entries that it could not return earlier."""
+        if self.role is Role.LEADER:
+            for member, progress in self.followers:
+                while replication.send_append(self, member, progress, even_empty=False):
+                    pass
 
     def applied(self, entries: Sequence[Entry]) -> None:
         """Report that the state machine has applied committed entries returned by ``ready``."""

@@ -53,15 +53,15 @@ def on_heartbeat(core: RaftCore, message: Heartbeat) -> None:
     """Handle a heartbeat: reset the election timer, advance the commit index and reply."""
     core.hear_leader(message.sender)
     log = core.log
-    # The leader may not know yet that this member lost entries.
-    log.commit(min(message.commit_index, log.last_index) if core.doubts else message.commit_index)
+    if not core.doubts or message.trusted == core.losses:  # otherwise the leader may count on entries that were lost
+        log.commit(message.commit_index)
     if core.doubts:
         if message.trusted == core.losses:
             core.trust(message.sender)
         else:  # report the loss: a leader sends no AppendEntries to a follower it believes is up to date
             core.replies.append(AppendReply(core.id, message.sender, core.term, log.committed, losses=core.losses))
     core.is_quiet = message.is_last and log.committed == log.last_index
-    core.messages.append(HeartbeatReply(core.id, message.sender, core.term, message.round, FORMAT))
+    core.messages.append(HeartbeatReply(core.id, message.sender, core.term, message.round, FORMAT, core.reluctance > 0))
 
 
 def on_reply(core: RaftCore, reply: HeartbeatReply) -> None:
@@ -71,7 +71,7 @@ def on_reply(core: RaftCore, reply: HeartbeatReply) -> None:
     progress = core.progress[reply.sender]
     progress.is_active = True
     progress.is_paused = False
-    progress.format = reply.format
+    progress.format, progress.is_reluctant = reply.format, reply.is_reluctant
     if progress.match_index < core.log.last_index or progress.flow is Flow.PROBE:
         send_append(core, reply.sender, progress)
     read_index.on_round(core, reply.sender, reply.round)

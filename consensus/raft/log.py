@@ -20,13 +20,18 @@ ENTRY_BYTES: Final = 32
 """Approximate overhead per entry in bytes, in addition to its payload."""
 _KEPT_ENTRIES: Final = 1_024
 """Number of durable, applied entries kept in memory; followers rarely lag by more."""
+_KEPT_BYTES: Final = 32 << 20
+"""Size of the applied entries from which all but the latest batch leave memory, however few they are."""
 
 
 class EntryStore(Protocol):
     """Read access to entries that are no longer in memory, and to the latest snapshot."""
 
     def entries(self, first: int, last: int, size: int) -> Sequence[Entry]:
-        """Return entries ``first`` to ``last`` inclusive, limited to ``size`` bytes of payload but at least one."""
+        """Return entries ``first`` to ``last`` inclusive, limited to ``size`` bytes of payload but at least one.
+
+        A store that reads in the background returns none, and calls ``RaftCore.entries_read`` when it has them.
+        """
         ...
 
     def term(self, index: int) -> int:
@@ -52,6 +57,7 @@ class RaftLog:
         "_applying_bytes_max",
         "_applying_paused",
         "_entries",
+        "_kept_bytes",
         "_observer",
         "_snapshot_handed_out",
         "_start",
@@ -113,7 +119,7 @@ class RaftLog:
         """A snapshot received from the leader that is not durable yet."""
         self._snapshot_handed_out = False
         self._applying_bytes_max = applying_bytes
-        self._applying_bytes = 0
+        self._applying_bytes = self._kept_bytes = 0
         self._applying_paused = False
         self._applies_unwritten = applies_unwritten
 
@@ -281,15 +287,19 @@ class RaftLog:
 
     def applied_to(self, index: int, size: int) -> None:
         """Record that ``size`` bytes of entries up to ``index`` were applied, and evict old entries from memory."""
+        earlier = min(self.applied, self.durable) - self._start
         if index > self.applied:
             self.applied = index
             self.applying = max(self.applying, index)
         self._applying_bytes = max(0, self._applying_bytes - size)
         self._applying_paused = self._applying_bytes >= self._applying_bytes_max
         spare = min(self.applied, self.durable) - _KEPT_ENTRIES - self._start
-        if spare > _KEPT_ENTRIES:
+        self._kept_bytes += size
+        if spare > _KEPT_ENTRIES or self._kept_bytes > _KEPT_BYTES:
+            spare = max(0, earlier if self._kept_bytes > _KEPT_BYTES else spare)
             del self._entries[:spare]
             self._start += spare
+            self._kept_bytes = 0
 
     # --- compaction and snapshots
 

@@ -133,6 +133,8 @@ class HeartbeatReply(msgspec.Struct, frozen=True, gc=False, array_like=True, tag
     round: int = 0
     format: int = 1
     """The latest message format that the sender supports."""
+    is_reluctant: bool = False
+    """Whether the sender would be a poor leader now; see ``RaftCore.reluctance``."""
 
 
 class InstallSnapshot(msgspec.Struct, frozen=True, array_like=True, tag=7):

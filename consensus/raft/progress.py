@@ -29,6 +29,7 @@ class Progress:
         "format",
         "is_active",
         "is_paused",
+        "is_reluctant",
         "losses",
         "match_index",
         "next_index",
@@ -59,6 +60,8 @@ class Progress:
         """The highest commit index sent to the member."""
         self.format = 1
         """The latest message format that the member supports."""
+        self.is_reluctant = False
+        """Whether the member would be a poor leader now."""
         self.losses = 0
         """How many times the member has lost acknowledged entries."""
         self.whole_at = 0

@@ -35,7 +35,7 @@ def send_append(core: RaftCore, member: int, progress: Progress, *, even_empty: 
     entries = ()
     if previous < log.last_index and (progress.flow is not Flow.REPLICATE or not progress.is_full):
         entries = tuple(log.entries(previous + 1, log.last_index, core.config.message_bytes))
-    elif not even_empty:
+    if not entries and not even_empty:
         return False
     committed = log.committed
     core.messages.append(AppendEntries(core.id, member, core.term, previous, previous_term, committed, entries))

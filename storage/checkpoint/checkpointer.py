@@ -20,7 +20,7 @@ import threading
 import time
 from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, suppress
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Protocol
 
 from memoradb.core import limits
 from memoradb.core.cancellation import uninterrupted
@@ -29,24 +29,22 @@ from memoradb.core.errors import ConsensusError, CorruptionError, SnapshotTooOld
 from memoradb.core.heap import give_back_freed_memory
 
 from ..disk.vfs import Vfs
+from ..log.place import LogPlace, place_before
 from .contents import Pin, dump, installing
+from .files import Written, write_checkpoint
 from .manifest import (
     KEPT,
     Manifest,
-    Written,
     collect,
     manifest_numbers,
     newest_manifests,
     pack_cold,
     readable_manifests,
-    write_checkpoint,
 )
 from .retention import HistoryPoint, Retention
 
 if TYPE_CHECKING:
     from ..log.groups import GroupState
-    from ..log.place import LogPlace
-    from ..log.writer import LogWriter
     from ..properties.column import PropertyColumn
     from ..store.graph_store import GraphStore
 
@@ -70,6 +68,31 @@ SPACING_TRANSACTIONS: Final = 50_000
 """Transactions between old checkpoints that are retained, if reached before ``SPACING_BYTES``."""
 
 
+class CheckpointLog(Protocol):
+    """What checkpoints need of the log: a ``LogWriter``, or a stand-in for one in another process."""
+
+    bytes: int
+    takes_checkpoints: bool
+    """False while that process needs the directory for itself."""
+
+    @property
+    def is_whole(self) -> bool: ...
+
+    def point_at(self, position: int) -> LogPlace | GroupState:
+        """Return the log's end if no changeset follows ``position``. A replicated log returns its state there."""
+        ...
+
+    def check_in_place(self) -> None: ...
+
+    def sync(self) -> None: ...
+
+    def mark(self) -> None: ...
+
+    def forget(self, before_index: int) -> None: ...
+
+    def trim(self) -> bool: ...
+
+
 class Checkpointer:
     """Schedules and writes the checkpoints of an open database. Any thread may call ``checkpoint``."""
 
@@ -78,7 +101,7 @@ class Checkpointer:
         store: GraphStore,
         vfs: Vfs,
         path: str,
-        writer: LogWriter,
+        writer: CheckpointLog,
         lock: AbstractContextManager[object],
         publish: Callable[[GraphStore, int], None],
         clock: Clock,
@@ -273,6 +296,8 @@ class Checkpointer:
             SnapshotTooOld: concurrent writes exceeded the undo limit.
         """
         with uninterrupted(), self._turn(check):
+            if not self._writer.takes_checkpoints:
+                return None
             is_short, self._is_urgent = self._is_urgent, False
             self._writer.check_in_place()
             self._pack(check)
@@ -280,17 +305,17 @@ class Checkpointer:
                 return None
             self._fold(at_rest=True)
             with self._lock:
+                point = self._writer.point_at(self._store.position)
                 pin = Pin(self._store)
                 replay_ns, lacked_index = self._replay_ns, self._lacks_index
                 self._replay_ns, self._lacks_index = 0, False
-                place, at = self._writer.place_at(pin.snapshot.position)
                 members = self._members()
                 bytes_then = self._writer.bytes
             try:
                 self._writer.sync()
                 self._publish(pin.store, pin.snapshot.position)
                 log_bytes = self._log_bytes + bytes_then - self._bytes_counted
-                written = self._write(pin, place, at, members, log_bytes, check)
+                written = self._write(pin, point, members, log_bytes, check)
                 self._writer.check_in_place()
             except BaseException:
                 with self._lock:
@@ -314,9 +339,13 @@ class Checkpointer:
             return written.manifest
 
     def _write(
-        self, pin: Pin, place: LogPlace, at: GroupState | None, members: str, log_bytes: int, check: Callable[[], None]
+        self, pin: Pin, point: LogPlace | GroupState, members: str, log_bytes: int, check: Callable[[], None]
     ) -> Written:
         snapshot = pin.snapshot
+        if isinstance(point, LogPlace):
+            place, at = point, None
+        else:
+            place, at = place_before(self._vfs, f"{self._path}/log", point.index), point
 
         def rest() -> None:
             check()
@@ -394,7 +423,7 @@ class Checkpointer:
         """Return the oldest position to keep readable: 0 for the whole log, otherwise a checkpoint's position."""
         end = self._log_bytes + self._writer.bytes - self._bytes_counted
         points = [HistoryPoint(m.position, m.time_us, end - m.log_bytes) for m in manifests]
-        is_whole = self._writer.archive.oldest == 1
+        is_whole = self._writer.is_whole
         if is_whole:
             points.insert(0, HistoryPoint(0, 0, end))
         found = self.retention.horizon(points, self._clock.now_ns() // 1_000)

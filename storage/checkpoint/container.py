@@ -25,8 +25,9 @@ from memoradb.core.errors import CorruptionError, StorageError
 from memoradb.core.regions import PAGE_BYTES, is_region
 from memoradb.core.serde import decode, encode
 
+from ..disk.data_file import DataFile
 from ..disk.file_format import other_format
-from ..disk.section import DataFile, PlacedArrays, Section
+from ..disk.section import PlacedArrays, Section
 from .packed import PackedBytes
 
 MAGIC = b"MEMORSEC"

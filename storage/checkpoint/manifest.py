@@ -1,4 +1,4 @@
-"""Checkpoint manifests, and the writing, opening and garbage collection of their data files.
+"""Checkpoint manifests, and the verification and garbage collection of their data files.
 
 ``metadata/snapshot-000001.json`` records a log position and lists every data file with its size and hash. File names
 contain the content hash, so checkpoints share the files of unchanged sections. The manifest is written atomically after
@@ -9,22 +9,20 @@ compressed.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Any
 
 import msgspec
-from msgspec import Struct
 
 from memoradb.core.codec import crc32c, digest
 from memoradb.core.errors import CorruptionError, StorageError
 
+from ..disk.data_file import DataFile
 from ..disk.file_format import other_format
 from ..disk.holds import held_files
-from ..disk.section import DataFile, Section
 from ..disk.vfs import Vfs
 from ..log.groups import GroupState
 from ..log.place import LogPlace
-from .container import Data, EncodedSection, MappedArrays, decode_section
 from .packed import ColdCache, PackedBytes, cold_cache, pack
 
 FORMAT = 3
@@ -32,9 +30,6 @@ FORMATS_READ = (2, FORMAT)
 """Format 2 has no vector heaps, and other sections for full-text and vector indexes."""
 KEPT = 2
 """Number of checkpoints kept regardless of retention, so that there is a fallback if the newest is damaged."""
-
-STATE_HASH_BYTES = 16 << 20
-"""Maximum size of a checkpoint that gets a state hash. Hashing long values would hold up writers."""
 
 PACKED = ".zst"
 """File name suffix of compressed data files."""
@@ -70,6 +65,11 @@ class Manifest(msgspec.Struct, frozen=True):
     """The replication group's membership at the checkpoint; opaque to storage."""
     is_foreign: bool = False
     """Whether another member made the checkpoint. The local log then restarts after it with a CHECKPOINT record."""
+
+    @property
+    def state(self) -> GroupState:
+        """The state of the log at ``position``."""
+        return self.at or self.place.group(0)
 
     @property
     def position(self) -> int:
@@ -131,43 +131,6 @@ def newest_manifests(vfs: Vfs, directory: str) -> Iterator[Manifest]:
                 raise
 
 
-class Written(Struct, frozen=True):
-    """A durable checkpoint: its manifest and its file-backed sections."""
-
-    manifest: Manifest
-    sections: dict[str, Section]
-
-
-def write_checkpoint(
-    vfs: Vfs,
-    directory: str,
-    sections: Iterable[Section],
-    database: str,
-    place: LogPlace,
-    at: GroupState | None = None,
-    *,
-    log_bytes: int = 0,
-    state_hash: Callable[[], str] = str,
-    members: str = "",
-    rest: Callable[[], None] = lambda: None,
-) -> Written:
-    """Write the sections that are not on disk yet, then the manifest. ``rest`` is called between steps."""
-    number = (manifest_numbers(vfs, directory) or [0])[-1] + 1
-    found: dict[str, Section] = {}
-    changed: set[str] = set()
-    for section in sections:
-        written = _write_section(vfs, directory, section, changed, rest)
-        found[written.name] = written
-        rest()
-    files = [section.file for section in found.values() if section.file is not None]
-    hashed = state_hash() if sum(file.size for file in files) <= STATE_HASH_BYTES else ""
-    for folder in sorted(changed):
-        vfs.sync_directory(folder)
-    stands = at or place.group(0)
-    about = (stands.time_us, stands.transaction, log_bytes, stands.audit.hex(), hashed, at, members)
-    return Written(write_manifest(vfs, directory, Manifest(FORMAT, number, database, place, files, 0, *about)), found)
-
-
 def write_manifest(vfs: Vfs, directory: str, manifest: Manifest) -> Manifest:
     """Durably write a manifest, which publishes its checkpoint. Return it with the checksum filled in."""
     manifest = msgspec.structs.replace(manifest, crc32c=0)
@@ -182,44 +145,12 @@ def encode_manifest(manifest: Manifest) -> bytes:
     return msgspec.json.format(msgspec.json.encode(manifest), indent=1)
 
 
-def _write_section(vfs: Vfs, directory: str, section: Section, changed: set[str], rest: Callable[[], None]) -> Section:
-    """Write a section unless its file already exists, and return the file-backed section."""
-    if section.file is not None and vfs.exists(f"{directory}/{section.file.path}"):
-        return section
-    encoded = EncodedSection(section, rest)
-    path = f"{section.name}-{encoded.hash[:16]}.bin"
-    folder = f"{directory}/{path.rpartition('/')[0]}"
-    vfs.make_directory(folder)
-    if not holds(vfs, f"{directory}/{path}", encoded.hash):
-        vfs.write_parts(f"{directory}/{path}", encoded.blocks(), sync_directory=False)
-    changed.add(folder)  # even an existing file may be left from a failure, with an unsynced directory entry
-    about = section.metadata
-    rows, low, high = (about.get(name) for name in ("rows", "min", "max"))
-    file = DataFile(section.name, path, encoded.size, encoded.hash, rows or 0, low, high)
-    written = _open_section(vfs, directory, file, cold_cache())
-    assert isinstance(written.arrays, MappedArrays)
-    written.arrays.trust()
-    return written
-
-
 def holds(vfs: Vfs, path: str, hashed: str) -> bool:
     """Return whether a file exists and matches its hash. The name is not enough: the file may be damaged."""
     return vfs.exists(path) and digest(vfs.map(path)).hex() == hashed
 
 
-def _open_section(vfs: Vfs, directory: str, file: DataFile, cold: ColdCache) -> Section:
-    path = f"{directory}/{file.path}"
-    data = map_data(vfs, path, cold)
-    if len(data) != file.size:
-        raise CorruptionError(
-            f"{path} has {len(data)} bytes, its manifest says {file.size}.", file=path, offset_bytes=len(data)
-        )
-    if isinstance(data, PackedBytes):
-        return decode_section(data, path + PACKED)
-    return decode_section(data, path, file, vfs.map_over)
-
-
-def map_data(vfs: Vfs, path: str, cold: ColdCache) -> Data:
+def map_data(vfs: Vfs, path: str, cold: ColdCache) -> memoryview | PackedBytes:
     """Map a data file, falling back to its compressed version.
 
     Raises:
@@ -234,20 +165,6 @@ def map_data(vfs: Vfs, path: str, cold: ColdCache) -> Data:
     if not vfs.exists(packed):
         raise CorruptionError(f"{path} is missing.", file=path)
     return PackedBytes(vfs.map(packed), packed, cold)
-
-
-def open_checkpoint(
-    vfs: Vfs, directory: str, manifest: Manifest, cold: ColdCache | None = None
-) -> Mapping[str, Section]:
-    """Map a checkpoint's sections. Sizes and headers are checked now, arrays on first use.
-
-    Compressed files are decompressed on demand, and ``cold`` caches the frames.
-
-    Raises:
-        CorruptionError: a file is missing, truncated, or has a damaged header.
-    """
-    cold = cold or cold_cache()
-    return {file.section: _open_section(vfs, directory, file, cold) for file in manifest.files}
 
 
 def verify_checkpoint(vfs: Vfs, directory: str, manifest: Manifest) -> list[CorruptionError]:

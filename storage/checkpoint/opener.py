@@ -5,7 +5,8 @@ from __future__ import annotations
 from ..disk.vfs import Vfs
 from ..store.graph_store import GraphStore
 from .contents import load
-from .manifest import Manifest, open_checkpoint
+from .files import open_checkpoint
+from .manifest import Manifest
 from .packed import ColdCache
 
 

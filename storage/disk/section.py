@@ -7,24 +7,11 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Any
 
-import msgspec
 from numpy.typing import DTypeLike, NDArray
 
 from memoradb.core.regions import CHUNK_ROWS, allocate
 
-
-class DataFile(msgspec.Struct, frozen=True):
-    """Describes one immutable checkpoint file; ``path`` is relative to the data directory."""
-
-    section: str
-    path: str
-    size: int
-    hash: str
-    rows: int = 0
-    """Number of elements that the file covers, if applicable."""
-    min: float | int | None = None
-    """The smallest value in a numeric file; ``max`` is the largest."""
-    max: float | int | None = None
+from .data_file import DataFile
 
 
 @dataclass(frozen=True, slots=True)

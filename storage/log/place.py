@@ -82,3 +82,9 @@ def segments(vfs: Vfs, directory: str, first: int = 0) -> list[tuple[SegmentHead
 def place_of(header: SegmentHeader) -> LogPlace:
     """Return the position just before a segment's first record."""
     return LogPlace(header.number, header.size, header.sequence, header.previous, header.groups)
+
+
+def place_before(vfs: Vfs, directory: str, index: int) -> LogPlace:
+    """Return the start of the segment that holds the committed entry ``index``, or else of the oldest one."""
+    places = [place_of(header) for header, _ in segments(vfs, directory)] or [START]
+    return next((place for place in reversed(places) if place.index < index), places[0])

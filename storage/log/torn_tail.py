@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-import numpy as np
-
 from .record import ALIGNMENT, DURABLE_WORD, SEQUENCE_WORD, decode
 
 _FAR: Final = 1 << 40
@@ -28,6 +26,8 @@ def written_end(data: memoryview, offset: int) -> int:
 
 def claims_durable(data: memoryview, offset: int, seed: int, missing: int) -> bool:
     """Return whether a valid record after ``offset`` states that sequence number ``missing`` was durable."""
+    import numpy as np  # only after a torn write: a cluster's voter otherwise runs without it
+
     words = np.frombuffer(data, "<u8", len(data) // ALIGNMENT)[-(-offset // ALIGNMENT) :]
     places = max(0, len(words) - DURABLE_WORD)
     sequences = words[SEQUENCE_WORD : SEQUENCE_WORD + places]

@@ -22,7 +22,7 @@ from .entries import LogEntries
 from .group_commit import GroupCommit
 from .groups import AUDIT_BYTES, GROUP_MAX, HARD_STATE_BYTES_MAX, GroupLog, GroupState, states_of
 from .open_segment import OpenSegment
-from .place import START, LogPlace, place_of, segments
+from .place import LogPlace
 from .reader import LogReader
 from .record import ALIGNMENT, ENTRIES, HEADER_BYTES, RecordKind, encode, payload_digest
 from .superblock import NAMES, Superblock, replace_damaged, write_superblock
@@ -93,6 +93,10 @@ class LogWriter:
         self._floors: dict[int, int] = {}
         self.on_due: Callable[[], None] | None = None
         """Callback that signals that ``tend`` has work to do."""
+        self.takes_checkpoints = True
+        self.gathers = False
+        """Whether records reach the file only with the next sync, all in one write."""
+        self._gathered: list[bytes] = []
         self.syncs = 0
         self.bytes = 0
         self._groups = reader.groups
@@ -114,6 +118,8 @@ class LogWriter:
 
     def _roll(self, needed: int, size: int = 0) -> None:
         """Sync the current segment completely, then start the next one, by default of twice the size."""
+        if self._gathered:
+            self._write_gathered()
         self._sync_file(self._segment.file)
         self.check_in_place()
         for log in self._groups.values():
@@ -251,7 +257,10 @@ class LogWriter:
             self._crc,
         )
         try:
-            segment.file.write_at(offset, raw)
+            if self.gathers:
+                self._gathered.append(raw)
+            else:
+                segment.file.write_at(offset, raw)
         except StorageError:
             self._take_back(offset, size)
             raise
@@ -266,6 +275,12 @@ class LogWriter:
         if segment.offset > segment.due_at and self.on_due is not None:
             segment.due_at = segment.end
             self.on_due()
+
+    def _write_gathered(self) -> None:
+        """Write the gathered records. After a failure they stay gathered."""
+        raw = b"".join(self._gathered)
+        self._segment.file.write_at(self._segment.offset - len(raw), raw)
+        self._gathered.clear()
 
     def _take_back(self, offset: int, size: int) -> None:
         """Zero a partly written record; stop the writer if that fails too."""
@@ -295,7 +310,7 @@ class LogWriter:
     def _end(self) -> tuple[int, int]:
         """The active segment's number and the last sequence number, read without waiting for a slow append."""
         while True:
-            number, sequence = self._segment.header.number, self._sequence
+            number, sequence = self._segment.header.number, self.durable if self.gathers else self._sequence
             if number == self._segment.header.number:
                 return number, sequence
 
@@ -340,6 +355,8 @@ class LogWriter:
         """Sync the appended records and return the durable sequence number. Group commit leader only."""
         with self._lock:
             self._check()
+            if self._gathered:
+                self._write_gathered()
             target, file = self._sequence, self._segment.file
             dirty = [(log, log.index, log.cuts) for log in self._groups.values() if log.durable < log.index]
             retired = self._segment.retired()
@@ -407,6 +424,12 @@ class LogWriter:
                     write_superblock(self._vfs, self._superblock, block)
                     self._generation = block.generation
                 self._marked = durable
+
+    def doubt(self, losses: int) -> None:
+        """Record in the superblock that entries were lost. Raises like ``trust``."""
+        self.losses, self.doubts = losses, True
+        self._marked = -1
+        self.mark()
 
     def trust(self) -> None:
         """Record in the superblock that the lost entries have been recovered.
@@ -492,24 +515,14 @@ class LogWriter:
             segment = self._segment
             return LogPlace(segment.header.number, segment.offset, self._sequence, self._crc, states_of(self._groups))
 
-    def place_at(self, position: int) -> tuple[LogPlace, GroupState | None]:
-        """Return where replay must start to read every entry of group 0 after ``position``.
+    def point_at(self, position: int) -> LogPlace:
+        """Return the end of the log, whose last changeset must be at ``position``; see ``CheckpointLog``."""
+        return self.place
 
-        For a local log this is the end of the log, and the second result is None. For a replicated log it is the start
-        of a segment, and the second result is the group's state at ``position``.
-
-        Args:
-            position: index of the last changeset in the log, or of the last committed one if replicated.
-        """
-        place = self.place
-        if self._commits_durable:
-            return place, None
-        with self._lock:
-            state = self._own.state_at(position)
-        for header, _ in reversed(segments(self._vfs, self._directory)):
-            if place_of(header).index <= state.index:
-                return place_of(header), state
-        return START, state
+    @property
+    def is_whole(self) -> bool:
+        """Whether the log still has its first segment."""
+        return self.archive.oldest == 1
 
     @property
     def segments(self) -> int:

@@ -1,14 +1,14 @@
 """Recovery and repair of a data directory whose log is replicated.
 
-Only committed entries are applied to the store; the rest are handed to the consensus layer. A damaged part of the log
-is dropped (``mend``), and other members send it again. A member that is far behind installs another member's checkpoint
-(``adopt``).
+This is the log's side, which opens no graph. A damaged part of the log is dropped (``mend``), and other members send it
+again. A member that is far behind installs another member's checkpoint (``adopt``).
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from contextlib import closing
 from typing import Final
 
 import msgspec
@@ -25,35 +25,31 @@ from ..checkpoint.manifest import (
     verify_checkpoint,
     write_manifest,
 )
-from ..checkpoint.opener import open_store
 from ..disk.vfs import Vfs
-from ..history.log_records import LogRecords
 from ..log.groups import GroupState, states_of
-from ..log.place import START, LogPlace, place_of, segments
+from ..log.place import START
 from ..log.reader import LogReader
 from ..log.record import Record, RecordKind
 from ..log.segment import segment_name, segment_numbers
 from ..log.superblock import Superblock, read_superblock, read_superblocks, write_superblock
 from ..log.writer import LogWriter
-from ..store.graph_store import GraphStore
-from ..store.replay import Replay, Unreadable
 
-KEPT: Final = 1_024
-"""Number of most recent entries, committed or not, that recovery hands to the consensus layer."""
+KEPT_BYTES: Final = 256 << 10
+"""Size of the most recent committed entries that recovery hands to the consensus layer."""
 
 
 class Recovered(Struct):
     """The state recovered from a replica's data directory."""
 
-    store: GraphStore
-    """The graph as of the last entry known to be committed."""
     writer: LogWriter
     checkpoint: Manifest | None
-    """The checkpoint that the store was loaded from, if any."""
+    """The newest intact checkpoint, if any."""
     base: GroupState
     """The log state at that checkpoint."""
     entries: Sequence[Record]
-    """The most recent consecutive entries after the checkpoint. Some may be uncommitted."""
+    """The most recent entries, including all uncommitted ones."""
+    terms: Sequence[tuple[int, int]]
+    """(index, term) where the readable log begins, and wherever the term of committed entries changes."""
     committed: int
     """The highest index known to be committed."""
     memberships: Sequence[Record]
@@ -64,7 +60,7 @@ class Recovered(Struct):
 
 
 def recover(vfs: Vfs, path: str, uuid: str, durability: str = "strict", *, loss: int = 1) -> Recovered:
-    """Open the log and the store. Damaged data is dropped, and the loss is recorded in the superblock.
+    """Open the log. Damaged data is dropped, and the loss is recorded in the superblock.
 
     Args:
         vfs: the file system.
@@ -86,50 +82,68 @@ def recover(vfs: Vfs, path: str, uuid: str, durability: str = "strict", *, loss:
 
 
 def _recover(vfs: Vfs, path: str, uuid: str, durability: str) -> Recovered:
-    checkpoint, store, place = _checkpointed(vfs, path, uuid)
-    base = place.group(0) if checkpoint is None or checkpoint.at is None else checkpoint.at
+    checkpoint = newest_intact(vfs, path)
+    place, base = (START, GroupState(0)) if checkpoint is None else (checkpoint.place, checkpoint.state)
+    is_foreign = checkpoint is not None and checkpoint.is_foreign
     reader = LogReader(vfs, f"{path}/log", uuid, read_superblock(vfs, path), place)
-    log, replay = reader.group(), Replay(store)
-    entries: deque[Record] = deque(maxlen=KEPT)
-    memberships: list[Record] = []
-    committed = base.index
-    try:
-        for record in reader.records():
-            if log.restarted > base.index:
-                raise CorruptionError(f"{path} lacks the checkpoint at {log.restarted}, from which its log goes on.")
-            if record.index <= base.index or (checkpoint is not None and checkpoint.is_foreign and not log.restarted):
-                continue
-            entries.append(record)
-            if record.index > log.committed:
-                continue
-            committed = record.index
-            if record.kind is RecordKind.CHANGESET:
-                replay.add(record.index, record.payload)
-            elif record.kind is RecordKind.MEMBERSHIP:
-                memberships.append(record)
-        replay.flush()
-    except Unreadable as error:
-        raise CorruptionError(f"Entry {error.position_in_log} of {path} cannot be understood.") from error
+    log, tail = reader.group(), _Tail(base)
+    for record in reader.records():
+        if tail.restarted != log.restarted:
+            tail = _Tail(base, log.restarted)
+        tail.add(record, is_committed=record.index <= max(log.committed, base.index))
+    if log.restarted > base.index:
+        raise CorruptionError(f"{path} lacks the checkpoint at {log.restarted}, from which its log goes on.")
+    if tail.restarted != log.restarted:
+        tail = _Tail(base)
     writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path, commits_durable=False)
-    if log.index < base.index or (checkpoint is not None and checkpoint.is_foreign and log.restarted < base.index):
+    if log.index < base.index or tail.diverges or (is_foreign and log.restarted < base.index):
         # The log lost entries that the checkpoint covers, or a crash preceded the CHECKPOINT record.
         writer.restart(base)
-    if checkpoint is not None and checkpoint.is_foreign:
-        writer.archive.drop_before(checkpoint.place.segment)
+        tail = _Tail(base)
+    if is_foreign:
+        writer.archive.drop_before(place.segment)
     blocks, _ = read_superblocks(vfs, path)
     kept = [state.hard_state for block in blocks for state in block.groups if state.group == 0]
     hard_states = [state for state in (log.hard_state, *kept) if state]
-    return Recovered(store, writer, checkpoint, base, entries, committed, memberships, hard_states)
+    return Recovered(writer, checkpoint, base, tail.entries, tail.terms, tail.committed, tail.memberships, hard_states)
 
 
-def _checkpointed(vfs: Vfs, path: str, uuid: str) -> tuple[Manifest | None, GraphStore, LogPlace]:
-    """Open the newest usable checkpoint, or return an empty store and the start of the log."""
-    for manifest in newest_manifests(vfs, path):
-        try:
-            return manifest, open_store(vfs, path, manifest), manifest.place
-        except CorruptionError:
-            continue
-    return None, GraphStore(uuid), START
+class _Tail:
+    """Collects the fields of ``Recovered`` from consecutive entries, which may begin before the checkpoint."""
+
+    def __init__(self, base: GroupState, restarted: int = 0) -> None:
+        self._base = base
+        self._bytes = 0
+        self.restarted = restarted
+        self.entries: deque[Record] = deque()
+        self.terms = [(base.index, base.term)]
+        self.committed = base.index
+        self.memberships: list[Record] = []
+        self.diverges = False
+        """Whether the log has another entry than the checkpoint, because damage took away its replacement."""
+
+    def add(self, record: Record, is_committed: bool) -> None:
+        self.diverges |= record.index == self._base.index and record.term != self._base.term
+        if record.index <= self.terms[0][0]:
+            self.terms = [(record.index, record.term)]
+            return
+        self.entries.append(record)
+        if not is_committed:
+            return
+        if record.term != self.terms[-1][1]:
+            self.terms.append((record.index, record.term))
+        if record.index > self.committed:
+            self.committed = record.index
+            if record.kind is RecordKind.MEMBERSHIP:
+                self.memberships.append(record)
+        while self._bytes > KEPT_BYTES:
+            self._bytes -= self.entries.popleft().size
+        self._bytes += record.size
+
+
+def newest_intact(vfs: Vfs, path: str) -> Manifest | None:
+    """Return the newest checkpoint whose files match their hashes, if there is one."""
+    return next((m for m in newest_manifests(vfs, path) if not verify_checkpoint(vfs, path, m)), None)
 
 
 # --- damage
@@ -145,7 +159,7 @@ def mend(vfs: Vfs, path: str, uuid: str, loss: int) -> None:
         CorruptionError: the superblocks are damaged too, so this member's term and vote are unknown.
     """
     known = read_superblock(vfs, path)
-    whole = next((m for m in newest_manifests(vfs, path) if not verify_checkpoint(vfs, path, m)), None)
+    whole = newest_intact(vfs, path)
     place = START if whole is None else whole.place
     reader = LogReader(vfs, f"{path}/log", uuid, start=place, verify=True)
     try:
@@ -154,8 +168,8 @@ def mend(vfs: Vfs, path: str, uuid: str, loss: int) -> None:
     except CorruptionError:
         pass  # the reader has stopped at the start of the damage
     end = reader.end
-    if whole is None and reader.group().restarted:
-        end = None  # the log continues from a checkpoint that is lost
+    if reader.group().restarted > (0 if whole is None else whole.position):
+        whole = end = None  # the log continues from a checkpoint that is lost
     lasting = reader.sequence if end is not None else 0
     losses = max(loss, known.losses + 1)
     # Either the log or the superblock may have the newer hard state, so save one in each superblock file.
@@ -184,7 +198,7 @@ def _wipe(vfs: Vfs, path: str, start: int, end: int) -> None:
 
 def _begin_anew(vfs: Vfs, path: str, whole: Manifest) -> None:
     """Restart a completely lost log after a checkpoint, treating that as another member's checkpoint."""
-    at = whole.at or whole.place.group(0)
+    at = whole.state
     number = whole.number + 1
     write_manifest(vfs, path, msgspec.structs.replace(whole, number=number, place=START, at=at, is_foreign=True))
     collect(vfs, path, {number})
@@ -201,53 +215,41 @@ def missing_files(vfs: Vfs, path: str, manifest: Manifest) -> list[str]:
     return [file.path for file in manifest.files if not holds(vfs, f"{path}/{file.path}", file.hash)]
 
 
-def adopt(vfs: Vfs, path: str, manifest: Manifest, writer: LogWriter) -> Manifest:
-    """Durably replace the local state with another member's checkpoint, whose files must be present.
+def keep_piece(vfs: Vfs, path: str, offset: int, data: bytes, hashed: str | None) -> None:
+    """Durably write the next piece of a missing data file. With the last piece, pass the file's hash.
 
     Raises:
-        CorruptionError: a file does not match the manifest.
+        CorruptionError: the whole file does not match the hash.
+        StorageError: a disk operation failed.
+    """
+    if not offset:
+        vfs.make_directory(path.rpartition("/")[0])
+        vfs.remove(path)
+    with closing(vfs.open(path, create=not offset)) as file:
+        file.write_at(offset, data)
+        file.sync()
+    if hashed is not None and not holds(vfs, path, hashed):
+        vfs.remove(path)
+        raise CorruptionError(f"{path} did not arrive as its manifest describes it.", file=path)
+
+
+def adopt(vfs: Vfs, path: str, manifest: Manifest, writer: LogWriter) -> Manifest:
+    """Durably replace the local state with another member's checkpoint, whose files must be present and verified.
+
+    Raises:
         StorageError: a disk operation failed; recovery will find either the old or the new state.
     """
-    at = manifest.at or manifest.place.group(0)
+    at = manifest.state
+    for folder in sorted({file.path.rpartition("/")[0] for file in manifest.files}):
+        vfs.sync_directory(f"{path}/{folder}")
+    if writer.group().entry(at.index - 1) is not None:
+        writer.cut(at.index - 1)  # the rest conflicts with the checkpoint, and would mislead a search by index
     number = max(manifest_numbers(vfs, path), default=0) + 1
     place = writer.begin_segment()
     adopted = msgspec.structs.replace(manifest, number=number, place=place, at=at, is_foreign=True)
-    wrong = verify_checkpoint(vfs, path, adopted)
-    if wrong:
-        raise wrong[0]
     write_manifest(vfs, path, adopted)
     writer.restart(at)
     writer.sync()
     collect(vfs, path, {number})
     writer.archive.drop_before(place.segment)
     return adopted
-
-
-def state_at(vfs: Vfs, path: str, uuid: str, position: int) -> GraphStore:
-    """Rebuild the graph at a committed position from a checkpoint and the log.
-
-    Raises:
-        CorruptionError: the local files are insufficient or damaged.
-    """
-    records = LogRecords(vfs, path, uuid)
-    store = records.base(position)
-    replay = Replay(store)
-    for entry in records.entries(store.position, position):
-        replay.add(entry.position, entry.payload)
-    replay.flush()
-    return store
-
-
-def read_entries(vfs: Vfs, path: str, uuid: str, first: int, last: int) -> Iterator[Record]:
-    """Yield the committed entries of all kinds from index ``first`` to ``last``, inclusive.
-
-    Raises:
-        CorruptionError: an entry cannot be read.
-    """
-    place = START
-    for header, _ in reversed(segments(vfs, f"{path}/log")):
-        place = place_of(header)
-        if place.index < first:
-            break
-    reader = LogReader(vfs, f"{path}/log", uuid, start=place)
-    yield from (record for record in reader.records(upto=last) if record.index >= first)

@@ -161,15 +161,6 @@ class Server:
     def apply(self, entries: Sequence[Entry], configuration: Configuration) -> None:
         self.applied += [entry.payload.decode() for entry in entries if entry.kind is EntryKind.COMMAND]
 
-    def missing(self, snapshot: Snapshot) -> list[str]:
-        return []
-
-    def part(self, name: str, offset: int, size: int) -> tuple[bytes, int] | None:
-        return None
-
-    def keep(self, name: str, content: bytes) -> None:
-        raise AssertionError("snapshots are whole")
-
     def restore(self, snapshot: Snapshot) -> None:
         self.saved = snapshot
         self.applied = msgspec.msgpack.decode(snapshot.data, type=list[str])

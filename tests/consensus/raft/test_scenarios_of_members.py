@@ -2,14 +2,12 @@
 
 import pytest
 
-from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.events import Event
 from memoradb.consensus.raft.membership import Configuration, Transition
 from memoradb.consensus.raft.messages import AppendEntries, AppendReply, Heartbeat, VoteReply
-from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ForeignDirectory
-from memoradb.server.replica import Replica
 from memoradb.storage.disk.vfs_memory import MemoryVfs
+from memoradb.storage.opening.directory import open_directory
 from tests.consensus.cores import Group, learner, removed, voter
 from tests.consensus.simulation import RUNS, ambush, fault, simulate, voters
 
@@ -132,10 +130,8 @@ def test_a_learner_votes_when_it_was_promoted_without_its_knowledge() -> None:
 
 def test_a_wiped_disk_does_not_come_back_under_its_old_number() -> None:
     """Its votes and acknowledgements are lost, so it must rejoin as a learner with a new id."""
-    begins = Configuration((1, 2, 3))
     with pytest.raises(ForeignDirectory):
-        Replica(MemoryVfs(), "/db", 2, Config(), ManualClock(), lambda _: 0, GRAPH)
-    Replica(MemoryVfs(), "/db", 2, Config(), ManualClock(), lambda _: 0, GRAPH, begins)
+        open_directory(MemoryVfs(), "/db", False, lambda: GRAPH, as_member=True)
 
 
 @pytest.mark.parametrize(("seed", "storage"), RUNS)

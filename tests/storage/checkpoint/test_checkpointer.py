@@ -15,7 +15,8 @@ from memoradb.core.columns import ListColumn, lift
 from memoradb.core.errors import DiskFull
 from memoradb.core.values import Value
 from memoradb.storage.checkpoint.contents import load
-from memoradb.storage.checkpoint.manifest import manifest_numbers, open_checkpoint, read_manifest, verify_checkpoint
+from memoradb.storage.checkpoint.files import open_checkpoint
+from memoradb.storage.checkpoint.manifest import manifest_numbers, read_manifest, verify_checkpoint
 from memoradb.storage.checkpoint.retention import Retention
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine

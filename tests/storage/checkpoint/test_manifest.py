@@ -4,14 +4,13 @@ import numpy as np
 import pytest
 
 from memoradb.core.errors import CorruptionError
+from memoradb.storage.checkpoint.files import open_checkpoint, write_checkpoint
 from memoradb.storage.checkpoint.manifest import (
     Manifest,
     collect,
     manifest_numbers,
-    open_checkpoint,
     read_manifest,
     verify_checkpoint,
-    write_checkpoint,
 )
 from memoradb.storage.disk.section import Section
 from memoradb.storage.disk.vfs_memory import MemoryVfs

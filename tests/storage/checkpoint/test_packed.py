@@ -10,7 +10,8 @@ from memoradb.core.columns import lift
 from memoradb.core.errors import CorruptionError
 from memoradb.storage.checkpoint import packed
 from memoradb.storage.checkpoint.container import decode_section
-from memoradb.storage.checkpoint.manifest import open_checkpoint, read_manifest
+from memoradb.storage.checkpoint.files import open_checkpoint
+from memoradb.storage.checkpoint.manifest import read_manifest
 from memoradb.storage.checkpoint.packed import PackedBytes, cold_cache, pack
 from memoradb.storage.disk.section import Section
 from memoradb.storage.disk.vfs_memory import MemoryVfs

@@ -21,10 +21,11 @@ from memoradb.core.columns import lift
 from memoradb.core.errors import ConfigurationError, CorruptionError
 from memoradb.storage.changeset import Changeset, NewNodes, encode
 from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
+from memoradb.storage.history.log_records import LogRecords
 from memoradb.storage.log.reader import LogReader
 from memoradb.storage.log.record import RecordKind
 from memoradb.storage.log.writer import LogWriter
-from memoradb.storage.opening.replicated import Recovered, read_entries, recover, state_at
+from memoradb.storage.opening.replicated import Recovered, recover
 
 PATH = "/db"
 UUID = "0c6b5d5e-8f0a-4c55-9d4e-1f2a3b4c5d6e"
@@ -64,7 +65,8 @@ def test_the_store_has_what_is_committed_and_the_rest_is_given_to_who_orders_it(
     writer.sync()
     found = recover(vfs.crash(), PATH, UUID)
     assert (found.committed, terms(found)) == (4, "111222")
-    assert found.store.snapshot().state_hash() == state_at(vfs.restart(), PATH, UUID, 4).snapshot().state_hash()
+    assert found.terms == [(0, 0), (1, 1), (4, 2)]
+    assert LogRecords(vfs.restart(), PATH, UUID).state_at(4).snapshot().statistics.nodes() == 3
     assert [record.payload for record in found.memberships] == [b"member 4 joins"]
     assert found.hard_states == [VOTE]
     assert not found.writer.doubts
@@ -95,7 +97,7 @@ def test_who_reads_beside_a_writer_that_cuts_sees_what_is_committed(rounds: list
     for term, count in enumerate(rounds, 1):
         append(writer, count, term)
         writer.sync()
-        reading = read_entries(vfs, PATH, UUID, 1, len(committed))
+        reading = LogReader(vfs, f"{PATH}/log", UUID).records(upto=len(committed))
         before = [next(reading).term for _ in committed[:1]]  # the read spans the truncation
         kept = len(committed) + count // 2
         writer.commit(kept)
@@ -103,8 +105,8 @@ def test_who_reads_beside_a_writer_that_cuts_sees_what_is_committed(rounds: list
         if writer.group().index > kept:
             writer.cut(kept)
         assert before + [record.term for record in reading] == committed[: len(committed) - count // 2]
-        assert [record.term for record in read_entries(vfs, PATH, UUID, 1, kept)] == committed
-        assert state_at(vfs, PATH, UUID, kept).position == kept
+        assert [record.term for record in LogReader(vfs, f"{PATH}/log", UUID).records(upto=kept)] == committed
+        assert LogRecords(vfs, PATH, UUID).state_at(kept).position == kept
 
 
 # --- damage

@@ -9,7 +9,7 @@ import pytest
 import memoradb
 from memoradb.core.vector_columns import vector_column
 from memoradb.storage.view import Element
-from tests.server.replicas import Replicas
+from tests.cluster.replicas import Replicas
 from tests.storage.internals import search_mode
 from tests.storage.store.test_index_builder import finish_builds
 from tests.storage.vector.test_vector_index import definition, random_rows, small_graphs

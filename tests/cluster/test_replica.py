@@ -4,9 +4,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from memoradb.core.errors import CorruptionError, OutcomeUnknown, ReadOnlyDatabase
+from memoradb.core.errors import CorruptionError, DuplicateRequest, OutcomeUnknown, ProposalDropped, ReadOnlyDatabase
+from memoradb.core.origin import Origin
 from memoradb.storage.disk.vfs_memory import Crashed
-from tests.server.replicas import PATH, Replicas, adding, values
+from tests.cluster.replicas import PATH, Replicas, adding, values
 
 
 def test_what_the_leader_writes_all_have() -> None:
@@ -23,8 +24,9 @@ def test_readers_see_nothing_that_may_be_undone_and_the_next_writer_does() -> No
     group.write(1, 5, settle=False)
     group.write(1, 6, settle=False)
     assert values(leader) == []
-    seen = leader.write(lambda view: len(view.nodes_with_label("Value")))[0]
-    assert seen == 2
+    seen: list[int] = []
+    leader.write(lambda view: seen.append(len(view.nodes_with_label("Value"))))
+    assert seen == [2]
     group.settle()
     assert values(leader) == [5, 6]
 
@@ -44,7 +46,7 @@ def test_a_leader_forgets_what_did_not_become_the_groups() -> None:
     assert [values(replica) for replica in group.up.values()] == [[1, 2, 5]] * 3
     assert values(reader) == [1, 2]
     assert len(group.states()) == 1
-    assert old.committed >= lost  # another entry took that position
+    assert isinstance(lost.exception(0), ProposalDropped)
     group.elect(1)
     group.write(1, 6)
     assert values(group[3]) == [1, 2, 5, 6]
@@ -53,29 +55,28 @@ def test_a_leader_forgets_what_did_not_become_the_groups() -> None:
 def test_a_request_that_is_sent_again_to_the_next_leader_happens_once() -> None:
     group = Replicas()
     group.elect(1)
-    first = group[1].write(adding(1), client=7, number=1)[1]
+    first = group[1].write(adding(1), Origin(request="a"))
     group.settle()
     group.stop(1)
     leader = group.elect(2)
-    answer, position = leader.write(adding(1), client=7, number=1)
-    assert answer is None
-    assert position >= first
-    leader.write(adding(2), client=7, number=2)
+    with pytest.raises(DuplicateRequest) as caught:
+        leader.write(adding(1), Origin(request="a"))
+    assert caught.value.first == first.result(0)
+    leader.write(adding(2), Origin(request="b"))
     group.settle()
     assert values(leader) == [1, 2]
-    with pytest.raises(OutcomeUnknown):
-        leader.write(adding(4), client=7, number=4)
 
 
 def test_whoever_waits_for_what_is_not_committed_learns_that_nobody_knows() -> None:
     group = Replicas()
-    leader = group.elect(1)
-    position = group.write(1, 1, settle=False)
+    leader = group.elect(1).replica
+    group.write(1, 1, settle=False)
+    position = leader.committed + 1
     with pytest.raises(OutcomeUnknown):
         leader.wait(position)
     group.settle()
     leader.wait(position)
-    group[3].wait(position)
+    group[3].replica.wait(position)
 
 
 def test_a_reader_with_a_bookmark_waits_for_a_follower_that_is_behind() -> None:
@@ -83,17 +84,12 @@ def test_a_reader_with_a_bookmark_waits_for_a_follower_that_is_behind() -> None:
     group = Replicas()
     group.elect(1)
     group.cut = {3}
-    position = group.write(1, 1)
-    follower = group[3]
-    assert follower.committed < position
-
-    def catch_up(_: int) -> None:
-        group.cut = set()
-        group.wait(5)
-
-    follower._wait = catch_up
-    follower.wait(position)
-    assert values(follower) == [1]
+    reached = group[3].replica.reach(group.write(1, 1).result(0))
+    assert not reached.done()
+    group.cut = set()
+    group.wait(5)
+    assert reached.done()
+    assert values(group[3]) == [1]
 
 
 def test_who_cannot_sync_acknowledges_nothing_and_writes_no_more() -> None:
@@ -107,7 +103,7 @@ def test_who_cannot_sync_acknowledges_nothing_and_writes_no_more() -> None:
     assert values(leader) == []
     group.disks[1].faults.fail_syncs = False
     with pytest.raises(ReadOnlyDatabase):
-        leader.sync()
+        leader.voter.log.sync()
 
 
 def test_a_restart_brings_back_exactly_what_was_acknowledged_or_more() -> None:
@@ -132,8 +128,8 @@ def test_a_follower_that_catches_up_does_so_in_pieces(monkeypatch: pytest.Monkey
     engine = group[3].engine
     follow = engine.follow
 
-    def watched(changes: list[tuple[int, bytes]]) -> None:
-        sizes.append(sum(len(payload) for _, payload in changes))
+    def watched(changes: list[tuple[int, int, int, bytes]]) -> None:
+        sizes.append(sum(len(payload) for *_, payload in changes))
         follow(changes)
 
     monkeypatch.setattr(engine, "follow", watched)
@@ -153,7 +149,7 @@ def grown(**settings: int) -> Replicas:
     for first in (0, 10, 20):
         group.write(1, *range(first, first + 10))
         for replica in group.up.values():
-            replica.checkpoint()
+            replica.engine.checkpoint()
     group.write(1, 30, 31)
     group.wait(5)
     return group
@@ -178,13 +174,12 @@ def damage(group: Replicas, id: int, *kinds: str, part: float = 0.5) -> None:
         ("log/",),
         ("superblock-0",),
         ("superblock-1",),
-        ("memoradb.json",),
         ("metadata/",),
         ("metadata/", "log/"),
         ("edges/keys",),  # all checkpoints share it
         ("edges/keys", "log/"),
         ("nodes/", "edges/", "metadata/"),
-        ("nodes/", "edges/", "metadata/", "log/", "memoradb.json"),
+        ("nodes/", "edges/", "metadata/", "log/"),
     ],
     ids=" ".join,
 )
@@ -198,7 +193,7 @@ def test_a_damaged_member_gets_back_what_it_has_lost(kinds: tuple[str, ...], par
     group.wait(5)
     assert values(group[2]) == [*range(32), 40]
     assert len(group.states()) == 1
-    assert not group[2].member.core.doubts
+    assert not group[2].voter.core.doubts
     group.elect(2)  # it may lead again, and so vote
     group.write(2, 41)
     assert values(group[3]) == [*range(32), 40, 41]
@@ -219,8 +214,8 @@ def left_behind(**settings: int) -> Replicas:
     for value in (40, 50):
         group.write(1, value)
         group.wait(5)
-        group[1].checkpoint()
-        group[2].checkpoint()
+        group[1].engine.checkpoint()
+        group[2].engine.checkpoint()
     group.write(1, 60)
     return group
 
@@ -266,11 +261,10 @@ def test_a_crash_leaves_what_was_acknowledged_and_nothing_half_done(at: int, see
     acknowledged = 0
     try:
         for value in range(1, 25):
-            position = group.write(1, value)
-            assert group[1].committed >= position
+            assert group.write(1, value).result(0)
             acknowledged = value
             if value % 6 == 0:
-                group[1].checkpoint()
+                group[1].engine.checkpoint()
     except Crashed:
         pass
     replica = group.restart(1)

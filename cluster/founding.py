@@ -1,0 +1,33 @@
+"""Makes a data directory the beginning of a group's log."""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+from memoradb.storage.disk.vfs import Vfs
+from memoradb.storage.engine import Engine
+from memoradb.storage.log.record import RecordKind
+from memoradb.storage.log.writer import LogWriter
+from memoradb.storage.opening.recovery import recover
+from memoradb.storage.transactions.sequencer import LocalSequencer
+
+from .roster import Membership
+
+
+def found(vfs: Vfs, path: str, uuid: str, membership: Membership) -> None:
+    """Take the whole log as committed, and checkpoint it with ``membership``. After a crash, call this again.
+
+    The directory may be empty, a single database or a former member. The caller must hold its locks.
+
+    Raises:
+        StorageError: the directory is damaged, or the disk failed.
+    """
+    vfs.make_directory(f"{path}/log")
+    store, reader, _ = recover(vfs, path, uuid)
+    with closing(LogWriter(vfs, f"{path}/log", uuid, reader, superblock=path)) as writer:
+        writer.append(b"", RecordKind.EMPTY, term=writer.group().term)  # so even an empty graph is ahead of a joiner
+        writer.sync()
+        store.keep_requests()
+        Engine(store, LocalSequencer(writer), vfs, path, log=writer, members=membership.encode).checkpoint()
+        # No entry names these members, so recovery must never start from an older checkpoint.
+        writer.restart(writer.group().state)

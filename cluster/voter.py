@@ -1,0 +1,528 @@
+"""The half of a member that votes and keeps the log. It has no graph, and never waits, sleeps or sends.
+
+Its driver works in turns, in one thread:
+
+    tick(count)                                      first, with all the time that has passed
+    receive(message), hear(words), done(job), ...    whatever has arrived
+    work()                                           once; then empty ``outbox``, ``words`` and ``jobs``
+    ticks_left                                       the longest sleep before the next turn
+
+The leader's engine applies a change before it proposes it, so it must know the index in advance. A *grant* gives it the
+end of the log. To append anything else, or to hand over, the voter first asks for the grant back.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Final
+
+from memoradb.consensus.codec import Note, PeerMessage, StateHash
+from memoradb.consensus.log_store import HARD_STATE, decode_hard_state, encode_hard_state
+from memoradb.consensus.member import Member
+from memoradb.consensus.raft.config import Config
+from memoradb.consensus.raft.core import NEVER, RaftCore
+from memoradb.consensus.raft.events import Observer
+from memoradb.consensus.raft.log import RaftLog
+from memoradb.consensus.raft.membership import Change, Configuration, Refusal
+from memoradb.consensus.raft.messages import (
+    NOBODY,
+    AppendEntries,
+    Entry,
+    EntryKind,
+    Heartbeat,
+    InstallSnapshot,
+    Snapshot,
+)
+from memoradb.consensus.raft.ready import HardState, Role
+from memoradb.consensus.transfer import Ask, Piece
+from memoradb.core.clock import Clock
+from memoradb.core.errors import ConsensusError, NotLeader, RemoteProtocolError
+from memoradb.storage.disk.vfs import Vfs
+from memoradb.storage.opening.replicated import Recovered, adopt, recover
+
+from . import words
+from .jobs import Job
+from .roster import Membership, Roster
+from .voting.catch_up import Receiver, Sender, manifest_of
+from .voting.comparison import Comparison
+from .voting.feed import Feed
+from .voting.old_entries import OldEntries, entry_of
+from .voting.queued_log import QueuedLog
+from .words import Word
+
+REST_TICKS: Final = 100
+"""Time between rounds of housekeeping, and between attempts to hand over. A tick is 10 ms."""
+RELUCTANCE: Final = 6
+"""Election timeouts for which a member that should not lead leaves the election to others."""
+
+
+class Voter:
+    """One member's Raft state and log. Not thread-safe."""
+
+    def __init__(
+        self,
+        vfs: Vfs,
+        path: str,
+        id: int,
+        uuid: str,
+        config: Config,
+        clock: Clock,
+        chance: Callable[[int], int],
+        observer: Observer | None = None,
+    ) -> None:
+        """Recover the log in ``path``, which the caller has locked. Without one, wait for a leader's checkpoint.
+
+        ``uuid`` is the graph's, and ``clock`` only numbers losses of data. See ``RaftCore`` for the other arguments.
+
+        Raises:
+            StorageError: the log cannot be opened or mended.
+        """
+        self._vfs = vfs
+        self._path = path
+        self._clock = clock
+        self._chance = chance
+        self.words: list[Word] = []
+        """Words for the driver to send to the engine."""
+        self.jobs: list[Job] = []
+        """Jobs for the driver to run."""
+        self.outbox: list[PeerMessage] = []
+        """Messages for the driver to send to other members."""
+        self.late_ticks = 0
+        """The most that a timer has been late."""
+
+        found = recover(vfs, path, uuid, loss=self._loss_number())
+        self.log = found.writer
+        self.membership = Membership.decode(found.checkpoint.members if found.checkpoint else "")
+        for record in found.memberships:
+            self.membership = self.membership.after(Change.decode(record.payload))
+        self._old = OldEntries(self.log, found.terms, self._start, self._on_read, self._snapshot)
+        log = RaftLog(
+            self._old,
+            *found.terms[0],
+            [entry_of(record) for record in found.entries],
+            committed=found.committed,
+            applied=found.committed,
+            observer=observer,
+        )
+        members, vote = self.membership.configuration, _remembered(found)
+        self.core = RaftCore(
+            id, config, log, members, vote, chance, observer, losses=self.log.losses, doubts=self.log.doubts
+        )
+        self._queue = QueuedLog(self.log, self._start)
+        self.member = Member(self.core, self._queue, self)
+        self._sender = Sender(vfs, path, self.member, self._start)
+        self._receiver = Receiver(vfs, path, self.member, self._start)
+        self._comparison = Comparison(self.member, self._say)
+        self._doubts = self.log.doubts
+        self._heard: dict[int, int] = {}
+        """The tick of each member's latest message."""
+        self._rest_at = REST_TICKS
+
+        self._feed: Feed | None = None
+        self._told: tuple[object, ...] = ()
+        self._life = chance(1 << 62)
+        """Tells this voter's reads from those before a restart, whose answers may still arrive."""
+        self._read: tuple[int, bytes] | None = None
+        """The number and context of the engine's unanswered read."""
+        self._read_asked = (NOBODY, 0)
+        """The leader that was asked for it, and when."""
+
+        self._grant: words.Lead | None = None
+        self._grants = 0
+        self._is_pausing = False
+        self._drafts: list[Entry] = []
+        self._change: Change | None = None
+        self._successor = NOBODY
+        self._leave_at = 0
+
+        self._files: type[words.Thaw | words.Freeze | words.Frozen] | None = None
+        """The latest word about the engine's right to write checkpoints."""
+        self._checkpoints = (0, found.base.index)
+        """The positions of the two newest checkpoints. A member behind both is sent a checkpoint."""
+        self._horizon = 0
+
+    def close(self) -> None:
+        """Close the log, once no job is running. Skipping this loses nothing."""
+        self._sender.close()
+        self.log.close()
+
+    def _say(self, word: Word) -> None:
+        self.words.append(word)
+
+    def _start(self, job: Job) -> None:
+        self.jobs.append(job)
+
+    def _loss_number(self) -> int:
+        return self._clock.now_ns() // 1_000_000
+
+    # --- state
+
+    @property
+    def roster(self) -> Roster:
+        """The committed roster."""
+        return self.membership.roster
+
+    @property
+    def leads(self) -> bool:
+        """Whether this member is Raft's leader. Its engine may not be ready yet."""
+        return self.core.role is Role.LEADER
+
+    @property
+    def trouble(self) -> str:
+        """Why this member cannot do a leader's work, or empty."""
+        feed = self._feed
+        if feed is None:
+            return "Its engine is not running."
+        if self._queue.is_full or feed.is_disk_low:
+            return "Its disk is full."
+        if feed.is_silent:
+            return "Its engine does not answer."
+        return "It has no intact checkpoint to send." if self._sender.has_failed else ""
+
+    @property
+    def is_changing(self) -> bool:
+        """Whether a membership change or a transfer is under way on this leader."""
+        core = self.core
+        return bool(self._change or self._successor or core.transferee or core.pending_change > core.log.applied)
+
+    @property
+    def ticks_left(self) -> int:
+        """Ticks until the next turn is due, unless something arrives."""
+        core = self.core
+        gathering = self._feed.gathers_for if self._feed else 0
+        return min(core.ticks_left, self._rest_at - core.clock, gathering or NEVER)
+
+    # --- inputs
+
+    def tick(self, count: int = 1) -> None:
+        """Advance the clock. Time that this process overslept does not count as anybody else's silence."""
+        if not count:
+            return
+        core = self.core
+        late = count - self.ticks_left
+        self.late_ticks = max(self.late_ticks, late)
+        if late >= core.config.heartbeat_ticks and not core.config.lease_reads:  # a lease must expire in real time
+            count = core.config.heartbeat_ticks
+        core.reluctance = self._reluctance()
+        core.tick(count)
+        if core.clock >= self._rest_at:
+            self._rest_at = core.clock + REST_TICKS
+            self._rest()
+
+    def receive(self, message: PeerMessage) -> None:
+        """Take a message from another member."""
+        self._heard[message.sender] = self.core.clock
+        match message:
+            case AppendEntries() | InstallSnapshot() if self._queue.is_full:
+                pass  # the leader sends it again
+            case Heartbeat():
+                self._notice_loss(message)
+                self.member.step(message)
+            case InstallSnapshot():
+                self._receiver.offer(message)
+            case Ask():
+                self._sender.serve(message)
+            case Piece():
+                self._receiver.take(message)
+            case StateHash():
+                self._comparison.receive(message)
+            case Note():
+                pass
+            case _:
+                self.member.step(message)
+
+    def _notice_loss(self, heartbeat: Heartbeat) -> None:
+        """Stop voting if the leader knows of entries that were here: the directory is an old copy."""
+        core = self.core
+        is_known = core.doubts and heartbeat.trusted != core.losses
+        if heartbeat.commit_index > core.log.last_index and heartbeat.term >= core.term and not is_known:
+            core.losses = max(core.losses + 1, heartbeat.trusted + 1, self._loss_number())
+            core.doubts = self._doubts = True
+            self._queue.queue(partial(self.log.doubt, core.losses))
+
+    def hear(self, said: Iterable[Word]) -> None:
+        """Take words from the engine."""
+        for word in said:
+            if isinstance(word, words.Hello):
+                self.engine_gone()
+                self._feed = Feed(self.core, self._say, word.session, word.applied)
+                self._say(words.Welcome(word.session, self.core.log.applied))
+            elif self._feed is not None:
+                self._hear(word, self._feed)
+
+    def _hear(self, word: Word, feed: Feed) -> None:
+        match word:
+            case words.Propose():
+                if self._fits(word):
+                    self._drafts += word.entries
+            case words.Pong():
+                feed.pong(word.is_disk_low)
+            case words.AskRead():
+                self._read = word.number, b"%x %x %x" % (self._life, feed.session, word.number)
+                self._read_asked = (NOBODY, 0)
+            case words.Want():
+                feed.wanted = max(feed.wanted, word.position)
+            case words.Paused():
+                self._propose()
+                if self._grant is not None and self._grant.grant == word.grant:
+                    self._revoke()
+            case words.Loaded():
+                feed.sent, feed.is_loading = word.applied, False
+            case words.Checkpointed():
+                if word.position > self._checkpoints[1]:
+                    self._checkpoints = self._checkpoints[1], word.position
+                self._horizon = max(self._horizon, word.horizon)
+                self._compact()
+            case words.Frozen():
+                self._files = words.Frozen
+            case words.Compare():
+                self._comparison.begin(self._chance(1 << 62))
+            case words.Hashed():
+                self._comparison.hashed(word)
+            case _:
+                raise RemoteProtocolError(f"An engine cannot say {type(word).__name__}.")
+
+    def engine_gone(self) -> None:
+        """End the engine's session. A leader hands over, unless another session begins."""
+        self._feed = self._grant = self._read = None
+        self._drafts, self._told, self._leave_at = [], (), 0
+        if self._files is not words.Frozen:
+            self._files = None
+
+    def done(self, job: Job) -> None:
+        """Take a job that has run.
+
+        Raises:
+            StorageError: the disk has failed, and this voter must stop.
+        """
+        job.finish()
+
+    # --- operators
+
+    def change(self, change: Change) -> None:
+        """Begin a membership change. It may still be dropped: watch ``is_changing`` and ``membership``.
+
+        Raises:
+            NotLeader: this member does not lead.
+            MembershipRefused: the change is invalid or currently unsafe.
+        """
+        self._check_leads()
+        if self._change is not None:
+            raise Refusal.UNAPPLIED.error()
+        self.member.check_change(change)
+        self._change = change
+
+    def transfer(self, to: int = NOBODY) -> None:
+        """Hand over to a voter, by default the fittest, once the engine's proposals are in the log.
+
+        Raises:
+            NotLeader: this member does not lead.
+        """
+        self._check_leads()
+        self._successor = to or self._fittest(or_reluctant=True)
+
+    def _check_leads(self) -> None:
+        if not self.leads:
+            raise NotLeader("This member does not lead.", leader=self.core.leader)
+
+    # --- a turn's work
+
+    def work(self) -> None:
+        """Carry out what the inputs of this turn call for."""
+        core, member, feed = self.core, self.member, self._feed
+        self._propose()
+        self._receiver.work(self._files is words.Frozen)
+        core.reluctance = self._reluctance()
+        if self._read is not None:
+            self._ask_read(self._read[1])
+        member.synced()
+        self._steer()
+        if self._doubts and not core.doubts:
+            self._doubts = False
+            self._queue.queue(self.log.trust)
+        if feed is not None:
+            self._tell(feed)
+        self._queue.work()
+        self.outbox += member.outbox
+        member.outbox.clear()
+        member.answers.clear()
+
+    def _tell(self, feed: Feed) -> None:
+        """Tell the engine what has changed."""
+        core = self.core
+        status = (core.term, core.role.value, core.leader, self.membership, self.trouble)
+        if status != self._told:
+            self._told = status
+            self._say(words.Status(*status, core.log.applied))
+        for read in self.member.answers:
+            if self._read is not None and read.context == self._read[1]:
+                self._say(words.ReadAt(self._read[0], read.index))
+                self._read, feed.wanted = None, max(feed.wanted, read.index)
+        feed.work()
+        if self._receiver.is_active:
+            if self._files in (None, words.Thaw):
+                self._files = words.Freeze
+                self._say(words.Freeze())
+        elif self._files in (None, words.Frozen) and 0 < core.log.base_index <= feed.sent <= core.log.applied:
+            self._files = words.Thaw
+            self._say(words.Thaw())
+        if self._grant is None and self._may_grant(feed):
+            self._grants += 1
+            self._grant, self._is_pausing = words.Lead(self._grants, core.term, feed.sent), False
+            self._say(self._grant)
+
+    def _ask_read(self, context: bytes) -> None:
+        core, (asked, at) = self.core, self._read_asked
+        if core.leader != NOBODY and (core.leader != asked or core.clock - at >= core.config.election_ticks):
+            self._read_asked = core.leader, core.clock
+            core.read(context)
+
+    # --- the grant
+
+    def _may_grant(self, feed: Feed) -> bool:
+        """Return whether the whole log, which ends in this leader's term, is committed and sent to the engine."""
+        core = self.core
+        return (
+            self.leads
+            and feed.sent == core.log.applied == core.log.last_index
+            and not (self.is_changing or core.configuration.auto_leave or feed.is_silent or self._queue.is_full)
+        )
+
+    def _fits(self, word: words.Propose) -> bool:
+        """Return whether a proposal was made under the current grant, for the next index."""
+        following = self.core.log.last_index + len(self._drafts) + 1
+        return self._grant is not None and (word.grant, word.entries[0].index) == (self._grant.grant, following)
+
+    def _propose(self) -> None:
+        """Append this turn's proposals together, or end a grant that has lost its term."""
+        drafts, self._drafts = self._drafts, []
+        if self._grant is None or self._feed is None:
+            return
+        if not self.leads or self._grant.term != self.core.term:
+            self._revoke()
+        elif drafts:
+            try:
+                self._feed.proposed(self.core.log.last_index + 1, self.core.propose(drafts))
+            except ConsensusError:
+                self._revoke()
+
+    def _pause(self) -> None:
+        if self._grant is not None and not self._is_pausing:
+            self._is_pausing = True
+            self._say(words.Pause(self._grant.grant))
+
+    def _revoke(self) -> None:
+        self._pause()
+        self._grant = None
+
+    def _steer(self) -> None:
+        """Get the grant back if the leader needs the log for itself, and then use it."""
+        core, requests = self.core, self._comparison.requests
+        if not self.leads:
+            self._revoke()
+            self._change, self._successor = None, NOBODY
+            requests.clear()
+            return
+        if core.reluctance and core.clock >= self._leave_at and not (self._successor or core.transferee):
+            self._successor = self._fittest(or_reluctant=self._feed is None)
+        if not (self._change or self._successor or requests or self._queue.is_full):
+            return
+        self._pause()
+        if self._feed is not None and self._feed.is_silent:
+            self._revoke()
+        if self._grant is not None:
+            return
+        with suppress(ConsensusError):  # whoever asked sees that nothing happened
+            if requests:
+                core.propose([Entry(0, 0, EntryKind.EMPTY, request) for request in requests])
+            if self._change is not None:
+                self.member.change(self._change)
+        if self._successor:
+            core.transfer(self._successor)
+            self._leave_at = core.clock + core.config.election_ticks + REST_TICKS
+        self._change, self._successor = None, NOBODY
+        requests.clear()
+        self.member.work()
+
+    # --- who should lead
+
+    def _reluctance(self) -> int:
+        """Return the ticks to add to the election timeout. They are finite, since all members may be behind."""
+        if self._queue.is_full:
+            return NEVER
+        listing = self.roster.members.get(self.core.id)
+        is_behind = self._feed is None or (self._grant is None and self._feed.is_behind)
+        is_unfit = is_behind or self.trouble or (listing is not None and listing.drained)
+        return RELUCTANCE * self.core.config.election_ticks if is_unfit else 0
+
+    def _is_near(self, member: int) -> bool:
+        return self.core.clock - self._heard.get(member, -NEVER) <= self.core.config.election_ticks
+
+    def _fittest(self, or_reluctant: bool) -> int:
+        """Return the voter that could take over soonest, or NOBODY."""
+        able = [
+            (not progress.is_reluctant, progress.match_index, member)
+            for member, progress in self.core.followers
+            if member in self.core.configuration.voters and progress.is_ready and self._is_near(member)
+        ]
+        is_willing, _, member = max(able, default=(False, 0, NOBODY))
+        return member if is_willing or or_reluctant else NOBODY
+
+    # --- housekeeping
+
+    def _rest(self) -> None:
+        if self._feed is not None:
+            self._feed.ping()
+        self._queue.rest()
+        self._comparison.rest()
+        held = self._sender.position or NEVER
+        matches = [p.match_index for m, p in self.core.followers if self._is_near(m)]
+        self._sender.rest(is_needed=any(held <= match < self._checkpoints[0] for match in matches))
+        self._compact()
+
+    def _compact(self) -> None:
+        """Give up the entries before the older checkpoint, unless a member is catching up from them."""
+        log = self.core.log
+        log.compact(min(self._checkpoints[0], self._sender.position or NEVER, log.applied))
+        if log.snapshot is None:
+            self._old.dropped = log.base_index
+            self._queue.forget(min(self._horizon, log.base_index))
+
+    def _on_read(self) -> None:
+        self.core.entries_read()
+        self._propose()  # a grant that has ended must be withdrawn before another leader's entries are sent
+        if self._feed is not None:
+            self._feed.work()
+
+    def _snapshot(self) -> Snapshot | None:
+        return self._sender.snapshot()
+
+    # --- as the state machine
+
+    def apply(self, entries: Sequence[Entry], configuration: Configuration) -> None:
+        """Take note of committed entries. The feed passes them on at the engine's pace."""
+        self._old.add(entries)
+        for entry in entries:
+            if entry.kind is EntryKind.MEMBERSHIP:
+                self.membership = Membership(configuration, self.roster.after(Change.decode(entry.payload)))
+            elif entry.kind is EntryKind.EMPTY:
+                self._comparison.logged(entry.payload)
+
+    def restore(self, snapshot: Snapshot) -> None:
+        """Queue the installation of a checkpoint whose files have arrived."""
+        manifest = manifest_of(snapshot)
+        self.membership = Membership.decode(manifest.members)
+        self._old.dropped = snapshot.index
+        self._queue.restart(snapshot.index, partial(adopt, self._vfs, self._path, manifest, self.log))
+
+
+def _remembered(found: Recovered) -> HardState:
+    """Recover the term and vote from their copies in the log and the superblock, either of which may be damaged."""
+    copies = [decode_hard_state(copy, found.committed) for copy in found.hard_states]
+    newest = max(copies, key=lambda state: (state.term, state.voted_for), default=HardState())
+    if copies and found.writer.group().hard_state != encode_hard_state(newest):
+        found.writer.append(encode_hard_state(newest), HARD_STATE)
+        found.writer.sync()
+    return newest

@@ -1,0 +1,191 @@
+"""The messages between a member's engine and its voter. Their link delivers them in order, or breaks.
+
+Both ends run the same release, so the encoding may change freely.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final, TypeAlias
+
+import msgspec
+
+from memoradb.consensus.raft.messages import Entry
+from memoradb.core.errors import RemoteProtocolError
+
+from .roster import Membership
+
+
+class _Word(msgspec.Struct, frozen=True, array_like=True, tag=True):
+    pass
+
+
+# --- from the engine
+
+
+class Hello(_Word, frozen=True):
+    """Begins a session: the engine has the committed entries up to ``applied``."""
+
+    session: int
+    applied: int
+
+
+class Loaded(_Word, frozen=True):
+    """Answers ``Load``."""
+
+    applied: int
+
+
+class Propose(_Word, frozen=True):
+    """Commands that the engine has applied at these indexes."""
+
+    grant: int
+    entries: Sequence[Entry]
+
+
+class Paused(_Word, frozen=True):
+    """Answers ``Pause``: no more proposals follow under this grant."""
+
+    grant: int
+
+
+class AskRead(_Word, frozen=True):
+    """Asks for a read index. The voter keeps trying until it has one."""
+
+    number: int
+
+
+class Want(_Word, frozen=True):
+    """A reader waits for this position, so entries up to it should not wait for a larger batch."""
+
+    position: int
+
+
+class Pong(_Word, frozen=True):
+    """Answers ``Ping``: all earlier words are carried out."""
+
+    is_disk_low: bool
+
+
+class Checkpointed(_Word, frozen=True):
+    """A checkpoint at ``position`` is durable, and history no longer needs the log before ``horizon``."""
+
+    position: int
+    horizon: int
+
+
+class Frozen(_Word, frozen=True):
+    """Answers ``Freeze``: no checkpoint is being written."""
+
+
+class Compare(_Word, frozen=True):
+    """Asks for the state hashes of all members."""
+
+
+class Hashed(_Word, frozen=True):
+    """The state hash at an empty entry whose payload is ``request``."""
+
+    request: bytes
+    position: int
+    hash: bytes
+
+
+# --- from the voter
+
+
+class Welcome(_Word, frozen=True):
+    """Answers ``Hello``. Whatever came before it was meant for another session."""
+
+    session: int
+    committed: int
+
+
+class Load(_Word, frozen=True):
+    """The log begins after ``position``: the engine must open the newest checkpoint."""
+
+    position: int
+
+
+class Apply(_Word, frozen=True):
+    """The next committed entries. Those that this session proposed may come without their payloads."""
+
+    entries: Sequence[Entry]
+
+
+class Lead(_Word, frozen=True):
+    """Grants the right to propose after ``index``, which is committed and ends the log."""
+
+    grant: int
+    term: int
+    index: int
+
+
+class Pause(_Word, frozen=True):
+    """Ends a grant."""
+
+    grant: int
+
+
+class Status(_Word, frozen=True):
+    """The voter's view of the group, sent when anything but ``committed`` changes."""
+
+    term: int = 0
+    role: str = "follower"
+    leader: int = 0
+    membership: Membership = Membership()
+    trouble: str = ""
+    """Why this member cannot take writes, or empty."""
+    committed: int = 0
+
+
+class ReadAt(_Word, frozen=True):
+    """Answers ``AskRead``."""
+
+    number: int
+    index: int
+
+
+class Ping(_Word, frozen=True):
+    """Asks whether the engine keeps up."""
+
+
+class Freeze(_Word, frozen=True):
+    """Forbids checkpoints, because the voter is about to install another member's."""
+
+
+class Thaw(_Word, frozen=True):
+    """Allows checkpoints, which each session begins without."""
+
+
+class Hashes(_Word, frozen=True):
+    """Answers ``Compare`` with the state hashes at one position. Members that did not answer in time are missing."""
+
+    position: int
+    hashes: dict[int, bytes]
+
+
+EngineWord: TypeAlias = (
+    Hello | Loaded | Propose | Paused | AskRead | Want | Pong | Checkpointed | Frozen | Compare | Hashed
+)
+VoterWord: TypeAlias = Welcome | Load | Apply | Lead | Pause | Status | ReadAt | Ping | Freeze | Thaw | Hashes
+Word: TypeAlias = EngineWord | VoterWord
+
+_encode: Final = msgspec.msgpack.Encoder().encode
+_decode: Final = msgspec.msgpack.Decoder(list[Word]).decode
+
+
+def encode(words: list[Word]) -> bytes:
+    """Encode the words of one turn."""
+    return _encode(words)
+
+
+def decode(data: bytes | bytearray | memoryview) -> list[Word]:
+    """Decode the output of ``encode``.
+
+    Raises:
+        RemoteProtocolError: the bytes are not a list of words.
+    """
+    try:
+        return _decode(data)
+    except (msgspec.MsgspecError, ValueError) as error:
+        raise RemoteProtocolError(f"A message between engine and voter cannot be understood: {error}.") from error

@@ -1,0 +1,104 @@
+"""Writing a checkpoint's sections to data files, and mapping them again."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+
+from msgspec import Struct
+
+from memoradb.core.errors import CorruptionError
+
+from ..disk.data_file import DataFile
+from ..disk.section import Section
+from ..disk.vfs import Vfs
+from ..log.groups import GroupState
+from ..log.place import LogPlace
+from .container import EncodedSection, MappedArrays, decode_section
+from .manifest import FORMAT, PACKED, Manifest, holds, manifest_numbers, map_data, write_manifest
+from .packed import ColdCache, PackedBytes, cold_cache
+
+STATE_HASH_BYTES = 16 << 20
+"""Maximum size of a checkpoint that gets a state hash. Hashing long values would hold up writers."""
+
+
+class Written(Struct, frozen=True):
+    """A durable checkpoint: its manifest and its file-backed sections."""
+
+    manifest: Manifest
+    sections: dict[str, Section]
+
+
+def write_checkpoint(
+    vfs: Vfs,
+    directory: str,
+    sections: Iterable[Section],
+    database: str,
+    place: LogPlace,
+    at: GroupState | None = None,
+    *,
+    log_bytes: int = 0,
+    state_hash: Callable[[], str] = str,
+    members: str = "",
+    rest: Callable[[], None] = lambda: None,
+) -> Written:
+    """Write the sections that are not on disk yet, then the manifest. ``rest`` is called between steps."""
+    number = (manifest_numbers(vfs, directory) or [0])[-1] + 1
+    found: dict[str, Section] = {}
+    changed: set[str] = set()
+    for section in sections:
+        written = _write_section(vfs, directory, section, changed, rest)
+        found[written.name] = written
+        rest()
+    files = [section.file for section in found.values() if section.file is not None]
+    hashed = state_hash() if sum(file.size for file in files) <= STATE_HASH_BYTES else ""
+    for folder in sorted(changed):
+        vfs.sync_directory(folder)
+    stands = at or place.group(0)
+    about = (stands.time_us, stands.transaction, log_bytes, stands.audit.hex(), hashed, at, members)
+    return Written(write_manifest(vfs, directory, Manifest(FORMAT, number, database, place, files, 0, *about)), found)
+
+
+def _write_section(vfs: Vfs, directory: str, section: Section, changed: set[str], rest: Callable[[], None]) -> Section:
+    """Write a section unless its file already exists, and return the file-backed section."""
+    if section.file is not None and vfs.exists(f"{directory}/{section.file.path}"):
+        return section
+    encoded = EncodedSection(section, rest)
+    path = f"{section.name}-{encoded.hash[:16]}.bin"
+    folder = f"{directory}/{path.rpartition('/')[0]}"
+    vfs.make_directory(folder)
+    if not holds(vfs, f"{directory}/{path}", encoded.hash):
+        vfs.write_parts(f"{directory}/{path}", encoded.blocks(), sync_directory=False)
+    changed.add(folder)  # even an existing file may be left from a failure, with an unsynced directory entry
+    about = section.metadata
+    rows, low, high = (about.get(name) for name in ("rows", "min", "max"))
+    file = DataFile(section.name, path, encoded.size, encoded.hash, rows or 0, low, high)
+    written = _open_section(vfs, directory, file, cold_cache())
+    assert isinstance(written.arrays, MappedArrays)
+    written.arrays.trust()
+    return written
+
+
+def _open_section(vfs: Vfs, directory: str, file: DataFile, cold: ColdCache) -> Section:
+    path = f"{directory}/{file.path}"
+    data = map_data(vfs, path, cold)
+    if len(data) != file.size:
+        raise CorruptionError(
+            f"{path} has {len(data)} bytes, its manifest says {file.size}.", file=path, offset_bytes=len(data)
+        )
+    if isinstance(data, PackedBytes):
+        return decode_section(data, path + PACKED)
+    return decode_section(data, path, file, vfs.map_over)
+
+
+def open_checkpoint(
+    vfs: Vfs, directory: str, manifest: Manifest, cold: ColdCache | None = None
+) -> Mapping[str, Section]:
+    """Map a checkpoint's sections. Sizes and headers are checked now, arrays on first use.
+
+    Compressed files are decompressed on demand, and ``cold`` caches the frames.
+
+    Raises:
+        CorruptionError: a file is missing, truncated, or has a damaged header.
+    """
+    cold = cold or cold_cache()
+    return {file.section: _open_section(vfs, directory, file, cold) for file in manifest.files}
