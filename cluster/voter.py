@@ -89,6 +89,8 @@ class Voter:
         """Jobs for the driver to run."""
         self.outbox: list[PeerMessage] = []
         """Messages for the driver to send to other members."""
+        self.is_leaving = False
+        """Set by the driver when this member is about to stop, and so should not lead."""
         self.late_ticks = 0
         """The most that a timer has been late."""
 
@@ -454,7 +456,7 @@ class Voter:
             return NEVER
         listing = self.roster.members.get(self.core.id)
         is_behind = self._feed is None or (self._grant is None and self._feed.is_behind)
-        is_unfit = is_behind or self.trouble or (listing is not None and listing.drained)
+        is_unfit = is_behind or self.is_leaving or self.trouble or (listing is not None and listing.drained)
         return RELUCTANCE * self.core.config.election_ticks if is_unfit else 0
 
     def _is_near(self, member: int) -> bool:

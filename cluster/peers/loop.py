@@ -25,7 +25,7 @@ class Loop:
         """Seconds for which the loop has been listening. A process that was stalled must not blame silent peers."""
         self.late = 0.0
         """Seconds by which the last turn missed its deadline."""
-        self._woke = time.monotonic()
+        self._woke = 0.0
         self._poll = select.poll()
         self._callbacks: dict[int, Callable[[], None]] = {}
         self._posted: deque[Callable[[], None]] = deque()
@@ -59,13 +59,18 @@ class Loop:
         while self._posted:
             self._posted.popleft()()
 
-    def turn(self, until: float) -> None:
-        """Wait for sockets until ``now`` reaches ``until``, and run their callbacks."""
+    def wait(self, until: float) -> list[tuple[int, int]]:
+        """Wait until sockets are ready or ``now`` reaches ``until``. Return the events for ``dispatch``."""
+        self._woke = self._woke or time.monotonic()
         allowed = max(0.0, until - self.now)
         events = self._poll.poll(max(0.0, self._woke + allowed - time.monotonic()) * 1000)
         before, self._woke = self._woke, time.monotonic()
         self.late = max(0.0, self._woke - before - allowed)
         self.now += min(self._woke - before, allowed + SLACK_SECONDS)
+        return events
+
+    def dispatch(self, events: list[tuple[int, int]]) -> None:
+        """Run the callbacks of the sockets that are ready."""
         for descriptor, _ in events:
             if callback := self._callbacks.get(descriptor):
                 callback()

@@ -469,11 +469,13 @@ def open_here(
     note: str = "",
     lock: Lock | None = None,
     progress: Progress | None = None,
+    opener: Callable[..., Engine] | None = None,
 ) -> Database:
     """Open a database in this process, with the arguments of ``memoradb.open``.
 
     ``note`` is shown to processes that find the directory locked. ``lock`` is the directory lock, if already held.
-    ``progress`` is called with the replayed and total bytes of log while the database recovers.
+    ``progress`` is called with the replayed and total bytes of log while the database recovers. ``opener`` takes the
+    place of ``Engine.open``.
 
     Raises:
         DatabaseLocked: another process has the database open.
@@ -489,7 +491,7 @@ def open_here(
 
         given = as_embedder(embedder)
     keep_freed_memory(os.environ)
-    engine = Engine.open(
+    engine = (opener or Engine.open)(
         None if path is None else str(Path(path).absolute()),  # the working directory may change later
         clock=clock,
         durability=durability,

@@ -40,7 +40,7 @@ MEMBER_FORMAT: Final = 100 + FORMAT
 """The format of a cluster member's directory. Releases without clusters refuse it, so they cannot fork the log."""
 IDENTITY: Final = "memoradb.json"
 OWN_NAMES: Final = frozenset(
-    (IDENTITY, "lock", "tokens.json", "costs.json", "questions", "tls", *SUPERBLOCKS, "log", "metadata", *FOLDERS)
+    (IDENTITY, *SUPERBLOCKS, *FOLDERS, *"lock voter.lock tokens.json costs.json questions tls log metadata".split())
 )
 
 UNLOCKED: Final = "read without a lock, since nothing can be written there: it must not be open elsewhere"

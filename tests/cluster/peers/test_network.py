@@ -61,7 +61,7 @@ class World:
         deadline = time.monotonic() + 60
         while not holds():
             assert time.monotonic() < deadline
-            self.loop.turn(self.loop.now + 0.001)
+            self.loop.dispatch(self.loop.wait(self.loop.now + 0.001))
             self.loop.now += hurry
             for node in self.nodes:
                 if self.loop.now >= node.network.due:

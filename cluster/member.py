@@ -1,0 +1,213 @@
+"""``open_member`` runs one member of a cluster: its engine in this process, and its voter in a child."""
+
+from __future__ import annotations
+
+import logging
+import os
+import secrets
+import socket
+import ssl
+import sys
+import threading
+import time
+from collections.abc import Callable, Generator
+from contextlib import ExitStack, closing, contextmanager
+from functools import partial
+from typing import Any, Final
+
+from memoradb.core.clock import Clock
+from memoradb.core.errors import (
+    AuthenticationError,
+    ConfigurationError,
+    ConnectionLost,
+    ForeignDirectory,
+    MemoraDBError,
+)
+from memoradb.database import open_here
+from memoradb.sharing.door import Door
+from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.engine import Engine
+from memoradb.storage.opening.directory import open_directory, read_seat
+
+from .peers.addresses import Purpose, dial, split_address
+from .peers.authority import Authority, renew
+from .peers.connection import Hello
+from .peers.joining import answer_joiner
+from .peers.tls import Credentials, explain
+from .processes.control import HANDOVER_SECONDS, Launch, Leave, Vitals
+from .processes.link import Link, VoterChild
+from .replica import Replica
+from .roster import Contact, Listing
+
+JOINERS_MAX: Final = 8
+"""Maximum join requests in progress."""
+RENEW_SECONDS: Final = 3_600
+"""Interval at which a member checks whether its certificate is due."""
+
+_log = logging.getLogger("memoradb.cluster")
+
+
+def open_member(
+    path: str, *, listen: str | None = None, advertise: str | None = None, **settings: Any
+) -> RunningMember:
+    """Start the member that ``path`` belongs to. Return once its graph is open, without waiting for a leader.
+
+    Args:
+        path: a data directory that has founded or joined a cluster.
+        listen: HOST:PORT of the cluster port; by default the address that the directory records.
+        advertise: the address at which the others reach that port, if it is not ``listen``.
+        settings: as for ``memoradb.open``.
+
+    Raises:
+        ForeignDirectory: the directory is not a member's.
+        ConfigurationError: the port or the certificate cannot be used.
+        MemoraDBError: see ``memoradb.open``.
+    """
+    if sys.platform == "win32":
+        raise ConfigurationError("A cluster's members cannot run on Windows.", hint="Use WSL or a container.")
+    if settings.get("durability") == "relaxed":
+        raise ConfigurationError("A cluster's member cannot have relaxed durability: Raft needs every write synced.")
+    with ExitStack() as stack:
+        return RunningMember(os.path.abspath(path), listen, advertise, settings, stack)
+
+
+class RunningMember:
+    """A member with its ``database``; closing either closes both. Implements the server's ``Member``."""
+
+    def __init__(
+        self, path: str, listen: str | None, advertise: str | None, settings: dict[str, Any], stack: ExitStack
+    ) -> None:
+        """Start the member. Until that has succeeded, ``stack`` holds what must be undone."""
+        self.path = path
+        self.on_join: Callable[[bytes], bytes] | None = None
+        """Answers the request of a machine that has shown the join token. It runs in a thread of its own."""
+        self.on_forwarding: Callable[[socket.socket], None] | None = None
+        self._joiners = threading.Semaphore(JOINERS_MAX)
+        self._watchers: list[Callable[[], None]] = []
+        self._resigned = threading.Event()
+
+        vfs, door = RealVfs(), stack.enter_context(closing(Door()))
+        self._uuid, self._lock = open_directory(vfs, path, False, str, note=door.note, as_member=True)
+        stack.callback(self._lock.release)
+        seat = read_seat(vfs, path)
+        if seat is None or not seat.number:
+            raise ForeignDirectory(f"{path} is not a cluster's member.", hint="See `memoradb cluster init`.")
+        self.cluster, self.number = seat.cluster, seat.number
+        self.address = advertise or listen or seat.address
+        split_address(self.address)
+        self._renew()
+        self.credentials = Credentials(path, self.cluster, self.number)
+
+        hello = Hello(self.address, secrets.token_hex(8))
+        launch = Launch(path, self._uuid, self.cluster, self.number, listen or self.address, hello)
+        start_voter = partial(VoterChild, launch, self._take_socket)
+        child = stack.enter_context(closing(start_voter()))  # first, since it repairs the directory
+        self.database = open_here(path, opener=self._open_engine, **settings)
+        self.database.member = self
+        self._link = Link(self.replica, child, start_voter, self._heard)
+        self._link.start()
+        stack.callback(self._link.close)
+        self.database.closing = self._closing(door, stack.pop_all())
+        door.open(self.database)
+
+    def _open_engine(
+        self, path: str, *, clock: Clock, history: str, memory_limit: int | None, history_cache: int, **_: object
+    ) -> Engine:
+        limits: dict[str, Any] = {"history": history, "memory_limit": memory_limit, "history_cache": history_cache}
+        self.replica = Replica(RealVfs(), path, self.number, self._uuid, clock, background=True, **limits)
+        return self.replica.engine
+
+    def close(self) -> None:
+        """Hand leadership over, close the database and stop the voter."""
+        self.database.close()
+
+    @contextmanager
+    def _closing(self, door: Door, opened: ExitStack) -> Generator[None]:
+        with door, opened:
+            self.resign()
+            yield
+
+    def resign(self) -> None:
+        """Stop seeking leadership and, if this member leads, wait briefly until another does."""
+        self._resigned.clear()
+        self._link.child.tell(Leave())
+        if self.leader == self.number and len(self.replica.status.membership.configuration.voters) > 1:
+            self._resigned.wait(HANDOVER_SECONDS)
+
+    # --- state
+
+    @property
+    def vitals(self) -> Vitals:
+        """The voter's latest measurements."""
+        return self._link.child.vitals
+
+    @property
+    def leader(self) -> int:
+        return self.replica.status.leader
+
+    @property
+    def leading(self) -> int:
+        return self.replica.leading
+
+    def address_of(self, number: int) -> str:
+        contact = self._contact(number)
+        return contact.wire or contact.http
+
+    def _contact(self, number: int) -> Contact:
+        return self.replica.status.membership.roster.members.get(number, Listing()).contact
+
+    def read_barrier(self, done: Callable[[bool], None]) -> None:
+        self.replica.read_index().add_done_callback(lambda read: done(not (read.cancelled() or read.exception())))
+
+    def watch(self, callback: Callable[[], None]) -> None:
+        """Call back on the link's thread after each batch of the voter's words, and about once a second."""
+        self._watchers.append(callback)
+
+    def _heard(self) -> None:
+        for watcher in self._watchers:
+            watcher()
+        if not self._resigned.is_set() and self.leader not in (0, self.number):
+            self._resigned.set()
+        if time.monotonic() >= self._renew_at:
+            self._renew()
+
+    def _renew(self) -> None:
+        self._renew_at = time.monotonic() + RENEW_SECONDS
+        try:
+            renew(self.path, self.number)
+        except MemoraDBError as error:
+            _log.warning("The certificate of member %d is due, but cannot be renewed. %s", self.number, error)
+
+    # --- connections that bypass the voter
+
+    def dial(self, number: int) -> socket.socket:
+        vitals = self.vitals
+        address = vitals.peers[number].address if number in vitals.peers else self._contact(number).peer
+        if not address:
+            raise ConnectionLost(f"The address of member {number} is not known yet.")
+        return dial(address, Purpose.FORWARDING, vitals.source)
+
+    def admit(self, peer: ssl.SSLObject, /) -> int:
+        number = self.credentials.member_of(peer)
+        if self.replica.status.membership.roster.has_removed(number):
+            raise AuthenticationError(f"Member {number} was removed from the cluster.")
+        return number
+
+    def _take_socket(self, purpose: Purpose, connection: socket.socket) -> None:
+        if purpose is Purpose.FORWARDING and (forward := self.on_forwarding):
+            forward(connection)
+        elif purpose is Purpose.JOIN and (answer := self.on_join) and self._joiners.acquire(blocking=False):
+            threading.Thread(target=self._answer, args=(connection, answer), name="memoradb-join", daemon=True).start()
+        else:
+            connection.close()
+
+    def _answer(self, connection: socket.socket, answer: Callable[[bytes], bytes]) -> None:
+        host = "an unknown address"
+        try:
+            with connection:
+                host = connection.getpeername()[0]
+                answer_joiner(connection, Authority.load(self.path), self.credentials, answer)
+        except (MemoraDBError, OSError) as error:
+            _log.warning("A machine at %s has not joined: %s.", host, explain(error))
+        finally:
+            self._joiners.release()

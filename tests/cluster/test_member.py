@@ -1,0 +1,108 @@
+"""Three members with real voter processes, whose engines run in the test's process."""
+
+import os
+import signal
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from pathlib import Path
+from queue import SimpleQueue
+from typing import Any
+from uuid import uuid4
+
+import pytest
+
+from memoradb.cluster.founding import found
+from memoradb.cluster.member import RunningMember, open_member
+from memoradb.cluster.peers.addresses import split_address
+from memoradb.cluster.peers.authority import Authority
+from memoradb.cluster.peers.tls import MEMBER
+from memoradb.cluster.roster import Contact, Listing, Membership, Roster
+from memoradb.consensus.raft.membership import Configuration
+from memoradb.core.errors import ConfigurationError, ConsensusError, TransactionError
+from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.opening.directory import Seat, write_identity
+from tests.ports import free_port
+
+Members = dict[int, RunningMember]
+
+
+def eventually(attempt: Callable[[], Any]) -> Any:
+    deadline = time.monotonic() + 60
+    while time.monotonic() < deadline:
+        with suppress(ConsensusError, TransactionError):
+            if result := attempt():
+                return result
+        time.sleep(0.02)
+    raise TimeoutError
+
+
+@pytest.fixture(scope="module")
+def members(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Members]:
+    authority, uuid, members = Authority.create("ours"), str(uuid4()), {}
+    roster = Roster({number: Listing(Contact(f"127.0.0.1:{free_port()}")) for number in (1, 2, 3)}, 4)
+    for number, listing in roster.members.items():
+        path = str(tmp_path_factory.mktemp("member"))
+        write_identity(RealVfs(), path, uuid, Seat("ours", number, listing.contact.peer))
+        found(RealVfs(), path, uuid, Membership(Configuration(voters=(1, 2, 3)), roster))
+        authority.install(path, number)
+        members[number] = open_member(path)
+    yield members
+    for member in members.values():
+        member.close()
+
+
+def leader_of(members: Members) -> RunningMember:
+    return eventually(lambda: next((member for member in members.values() if member.leading), None))
+
+
+def check_replicates(members: Members, text: str) -> None:
+    eventually(lambda: leader_of(members).database.execute("MERGE (n:N) SET n.text = $t RETURN 1", {"t": text}).value())
+    for member in members.values():
+        member.replica.read_index().result(60)
+        assert member.database.execute("MATCH (n:N) RETURN n.text = $t", {"t": text}).value()
+
+
+@pytest.mark.parametrize("size", [1, 3_000_000])
+def test_every_member_reads_what_the_leader_committed(members: Members, size: int) -> None:
+    check_replicates(members, os.urandom(size).hex())
+
+
+def test_a_voter_that_dies_is_restarted(members: Members, caplog: pytest.LogCaptureFixture) -> None:
+    leader = leader_of(members)
+    os.kill(pid := eventually(lambda: leader.vitals.pid), signal.SIGKILL)
+    eventually(lambda: leader.vitals.pid not in (0, pid))
+    assert "The voter exited with status -9" in caplog.text
+    check_replicates(members, "restarted")
+
+
+def test_a_closed_member_leaves_nothing_behind_and_returns_at_another_address(members: Members) -> None:
+    old = leader_of(members)
+    pid = old.vitals.pid
+    members.pop(old.number).close()
+    with pytest.raises(ProcessLookupError):
+        os.kill(pid, 0)
+    check_replicates(members, "closed")
+    with socket.create_server(split_address(old.address)), pytest.raises(ConfigurationError, match="Cannot listen"):
+        open_member(old.path)
+    Path(old.path, MEMBER).unlink()
+    members[old.number] = open_member(old.path, listen=f"127.0.0.1:{free_port()}")
+    check_replicates(members, "moved")
+
+
+def test_a_forwarding_connection_reaches_the_engine(members: Members) -> None:
+    members[2].on_forwarding = (accepted := SimpleQueue()).put
+    eventually(lambda: members[1].vitals.peers[2].address == members[2].address)
+    with members[1].dial(2) as near, accepted.get(timeout=60) as far:
+        near.sendall(b"!")
+        far.settimeout(60)
+        assert far.recv(8) == b"!"
+
+
+def test_the_voter_imports_no_heavy_library() -> None:
+    program = "import sys, memoradb.cluster.processes.voter_process; print(*sys.modules)"
+    modules = subprocess.check_output([sys.executable, "-c", program], text=True).split()
+    assert not {"numpy", "cryptography", "asyncio"}.intersection(modules)
