@@ -157,6 +157,11 @@ bench-window: $(VENV)/.test
 pictures: $(VENV)/.test
 	$(BIN)/python -m tests.window.pictures
 
+.PHONY: bench-cluster
+bench-cluster: $(VENV)/.test
+	$(BIN)/python bench/cluster.py --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
+	$(if $(ONLY),,$(BIN)/python bench/cluster_faults.py)
+
 bench-simulator: $(VENV)/.test
 	$(BIN)/python bench/simulator.py
 
