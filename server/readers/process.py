@@ -21,7 +21,7 @@ from memoradb.core.errors import HistoryUnavailable, LimitError, MemQLError, Mem
 from memoradb.core.heap import give_back_freed_memory, keep_freed_memory
 from memoradb.memory.functions import register_functions
 from memoradb.memql.session import QueryEngine
-from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.history.log_records import LogRecords
 from memoradb.storage.store.graph_store import GraphStore
@@ -34,9 +34,9 @@ from .messages import Advance, Cancel, Declined, Done, Failed, Open, Rows, Run, 
 class Follower:
     """A read-only engine on a directory that another process writes."""
 
-    def __init__(self, path: str, uuid: str) -> None:
-        self.engine = Engine(GraphStore(uuid), MemorySequencer(), RealVfs(), path)
-        self._records = LogRecords(self.engine.vfs, path, uuid)
+    def __init__(self, vfs: Vfs, path: str, uuid: str) -> None:
+        self.engine = Engine(GraphStore(uuid), MemorySequencer(), vfs, path)
+        self._records = LogRecords(vfs, path, uuid)
         self._checkpoint = -1
 
     def reach(self, position: int) -> bool:
@@ -61,7 +61,7 @@ class _Program:
     """One thread follows the log, and each statement has another."""
 
     def __init__(self, opened: Open) -> None:
-        self._follower = Follower(opened.path, opened.uuid)
+        self._follower = Follower(RealVfs(), opened.path, opened.uuid)
         self._queries = QueryEngine(self._follower.engine, costs=opened.costs)
         register_functions(self._queries.functions)
         self._queries.execute("RETURN 1")  # loads the parser
@@ -109,8 +109,7 @@ class _Program:
             for piece in result.pieces():
                 task.check()
                 # A column of strings would take the graph's whole dictionary along.
-                parts = [part if isinstance(part, list | TypedColumn) else part.values() for part in piece]
-                self._send(Rows(run.number, parts))
+                self._send(Rows(run.number, [p if isinstance(p, list | TypedColumn) else p.values() for p in piece]))
         return Done(run.number, result.columns, result.row_count, result.summary)
 
     def _send(self, message: Struct) -> None:

@@ -126,7 +126,7 @@ def test_a_dead_or_stuck_reader_is_replaced_and_costs_no_answer(readers, client,
 def test_a_checkpoint_frees_what_a_reader_has_applied_even_if_the_log_is_gone(tmp_path):
     with memoradb.open(tmp_path, history="1B") as database:
         storage = database.storage
-        follower = Follower(storage.path, storage.uuid)
+        follower = Follower(storage.vfs, storage.path, storage.uuid)
         database.execute("CREATE ()")
         assert follower.reach(1)
         old = weakref.ref(follower.engine.store)
