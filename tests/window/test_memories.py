@@ -31,6 +31,21 @@ def test_a_wrong_answer_is_traced_mended_and_undone(db, window, axe):
     assert db.memory.inspect(id).text == FERRY
 
 
+def test_a_fact_follows_its_corrected_text_unless_it_was_edited_itself(db, window):
+    fact, right = {"subject": "ferry", "predicate": "leaves"}, FERRY.replace("21:40", "20:10")
+    id = db.memory.store(FERRY, object="21:40", **fact).id
+    page = window(f"memories/{id}")
+    page.get_by_role("button", name="Change").click()
+    for text, value in ((right, "20:10"), (f"{FERRY} Be early.", "21:40"), ("Ask Ines", "21:40"), (right, "20:10")):
+        page.locator("textarea").fill(text)
+        expect(page.get_by_label("As a fact")).to_have_value(value)
+    page.get_by_label("As a fact").fill("8:10 pm")
+    page.locator("textarea").fill(right.replace("20:10", "ten past eight"))
+    page.keyboard.press("Control+Enter")
+    expect(page.locator("textarea")).to_have_count(0)
+    assert db.memory.inspect(id).details["object"] == "8:10 pm"
+
+
 def test_an_edit_survives_a_reload_a_lost_server_and_another_edit(db, window):
     id = db.memory.store(FERRY).id
     page = window(f"memories/{id}")

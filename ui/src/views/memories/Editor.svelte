@@ -2,7 +2,7 @@
 <script lang="ts">
   import { change } from '../../lib/changes.svelte';
   import Diff from '../../lib/Diff.svelte';
-  import { drafts, type Draft } from './drafts.svelte';
+  import { drafts, setText, type Draft } from './drafts.svelte';
   import { isCurrent, type Inspected } from './memory';
 
   let { found, draft = $bindable() }: { found: Inspected; draft: Draft } = $props();
@@ -37,7 +37,7 @@
 
 <div>
   <textarea
-    bind:value={draft.text}
+    bind:value={() => draft.text, (text) => setText(draft, text)}
     class={{ long: found.text.length >= 300 }}
     rows="4"
     dir="auto"

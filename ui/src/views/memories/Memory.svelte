@@ -116,7 +116,7 @@
         <Editor {found} bind:draft={drafts[id]} />
       {:else}
         <p class={['text', { long: text.length >= 300, wrong: memory.status === 'retracted' }]}>
-          <Stored {text} />
+          <Stored {text} limit={1000} />
         </p>
       {/if}
       <p class="lead">

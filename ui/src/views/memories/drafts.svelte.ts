@@ -8,6 +8,21 @@ export interface Draft {
   reason: string;
 }
 
+/** Set a draft's text. If that replaces just the fact's value, the value follows, unless it was edited itself. */
+export function setText(draft: Draft, text: string): void {
+  if (draft.object === valueIn(draft.text, draft.base)) draft.object = valueIn(text, draft.base);
+  draft.text = text;
+}
+
+function valueIn(edited: string, { text, object }: Draft['base']): string | undefined {
+  if (!object) return object;
+  const [before, after, ...more] = text.split(object);
+  if (after === undefined || more.length || !edited.startsWith(before) || !edited.endsWith(after)) return object;
+  const value = edited.slice(before.length, edited.length - after.length).trim();
+  const onlyAddsWords = value.includes(object) && /\s/.test(value.replace(object, ''));
+  return value && !onlyAddsWords ? value : object;
+}
+
 const KEY = `${location.pathname}drafts`;
 export const drafts: Record<string, Draft> = $state(JSON.parse(sessionStorage.getItem(KEY) ?? '{}'));
 

@@ -7,7 +7,7 @@
   const month = new Intl.DateTimeFormat('en-GB', { month: 'short', timeZone: 'UTC' });
   const days = $derived(Object.keys(weeks).sort());
   const highest = $derived(Math.max(1, ...Object.values(weeks)));
-  const current = $derived(Math.min(days.filter((last) => last < shown).length, days.length - 1));
+  const current = $derived(Math.min(days.filter((last) => !shown || last < shown).length, days.length - 1));
 </script>
 
 <div class="weeks">
