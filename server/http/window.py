@@ -48,6 +48,9 @@ BEATS_MAX: Final = 60
 SHARED_SECONDS: Final = 2
 """Time for which the answer to a read is kept for other windows."""
 
+SPREAD_SECONDS: Final = 0.1
+"""Time over which an answer is sent to the windows that waited for it. Sending all at once would block the loop."""
+
 
 def sign_in(handler: Handler, secret: str) -> bool:
     """If ``secret`` opens the window, answer with its cookie and a redirection. Return whether it does."""
@@ -167,11 +170,15 @@ class SharedReads:
             kept = self._answers.get(key)
             return kept if kept and (kept.mark == wanted or kept.number > earlier) else None
 
-        async with self._turn if is_refresh and not usable() else nullcontext():
+        if found := usable():
+            return found.value
+        async with self._turn if is_refresh else nullcontext():
             if (found := usable()) is None:
                 self._begun += 1
                 found = self._answers[key] = _Answer(self._begun, mark(), await read())
                 asyncio.get_running_loop().call_later(SHARED_SECONDS, self._expire, key, found.number)
+                return found.value
+        await asyncio.sleep(random.uniform(0, SPREAD_SECONDS))
         return found.value
 
     def _expire(self, key: Hashable, number: int) -> None:
