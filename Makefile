@@ -32,6 +32,11 @@ run: $(VENV)/.run
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
 		--http-port $(HTTP_PORT) --wire-port $(WIRE_PORT) --mcp-port $(MCP_PORT)
 
+# Kills the leader of three processes while a client writes.
+.PHONY: demo-cluster
+demo-cluster: $(VENV)/.run
+	@$(BIN)/python -m memoradb.cluster.demo
+
 # Demonstrates an assistant that stores, recalls and corrects memories over three MCP sessions.
 demo-memory: $(VENV)/.run
 	@$(BIN)/python examples/three_sessions.py

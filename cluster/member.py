@@ -15,6 +15,8 @@ from contextlib import ExitStack, closing, contextmanager
 from functools import partial
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from memoradb.core.clock import Clock
 from memoradb.core.errors import (
     AuthenticationError,
@@ -29,6 +31,7 @@ from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.directory import open_directory, read_seat
 
+from .management.operator import Operator
 from .peers.addresses import Purpose, dial, split_address
 from .peers.authority import Authority, renew
 from .peers.connection import Hello
@@ -48,7 +51,12 @@ _log = logging.getLogger("memoradb.cluster")
 
 
 def open_member(
-    path: str, *, listen: str | None = None, advertise: str | None = None, **settings: Any
+    path: str,
+    *,
+    listen: str | None = None,
+    advertise: str | None = None,
+    contact: Contact | None = None,
+    **settings: Any,
 ) -> RunningMember:
     """Start the member that ``path`` belongs to. Return once its graph is open, without waiting for a leader.
 
@@ -56,6 +64,7 @@ def open_member(
         path: a data directory that has founded or joined a cluster.
         listen: HOST:PORT of the cluster port; by default the address that the directory records.
         advertise: the address at which the others reach that port, if it is not ``listen``.
+        contact: the client addresses and the format to announce.
         settings: as for ``memoradb.open``.
 
     Raises:
@@ -68,14 +77,20 @@ def open_member(
     if settings.get("durability") == "relaxed":
         raise ConfigurationError("A cluster's member cannot have relaxed durability: Raft needs every write synced.")
     with ExitStack() as stack:
-        return RunningMember(os.path.abspath(path), listen, advertise, settings, stack)
+        return RunningMember(os.path.abspath(path), listen, advertise, contact or Contact(), settings, stack)
 
 
 class RunningMember:
     """A member with its ``database``; closing either closes both. Implements the server's ``Member``."""
 
     def __init__(
-        self, path: str, listen: str | None, advertise: str | None, settings: dict[str, Any], stack: ExitStack
+        self,
+        path: str,
+        listen: str | None,
+        advertise: str | None,
+        contact: Contact,
+        settings: dict[str, Any],
+        stack: ExitStack,
     ) -> None:
         """Start the member. Until that has succeeded, ``stack`` holds what must be undone."""
         self.path = path
@@ -93,17 +108,18 @@ class RunningMember:
         if seat is None or not seat.number:
             raise ForeignDirectory(f"{path} is not a cluster's member.", hint="See `memoradb cluster init`.")
         self.cluster, self.number = seat.cluster, seat.number
-        self.address = advertise or listen or seat.address
+        self.address = advertise or listen or seat.public_address
         split_address(self.address)
         self._renew()
         self.credentials = Credentials(path, self.cluster, self.number)
 
         hello = Hello(self.address, secrets.token_hex(8))
-        launch = Launch(path, self._uuid, self.cluster, self.number, listen or self.address, hello)
+        launch = Launch(path, self._uuid, self.cluster, self.number, listen or seat.address, hello)
         start_voter = partial(VoterChild, launch, self._take_socket)
         child = stack.enter_context(closing(start_voter()))  # first, since it repairs the directory
         self.database = open_here(path, opener=self._open_engine, **settings)
         self.database.member = self
+        self.operator = Operator(self, replace(contact, peer=self.address))
         self._link = Link(self.replica, child, start_voter, self._heard)
         self._link.start()
         stack.callback(self._link.close)

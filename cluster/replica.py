@@ -91,6 +91,7 @@ class Replica:
         self._background = background
         self.on_words: Callable[[], None] = lambda: None
         """Called by any thread when ``take`` has something. It must send what it takes in order, and not raise."""
+        self.on_managed: Callable[[words.Managed], None] = lambda _: None
         self.status = words.Status()
         self.ready: Future[int] = Future()
         """Done once the graph has what its voter knew to be committed when they first met."""
@@ -174,6 +175,10 @@ class Replica:
             said, self._words = self._words, []
             return [] if self._session is None else said
 
+    def manage(self, word: words.Manage | words.Describe) -> None:
+        """Send a word to the voter's management, which answers through ``on_managed``."""
+        self._say(word)
+
     def _say(self, word: Word) -> None:
         with self._lock:
             self._words.append(word)
@@ -231,6 +236,8 @@ class Replica:
                     self._say(words.Frozen())
             case words.Thaw():
                 self._log.takes_checkpoints = True
+            case words.Managed():
+                self.on_managed(word)
             case words.Hashes():
                 with self._lock:
                     comparing, self._comparing = self._comparing, []

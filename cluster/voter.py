@@ -44,6 +44,7 @@ from memoradb.storage.opening.replicated import Recovered, adopt, recover
 
 from . import words
 from .jobs import Job
+from .management.machine import Management
 from .roster import Membership, Roster
 from .voting.catch_up import Receiver, Sender, manifest_of
 from .voting.comparison import Comparison
@@ -117,6 +118,7 @@ class Voter:
         self._sender = Sender(vfs, path, self.member, self._start)
         self._receiver = Receiver(vfs, path, self.member, self._start)
         self._comparison = Comparison(self.member, self._say)
+        self.management = Management(self)
         self._doubts = self.log.doubts
         self._heard: dict[int, int] = {}
         """The tick of each member's latest message."""
@@ -172,6 +174,11 @@ class Voter:
         return self.core.role is Role.LEADER
 
     @property
+    def applied(self) -> int:
+        """The last entry that the engine has confirmed."""
+        return self._feed.confirmed if self._feed else 0
+
+    @property
     def trouble(self) -> str:
         """Why this member cannot do a leader's work, or empty."""
         feed = self._feed
@@ -194,7 +201,7 @@ class Voter:
         """Ticks until the next turn is due, unless something arrives."""
         core = self.core
         gathering = self._feed.gathers_for if self._feed else 0
-        return min(core.ticks_left, self._rest_at - core.clock, gathering or NEVER)
+        return min(core.ticks_left, self.management.ticks_left, self._rest_at - core.clock, gathering or NEVER)
 
     # --- inputs
 
@@ -209,6 +216,7 @@ class Voter:
             count = core.config.heartbeat_ticks
         core.reluctance = self._reluctance()
         core.tick(count)
+        self.management.tick(count)
         if core.clock >= self._rest_at:
             self._rest_at = core.clock + REST_TICKS
             self._rest()
@@ -228,10 +236,10 @@ class Voter:
                 self._sender.serve(message)
             case Piece():
                 self._receiver.take(message)
+            case Note():
+                self.management.receive(message)
             case StateHash():
                 self._comparison.receive(message)
-            case Note():
-                pass
             case _:
                 self.member.step(message)
 
@@ -279,6 +287,10 @@ class Voter:
                 self._compact()
             case words.Frozen():
                 self._files = words.Frozen
+            case words.Describe():
+                self.management.condition = word.condition
+            case words.Manage():
+                self.management.submit(word.id, word.command)
             case words.Compare():
                 self._comparison.begin(self._chance(1 << 62))
             case words.Hashed():
@@ -358,6 +370,8 @@ class Voter:
         if status != self._told:
             self._told = status
             self._say(words.Status(*status, core.log.applied))
+        if self.management.has_news:
+            self._say(words.Managed(*self.management.news()))
         for read in self.member.answers:
             if self._read is not None and read.context == self._read[1]:
                 self._say(words.ReadAt(self._read[0], read.index))

@@ -13,6 +13,8 @@ import msgspec
 from memoradb.consensus.raft.messages import Entry
 from memoradb.core.errors import RemoteProtocolError
 
+from .management import status as management
+from .management.messages import Command, Outcome
 from .roster import Membership
 
 
@@ -90,6 +92,19 @@ class Hashed(_Word, frozen=True):
     hash: bytes
 
 
+class Describe(_Word, frozen=True):
+    """What the voter should report to the other members about this engine."""
+
+    condition: management.Condition
+
+
+class Manage(_Word, frozen=True):
+    """An operator's command."""
+
+    id: int
+    command: Command
+
+
 # --- from the voter
 
 
@@ -164,10 +179,29 @@ class Hashes(_Word, frozen=True):
     hashes: dict[int, bytes]
 
 
+class Managed(_Word, frozen=True):
+    """The members' latest reports, and the outcomes of ``Manage`` by id."""
+
+    status: management.Status
+    outcomes: list[tuple[int, Outcome]]
+
+
 EngineWord: TypeAlias = (
-    Hello | Loaded | Propose | Paused | AskRead | Want | Pong | Checkpointed | Frozen | Compare | Hashed
+    Hello
+    | Loaded
+    | Propose
+    | Paused
+    | AskRead
+    | Want
+    | Pong
+    | Checkpointed
+    | Frozen
+    | Compare
+    | Hashed
+    | Describe
+    | Manage
 )
-VoterWord: TypeAlias = Welcome | Load | Apply | Lead | Pause | Status | ReadAt | Ping | Freeze | Thaw | Hashes
+VoterWord: TypeAlias = Welcome | Load | Apply | Lead | Pause | Status | ReadAt | Ping | Freeze | Thaw | Hashes | Managed
 Word: TypeAlias = EngineWord | VoterWord
 
 _encode: Final = msgspec.msgpack.Encoder().encode

@@ -24,6 +24,7 @@ from .http.admin import HealthHandler, MetricsHandler, SnapshotHandler
 from .http.base import Handler
 from .http.body import DISCARD_BYTES_MAX
 from .http.changes import ChangesHandler
+from .http.cluster import ClusterCommandHandler, ClusterStatusHandler
 from .http.console import ConsoleHandler
 from .http.home import HomeHandler, SchemaHandler
 from .http.items import (
@@ -67,6 +68,8 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/query", QueryHandler, base),
             (r"/api/v1/health", HealthHandler, base),
             (r"/api/v1/metrics", MetricsHandler, base),
+            (r"/api/v1/cluster", ClusterStatusHandler, base),
+            (r"/api/v1/cluster/(transfer|drain|resume|remove|replace|finalize|verify)", ClusterCommandHandler, base),
             (r"/api/v1/changes", ChangesHandler, base),
             (r"/api/v1/transactions", BeginHandler, base),
             (r"/api/v1/transactions/([\w-]+)/commit", CommitHandler, base),

@@ -18,11 +18,12 @@ Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
 def health(endpoint: Endpoint) -> dict[str, object]:
     """Return the public health report. It omits the reason for a failure, which names paths."""
     endpoint.core.scheduler.note_activity()
-    storage = endpoint.core.database.storage
+    storage, member = endpoint.core.database.storage, endpoint.core.database.member
+    cluster = member.operator.health() if member else {"mode": "single", "role": "leader", "nodes": 1}
     return {
-        "status": "healthy" if storage.failure is None else "unhealthy",
+        "status": "healthy" if storage.failure is None and cluster.get("state", "ok") == "ok" else "unhealthy",
         "version": __version__,
-        "cluster": {"mode": "single", "role": "leader", "nodes": 1},
+        "cluster": cluster,
         "position": storage.position,
         "nodes": storage.statistics.nodes(),
         "relationships": storage.statistics.relationships(),
@@ -36,7 +37,8 @@ def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
     return {
         **storage.metrics(),
         **core.database.query_engine.metrics(),
-        "healthy": int(storage.failure is None),
+        **(core.database.member.operator.metrics() if core.database.member else {}),
+        "healthy": int(health(endpoint)["status"] == "healthy"),
         "history_horizon": history_horizon,
         "statements": served.statements,
         "statements_running": core.running,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import fields
 from pathlib import Path
@@ -14,6 +15,8 @@ from .config import ServerConfig
 
 PREFIX: Final = "MEMORADB_"
 FILE_VARIABLE: Final = "MEMORADB_CONFIG"
+
+_JOIN_TOKEN: Final = "memoradb-[0-9a-f]{32}-[0-9a-f]{32}"
 
 _OF_TESTS: Final = (
     "campaign_",
@@ -110,7 +113,7 @@ _DECLARED: Final = (
     ),
     Setting("mcp_read_only", _SERVER.mcp_read_only, "Offer only read-only MCP tools."),
     Setting("token", None, "A single token with full access. It has no flag.", is_secret=True),
-    Setting("token_file", None, "A file with the single token, instead of MEMORADB_TOKEN.", "FILE"),
+    Setting("token_file", None, "A file with the single token, instead of MEMORADB_TOKEN; or a join token.", "FILE"),
     Setting(
         "sample", None, "Fill a new database with this sample graph first.", choices=("python", "people", "memories")
     ),
@@ -135,6 +138,11 @@ _DECLARED: Final = (
     ),
     Setting("log_file", None, "Append the statement log to this file instead of standard error.", "FILE"),
     Setting("import_directory", None, "Let all clients read the files in this directory with LOAD CSV.", "DIRECTORY"),
+    Setting("join", None, "Join a cluster through these members; ignored once it has joined.", "HOST:PORT,..."),
+    Setting("join_token_file", None, "A file with the cluster's join token.", "FILE"),
+    Setting("listen", None, "Address to listen on for other members; the directory remembers it.", "HOST:PORT"),
+    Setting("advertise", None, "Address at which other members reach this one, if not --listen.", "HOST:PORT"),
+    Setting("cluster_format", 0, "The newest format to offer other members; 0 is that of this release."),
 )
 SETTINGS: Final = {setting.name: setting for setting in _DECLARED}
 
@@ -156,7 +164,8 @@ class Settings:
         self._override((name, value, f"flag {SETTINGS[name].flag}") for name, value in flags.items())
 
     def _override(self, layer: Iterator[tuple[str, object, str]]) -> None:
-        for name, value, source in sorted(layer):  # `token_file` sorts after `token`, and wins within a layer
+        for given, value, source in sorted(layer):  # `token_file` sorts after `token`, and wins within a layer
+            name = "join_token_file" if given == "token_file" and _has_join_token(str(value)) else given
             self.values[name], self.sources[name] = SETTINGS[name].parse(value, source), source
             if other := {"token": "token_file", "token_file": "token"}.get(name):
                 self.values[other], self.sources[other] = None, "default"
@@ -178,6 +187,12 @@ class Settings:
             else:
                 # The prefix is not ours alone: Kubernetes sets MEMORADB_SERVICE_HOST for a service named memoradb.
                 self.ignored.append(variable)
+
+    def join_token(self) -> str | None:
+        """Return the join token, if its file exists. A member no longer needs one."""
+        path = self.values["join_token_file"]
+        found = re.search(_JOIN_TOKEN, _read_token(path)) if path and os.path.exists(path) else None
+        return found[0] if found else None
 
     def server_config(self) -> ServerConfig:
         """Return the server's part. Raise ``ConfigurationError`` if the token file is unreadable or empty."""
@@ -212,6 +227,13 @@ def _closest(name: str, names: list[str], similarity_min: float) -> str | None:
     from difflib import get_close_matches
 
     return next(iter(get_close_matches(name, names, 1, similarity_min)), None)
+
+
+def _has_join_token(path: str) -> bool:
+    try:
+        return os.path.isfile(path) and bool(re.search(_JOIN_TOKEN, _read_token(path)))  # a pipe can be read only once
+    except ConfigurationError:
+        return False
 
 
 def _read_token(path: str) -> str:

@@ -6,19 +6,21 @@ otherwise it takes one step and is asked again. It remembers nothing, so a new l
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from memoradb.consensus.member import Member
 from memoradb.consensus.raft.membership import Change, MemberStep, Operation
 from memoradb.core.errors import ConsensusError
 
 from ..roster import Listing, Roster
 from .messages import Command, Outcome
 from .status import Status, named
+
+if TYPE_CHECKING:
+    from ..voter import Voter
 
 
 def too_old(format: int, roster: Roster) -> str:
@@ -32,9 +34,8 @@ def too_old(format: int, roster: Roster) -> str:
 class Leader:
     """Takes one step on a leader that has applied the entries of all earlier terms."""
 
-    member: Member
+    voter: Voter
     status: Status
-    transfer: Callable[[int], None]
 
     @property
     def roster(self) -> Roster:
@@ -61,23 +62,18 @@ class Leader:
         return self._remove(number)
 
     def tend(self) -> None:
-        """Promote a learner that has caught up, record new addresses, and stop leading if drained."""
-        status, core, roster = self.status, self.member.core, self.roster
-        if status.state(core.id) == "drained" and (successor := status.successor()):
-            self.transfer(successor)
-            return
+        """Record new addresses, and promote learners that have caught up."""
+        status, roster = self.status, self.roster
         for number, listing in roster.members.items():
             contact = status.reports[number].condition.contact if number in status.reports else None
             if contact and contact != listing.contact:
                 self._propose(Operation.UPDATE, number, roster.listing(number, replace(listing, contact=contact)))
-            elif number in core.configuration.learners and status.state(number) == "ok":
+            elif status.role(number) == "learner" and status.state(number) == "ok":
                 self._propose(Operation.ADD_VOTER, number, roster)
 
     def _propose(self, operation: Operation, number: int, roster: Roster) -> None:
-        # A group of one may commit at once, which outdates ``status``. Raft refuses a change while another is pending.
-        if self.member.core.configuration is self.status.membership.configuration:
-            with suppress(ConsensusError):
-                self.member.change(Change((MemberStep(operation, number),), context=roster.encode()))
+        with suppress(ConsensusError):  # another change is pending, or a member has not answered lately
+            self.voter.change(Change((MemberStep(operation, number),), context=roster.encode()))
 
     def _join(self, command: Command) -> Outcome | None:
         roster = self.roster
@@ -96,7 +92,7 @@ class Leader:
         state = "a learner" if status.role(number) == "learner" else status.state(number)
         if state != "ok":
             return Outcome(f"Member {number} cannot lead: it is {state}.", "UNFIT")
-        return self.transfer(number)
+        return self.voter.transfer(number)
 
     def _drain(self, number: int, drained: bool) -> Outcome | None:
         listing = self.roster.members[number]
@@ -121,7 +117,7 @@ class Leader:
 
     def _step_down(self) -> Outcome | None:
         successor = self.status.successor()
-        return self.transfer(successor) if successor else no_successor(self.status)
+        return self.voter.transfer(successor) if successor else no_successor(self.status)
 
     def _finalize(self) -> Outcome | None:
         roster = self.roster

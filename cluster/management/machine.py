@@ -7,20 +7,20 @@ lost, delayed or duplicated; Raft's own checks keep membership changes safe.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.consensus.codec import Note
-from memoradb.consensus.member import Member
 
-from ..roster import Membership, Roster
 from .leader import Leader, no_successor, removed
 from .messages import Command, Outcome
 from .status import Condition, Report, Status
+
+if TYPE_CHECKING:
+    from ..voter import Voter
 
 REPORT_TICKS: Final = 50
 """Ticks between a member's reports."""
@@ -55,27 +55,15 @@ _decode = msgspec.msgpack.Decoder(Report | _Order | _Reply).decode
 
 
 class Management:
-    """One member's management. Its notes go to the member's outbox."""
+    """One member's management. Its notes go to the voter's outbox."""
 
-    def __init__(
-        self, member: Member, roster: Callable[[], Roster], applied: Callable[[], int], transfer: Callable[[int], None]
-    ) -> None:
-        """Start without reports.
-
-        Args:
-            member: the Raft member.
-            roster: returns the committed roster.
-            applied: returns the last entry that the engine has applied.
-            transfer: starts handing leadership to a member.
-        """
-        self._member, self._core = member, member.core
-        self._roster, self._applied, self._transfer = roster, applied, transfer
+    def __init__(self, voter: Voter) -> None:
+        self._voter, self._core = voter, voter.core
         self.condition = Condition()
         """What the engine last said about itself."""
-        self.outcomes: list[tuple[int, Outcome]] = []
-        """The ids and outcomes of finished commands, for the caller to take."""
+        self._outcomes: list[tuple[int, Outcome]] = []
         self.has_news = False
-        """Whether the engine should get ``status`` again. The caller resets it."""
+        """Whether the engine should get ``news``."""
         self._clock = self._report_at = self._retry_at = self._leader = 0
         self._heard: dict[int, tuple[int, Report]] = {}
         """Each member's latest report, and the tick of its arrival."""
@@ -83,22 +71,29 @@ class Management:
 
     def status(self) -> Status:
         """Return the cluster as this member sees it."""
-        core, reports = self._core, self._recent()
-        own = Report(core.term, core.log.committed, self._applied(), core.doubts, tuple(reports), self.condition)
+        voter, core, reports = self._voter, self._core, self._recent()
+        own = Report(
+            core.term, core.log.committed, voter.applied, core.doubts, voter.trouble, tuple(reports), self.condition
+        )
         # A member that may not campaign never forgets a silent leader.
         leader = core.leader if core.election_elapsed <= 2 * core.config.election_ticks else 0
-        return Status(core.id, leader, Membership(core.configuration, self._roster()), {**reports, core.id: own})
+        return Status(core.id, leader, voter.membership, {**reports, core.id: own})
+
+    def news(self) -> tuple[Status, list[tuple[int, Outcome]]]:
+        """Return the status, and the ids and outcomes of the commands that finished since the last call."""
+        outcomes, self._outcomes, self.has_news = self._outcomes, [], False
+        return self.status(), outcomes
 
     def _recent(self) -> dict[int, Report]:
-        oldest, roster = self._clock - SILENCE_TICKS, self._roster()
+        oldest, roster = self._clock - SILENCE_TICKS, self._voter.roster
         return {n: report for n, (at, report) in self._heard.items() if at > oldest and not roster.has_removed(n)}
 
     # --- inputs
 
     def submit(self, id: int, command: Command) -> None:
-        """Accept a command under an id that this member has never used. Its outcome will appear in ``outcomes``."""
+        """Accept a command under an id that this member has never used. Its outcome will appear in ``news``."""
         self._pending[id] = _Pending(command, self._clock, set(self._recent()))
-        self._report(*self._roster().members, asks=True)
+        self._report(*self._voter.roster.members, asks=True)
         self._advance()
 
     def receive(self, note: Note) -> None:
@@ -121,14 +116,14 @@ class Management:
 
     def tick(self, count: int = 1) -> None:
         """Advance the clock."""
-        self._clock += min(count, REPORT_TICKS)  # a member that was paused must not blame the others for the silence
+        self._clock += count
         if self._leader != self._core.leader:
             self._leader, self.has_news = self._core.leader, True
         if self._pending and self._clock >= self._retry_at:
             self._advance()
         if self._clock >= self._report_at:
             self._report_at, self.has_news = self._clock + REPORT_TICKS, True
-            self._report(*self._roster().members)
+            self._report(*self._voter.roster.members)
             if leader := self._as_leader():
                 leader.tend()
 
@@ -151,7 +146,7 @@ class Management:
             return None  # each will report, or turn out to be unreachable
         if command.action == "status":
             return Outcome()
-        if command.action == "remove" and self._roster().has_removed(command.member):
+        if command.action == "remove" and self._voter.roster.has_removed(command.member):
             return removed(command.member)  # the leader no longer answers a member that removed itself
         if self._clock - pending.since >= COMMAND_TICKS:
             reason = "" if status.leader else f" {status.why_leaderless()}"
@@ -163,7 +158,7 @@ class Management:
             command = pending.command = replace(command, member=status.successor())
             if not command.member:
                 return no_successor(status)
-        order = _Order(id, command, tuple(sorted(self._roster().members.keys() - status.reports)))
+        order = _Order(id, command, tuple(sorted(self._voter.roster.members.keys() - status.reports)))
         return self._pursue(order) if status.leader == status.member else self._send(status.leader, order)
 
     def _pursue(self, order: _Order) -> Outcome | None:
@@ -175,15 +170,15 @@ class Management:
         return leader and leader.pursue(order.command)
 
     def _as_leader(self) -> Leader | None:
-        core = self._core
-        is_ready = core.leader == core.id and core.log.applied > 0 and core.log.term(core.log.applied) == core.term
-        if not is_ready or core.transferee or core.pending_change > core.log.applied or not self._roster().members:
-            return None
-        return Leader(self._member, self.status(), self._transfer)
+        voter = self._voter
+        is_ready = (
+            voter.leads and not voter.is_changing and self._core.log.term(self._core.log.applied) == self._core.term
+        )
+        return Leader(voter, self.status()) if is_ready and voter.roster.members else None
 
     def _finish(self, id: int, outcome: Outcome) -> None:
         if self._pending.pop(id, None):
-            self.outcomes.append((id, outcome))
+            self._outcomes.append((id, outcome))
             self.has_news = True
 
     # --- notes
@@ -195,4 +190,4 @@ class Management:
                 self._send(number, report)
 
     def _send(self, to: int, message: Report | _Order | _Reply) -> None:
-        self._member.outbox.append(Note(self._core.id, to, msgspec.msgpack.encode(message)))
+        self._voter.outbox.append(Note(self._core.id, to, msgspec.msgpack.encode(message)))

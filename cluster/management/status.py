@@ -18,15 +18,11 @@ class Condition(Struct, frozen=True):
 
     contact: Contact | None = None
     version: str = ""
-    problem: str = ""
-    """Why the member cannot work, if it knows."""
+    failure: str = ""
+    """See ``Engine.failure``."""
     sync_ms: float = 0.0
     timer_late_ms: float = 0.0
     election_timeout_ms: float = 0.0
-    wanted: tuple[int, ...] = ()
-    """The log positions at which it asks all members for their state hash."""
-    hashes: dict[int, str] = {}
-    """Its state hash at each position that a member wants; empty if it no longer has that state."""
 
 
 class Report(Struct, frozen=True, tag=True):
@@ -38,11 +34,18 @@ class Report(Struct, frozen=True, tag=True):
     """The last entry that its engine has applied."""
     doubts: bool
     """See ``RaftCore.doubts``."""
+    trouble: str
+    """See ``Voter.trouble``."""
     hears: tuple[int, ...]
     """The members whose reports reach it."""
     condition: Condition
     asks: bool = False
     """Whether it wants a report in return."""
+
+    @property
+    def problem(self) -> str:
+        """Why the member cannot work, or empty."""
+        return self.trouble or self.condition.failure
 
 
 class Status(Struct, frozen=True):
@@ -71,7 +74,7 @@ class Status(Struct, frozen=True):
             return "removed"
         if report is None:
             return "unreachable"
-        if report.condition.problem:
+        if report.problem:
             return "failed"
         if report.doubts:
             return "repairing"
@@ -95,7 +98,7 @@ class Status(Struct, frozen=True):
             "No answer from {}.": [n for n in voters if n not in self.reports],
             "Its messages do not reach {}.": [n for n, r in self.reports.items() if n != me and me not in r.hears],
             "Lost data keeps {} from voting.": [n for n, r in self.reports.items() if r.doubts],
-            "A failure stops {}.": [n for n, r in self.reports.items() if r.condition.problem],
+            "A failure stops {}.": [n for n, r in self.reports.items() if r.problem],
         }
         able, needed = len(set(voters).difference(*obstacles.values())), len(voters) // 2 + 1
         if able >= needed:
@@ -136,8 +139,14 @@ class Status(Struct, frozen=True):
             "sync_ms": condition and condition.sync_ms,
             "timer_late_ms": condition and condition.timer_late_ms,
             "election_timeout_ms": condition and condition.election_timeout_ms,
-            "problem": (condition and condition.problem) or None,
+            "problem": (report and report.problem) or None,
         }
+
+
+def working_voters(status: dict[str, Any]) -> int:
+    """Count the voters in a result of ``Status.to_dict`` that keep up with a leader."""
+    rows = status["members"] if status["leader"] else ()
+    return sum(row["role"] != "learner" and row["state"] in ("ok", "drained") for row in rows)
 
 
 def named(numbers: Iterable[int]) -> str:

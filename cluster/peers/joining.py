@@ -59,6 +59,17 @@ def join(address: str, token: str, request: bytes) -> tuple[Authority, bytes]:
         ) from error
 
 
+def has_member_at(address: str, authority: Authority) -> bool:
+    """Return whether a member of the authority's cluster answers at ``address``."""
+    try:
+        with dial(address, Purpose.JOIN) as plain:
+            return _receive(plain) == authority.certificate
+    except TimeoutError:
+        return True  # something accepted the connection, perhaps a paused member
+    except (OSError, ConnectionLost):
+        return False
+
+
 def answer_joiner(
     plain: socket.socket, authority: Authority, credentials: Credentials, answer: Callable[[bytes], bytes]
 ) -> None:

@@ -35,6 +35,8 @@ class Feed:
         self.session = session
         self.sent = applied
         """The index that the engine reaches when it has heard everything."""
+        self.confirmed = self._pinged_index = applied
+        """The index that the engine had reached when it last answered a ping."""
         self.wanted = 0
         """The highest index that somebody in the engine waits for."""
         self.is_loading = self.is_disk_low = False
@@ -78,10 +80,12 @@ class Feed:
         """Ask for a sign of life, unless one is outstanding."""
         if self._pinged_bytes is None:
             self._pinged_bytes, self._pinged_at = self._bytes, self._core.clock
+            self._pinged_index = self.sent
             self._say(Ping())
 
     def pong(self, is_disk_low: bool) -> None:
         """Take the answer to ``ping``."""
+        self.confirmed = self._pinged_index
         self._bytes -= self._pinged_bytes or 0
         self._pinged_bytes, self.is_disk_low = None, is_disk_low
 

@@ -18,6 +18,16 @@ class Credentials(Protocol):
     def client(self) -> SSLContext: ...
 
 
+class Monitor(Protocol):
+    """A member's part of the health report and the metrics."""
+
+    def health(self) -> dict[str, object]:
+        """Describe the member. Its ``state`` is ``ok`` if clients should use it."""
+        ...
+
+    def metrics(self) -> dict[str, float]: ...
+
+
 class Member(Protocol):
     """A running member. It is thread-safe, and only ``dial`` blocks. Callbacks may run on any thread."""
 
@@ -29,6 +39,9 @@ class Member(Protocol):
 
     @property
     def credentials(self) -> Credentials: ...
+
+    @property
+    def operator(self) -> Monitor: ...
 
     @property
     def leader(self) -> int:

@@ -188,7 +188,8 @@ class _Check:
     def _start(self, manifests: list[Manifest]) -> tuple[GraphStore | None, LogPlace]:
         """Choose where replay starts: the start of the log or, if that is gone, the oldest usable checkpoint."""
         first = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
-        if first == 1:
+        first = max([first, *(m.place.segment for m in manifests if m.is_foreign)])  # it replaces all before it
+        if first == 1 and not any(manifest.is_foreign for manifest in manifests):
             return GraphStore(self._uuid), START
         for manifest in manifests:
             if manifest.place.segment >= first:
@@ -239,20 +240,23 @@ class _Check:
             # The reader verifies every record but yields only the entries that were not truncated.
             for record in reader.records():
                 report.records += 1
-                if record.kind is RecordKind.CHANGESET:
-                    report.transactions = record.transaction
+                report.transactions = record.transaction
+                # A member's checkpoint may lie after the place where reading starts.
+                if record.kind is RecordKind.CHANGESET and record.index > store.position:
                     apply(store, decode(record.payload), record.index)
                     store.publish(record.index)
-                if record.index in manifests and reader.group().index == record.index:
-                    self._compare(store, reader.group().audit, manifests[record.index])
+                manifest, is_last_read = manifests.get(record.index), reader.group().index == record.index
+                if manifest and record.index >= store.position and (is_last_read or manifest.members):
+                    self._compare(store, reader.group().audit if is_last_read else manifest.place.audit, manifest)
         except MemoraDBError as error:
             report.add(error)
             whole = False
             self._after_damage(reader)
         report.torn_bytes += reader.torn_bytes
+        report.transactions = report.transactions or reader.group().transaction
         report.audit = reader.group().audit.hex()
         for position, manifest in manifests.items():
-            if whole and position > reader.group().index:
+            if whole and position > reader.group().index and not manifest.is_foreign:
                 message = f"The checkpoint at position {position} is ahead of the log."
                 report.problems.append(Problem(self._manifest(manifest), 0, message))
         return whole

@@ -49,7 +49,7 @@ UNLOCKED: Final = "read without a lock, since nothing can be written there: it m
 _DENIALS: Final = frozenset((errno.EACCES, errno.EPERM, errno.EROFS))
 
 
-class Seat(msgspec.Struct, frozen=True):
+class Seat(msgspec.Struct, frozen=True, omit_defaults=True):
     """Ties a directory to one member of one cluster."""
 
     cluster: str
@@ -57,9 +57,19 @@ class Seat(msgspec.Struct, frozen=True):
     number: int
     """The member's number, or 0 while founding, joining or recovering is incomplete."""
     address: str = ""
-    """HOST:PORT at which other members reach this one."""
+    """HOST:PORT on which it listens for other members."""
     ticket: str = ""
     """The random name under which the directory asks to join; empty for a founder."""
+    advertised: str = ""
+    ancestors: tuple[str, ...] = ()
+    """Fingerprints of the clusters that it was recovered from, whose join tokens may still be in its settings."""
+    dismissal: str = ""
+    """Why it must never start again: it was removed, or found to be a copy."""
+
+    @property
+    def public_address(self) -> str:
+        """HOST:PORT at which other members reach it."""
+        return self.advertised or self.address
 
 
 class _Identity(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -113,6 +123,7 @@ def open_directory(
     note: str = "",
     lock: Lock | None = None,
     as_member: bool = False,
+    seat: Seat | None = None,
 ) -> tuple[str, Lock]:
     """Lock a data directory, initialising it if needed, and return the database's UUID and the lock.
 
@@ -125,6 +136,7 @@ def open_directory(
         note: text for other processes that find the directory locked; see ``core.lock_file``.
         lock: the lock, if the caller already holds it.
         as_member: accept the directory of a cluster member.
+        seat: the seat of a new directory.
 
     Raises:
         DatabaseLocked: another process has the database open.
@@ -143,7 +155,7 @@ def open_directory(
     try:
         # Check again under the lock: two processes may both have found the directory empty.
         if not vfs.exists(f"{path}/{IDENTITY}"):
-            write_identity(vfs, path, new_uuid())
+            write_identity(vfs, path, new_uuid(), seat)
         if not any(vfs.exists(f"{path}/{name}") for name in SUPERBLOCKS):
             # The creating process may have died of a failed sync, leaving files visible but not durable.
             vfs.sync_directory(path)

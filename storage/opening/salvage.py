@@ -7,6 +7,9 @@ keep the most history, and includes the checkpoints along the way.
 Files are copied verbatim, which preserves ids, transaction numbers and times. Records are rewritten into a new segment
 only if the log before the starting checkpoint is lost or damaged within the segment that continues after it. Intact
 records after the damage depend on missing ones, so they are counted but not copied.
+
+The copy of a cluster's member is a single database. It must not take the member's seat, since it may lack entries that
+the member acknowledged.
 """
 
 from __future__ import annotations
@@ -64,6 +67,10 @@ class Salvaged(Struct):
     """Number of intact records after the damage, which were not copied."""
     behind_transactions: tuple[int, int] | None = None
     """The first and last transaction among the records after the damage."""
+    is_of_member: bool = False
+    """Whether the source belongs to a cluster."""
+    was_incomplete: bool = False
+    """Whether the source had lost entries earlier, and was still waiting for its cluster to send them again."""
     is_locked: bool = True
     """Whether the source was locked against writers during the copy."""
     damage: list[str] = field(default_factory=list)
@@ -72,7 +79,7 @@ class Salvaged(Struct):
     @property
     def ok(self) -> bool:
         """Whether the copy has the latest state, as far as can be determined."""
-        return self.behind == 0 and not self.lost_known
+        return self.behind == 0 and not self.lost_known and not self.was_incomplete
 
     def to_dict(self) -> dict[str, object]:
         """Return the result as a JSON-serialisable dictionary."""
@@ -89,6 +96,7 @@ class Salvaged(Struct):
             "records_lost": self.lost_known,
             "records_behind_damage": self.behind,
             "transactions_behind_damage": self.behind_transactions,
+            "of_member": self.is_of_member,
             "locked": self.is_locked,
             "damage": self.damage,
         }
@@ -102,6 +110,8 @@ class Salvaged(Struct):
         ]
         if not self.is_locked:
             lines.append(f"  {UNLOCKED}")
+        if self.is_of_member:
+            lines.append("  the copy is a single database: the cluster may have later writes, or dropped the last ones")
         if self.ok:
             lines.append("  nothing of the newest state was lost")
         if self.lost_known:
@@ -194,6 +204,10 @@ class _Salvage:
         self._read_superblock()
         durable = None if self._superblock is None else self._superblock.durable
         manifests = self._whole_checkpoints(uuid)
+        found.is_of_member = self._vfs.exists(f"{self._source}/tls")  # the identity may be damaged
+        if self._superblock is not None and self._superblock.doubts:
+            found.was_incomplete = True
+            found.damage.append("The member had lost entries earlier, and had not yet received them again.")
         run = self._furthest(uuid, manifests)
         if run is None or (run.last == 0 and (found.damage or durable)):
             raise CorruptionError(
@@ -263,10 +277,13 @@ class _Salvage:
         """Return the starting point that reaches furthest, preferring the oldest; None if there is none."""
         segments = segment_numbers(self._vfs.list(f"{self._source}/log"))
         first = min(segments, default=1)
+        installed = max((m.position for m in manifests if m.is_foreign), default=0)
         best: _Run | None = None
         for base in (None, *manifests):
             if base is None and first != 1:
                 continue
+            if (0 if base is None else base.position) < installed:
+                continue  # the log has a gap before a checkpoint from another member
             place = START if base is None else base.place
             run = _Run(base, self._follow(uuid, place))
             if run.last < run.first:

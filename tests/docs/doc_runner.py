@@ -11,6 +11,7 @@ Rules for page authors:
 - A page's ``python`` blocks share a namespace. Their output follows in a ``text`` block.
 - ``bash`` blocks run in a temporary directory. If a page uses a MemoraDB port, a server is started on its database.
   Blocks of only ``curl`` commands are sent with Python's HTTP client, and JSON responses are pretty-printed.
+- A page that runs ``cluster init`` starts its own servers, on ``MEMBER_PORTS``. Background jobs end with the page.
 - In a result, ``...`` matches anything within a line.
 - ``<!-- not run: reason -->`` skips the next block. A test limits the number of skipped blocks.
 
@@ -26,6 +27,7 @@ import json
 import os
 import re
 import shlex
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -51,6 +53,7 @@ PEOPLE = ROOT / "docs" / "memql" / "people.md"
 NOW_NS = 1_749_983_400 * 1_000_000_000
 PORTS = {"http": "8080", "wire": "7688", "mcp": "9090"}
 """The documented ports, which are replaced by free ones when an example runs."""
+MEMBER_PORTS = r"\b(?:760|770|800)[1-9]\b"
 
 _UNSTABLE = (
     (re.compile(r'("(?:(?:statement_)?time_ms|compile_ms|log_bytes|log_syncs|undo_bytes)": )[0-9.e-]+'), r"\1..."),
@@ -89,6 +92,9 @@ class PageRun:
         self._namespace: dict[str, Any] = {"__name__": "__example__"}
         text = "\n".join(b.text for b in page.examples if b.not_run is None and b.language != "memql")
         self._ports = {name: free_port() for name, port in PORTS.items() if re.search(rf"\b{port}\b", text)}
+        self._replaced = {PORTS[name]: port for name, port in self._ports.items()}
+        if "cluster init" in text:
+            self._replaced |= {port: free_port() for port in set(re.findall(MEMBER_PORTS, text))}
         self._server = ExitStack()
         self._database: Database | None = None
         self._directories = 0
@@ -203,13 +209,13 @@ class PageRun:
     # --- bash
 
     def _with_ports(self, text: str) -> str:
-        for name, port in self._ports.items():
-            text = re.sub(rf"\b{PORTS[name]}\b", str(port), text)
+        for written, port in self._replaced.items():
+            text = re.sub(rf"\b{written}\b", str(port), text)
         return text
 
     def _as_written(self, text: str) -> str:
-        for name, port in self._ports.items():
-            text = re.sub(rf"\b{port}\b", PORTS[name], text)
+        for written, port in self._replaced.items():
+            text = re.sub(rf"\b{port}\b", written, text)
         text = text.replace(str(self._directory), ".")
         for pattern, replacement in _UNSTABLE:
             text = pattern.sub(replacement, text)
@@ -224,17 +230,20 @@ class PageRun:
             return "\n".join(_curl(words, self._directory) for words in lines if words)
         environment = os.environ | {"PATH": f"{self._commands()}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT / "src")}
         environment |= {"COLUMNS": "100", "NO_COLOR": "1", "HOME": str(self._directory), "MEMORADB_DATA": ""}
-        ended = subprocess.run(
+        shell = subprocess.Popen(
             ["bash", "-euo", "pipefail", "-c", commands],
             cwd=self._directory,
             env=environment,
-            capture_output=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
             text=True,
-            timeout=60,
+            process_group=0,
         )
-        if ended.returncode:
-            raise ExampleError(f"the commands end with {ended.returncode}:\n{ended.stdout}{ended.stderr}")
-        return ended.stdout
+        self._server.callback(_kill_jobs, shell)
+        output, errors = shell.communicate(timeout=120)
+        if shell.returncode:
+            raise ExampleError(f"the commands end with {shell.returncode}:\n{output}{errors}")
+        return output
 
     def _commands(self) -> Path:
         """Create a directory with `memoradb` and `python` wrappers for this checkout."""
@@ -246,6 +255,11 @@ class PageRun:
                 script.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} {arguments} "$@"\n')
                 script.chmod(0o755)
         return place
+
+
+def _kill_jobs(shell: subprocess.Popen[str]) -> None:
+    with shell, contextlib.suppress(ProcessLookupError):
+        os.killpg(shell.pid, signal.SIGKILL)
 
 
 def _command_lines(text: str) -> Iterator[str]:

@@ -10,6 +10,7 @@ from memoradb.core.printable import printable
 from memoradb.core.version import __version__
 from memoradb.server.settings import SETTINGS, Settings
 
+from .cluster import cluster
 from .config import config, with_settings
 from .fuzz import fuzz
 from .memory import memory
@@ -224,6 +225,7 @@ def calibrate(data: str | None, out: str | None) -> None:
     calibrated(data, out)
 
 
+commands.add_command(cluster)
 commands.add_command(config)
 commands.add_command(token_command)
 commands.add_command(fuzz)

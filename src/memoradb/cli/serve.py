@@ -34,7 +34,8 @@ from memoradb.sharing.holder import holder_of
 from memoradb.sharing.leaving import dismiss
 from memoradb.sharing.open import hold
 from memoradb.sharing.store import directory
-from memoradb.storage.opening.directory import refuse_inside
+from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.opening.directory import read_seat, refuse_inside
 
 from .ending import signals
 from .examples import example_lines
@@ -69,6 +70,11 @@ def run_server(settings: Settings) -> None:
     handler = logging.StreamHandler()
     handler.setFormatter(LogFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
     logging.basicConfig(level=logging.WARNING, handlers=[handler])
+    if any(map(settings.values.get, ("join", "join_token_file", "listen", "advertise"))) or read_seat(RealVfs(), data):
+        from .member import run_member
+
+        run_member(data, settings, config)
+        return
     listeners = listening_sockets(config)  # report a busy port before the slow work
     if settings.values["sample"] is not None:
         fill(data, settings.values["sample"])
@@ -129,7 +135,7 @@ async def serve_until_stopped(
 
     ``configure`` is called when the database exists, and ``announce`` once, when clients can connect.
     """
-    stopped = _stopping()
+    stopped = stopping()
     opener = partial(hold, data, progress=recovery_progress(), **storage)
     told = False
 
@@ -166,7 +172,7 @@ async def serve_until_stopped(
             raise StorageError(failure)
 
 
-def _stopping() -> asyncio.Event:
+def stopping() -> asyncio.Event:
     """Return an event that is set by a termination signal."""
     stopped = asyncio.Event()
     loop = asyncio.get_running_loop()

@@ -1,0 +1,168 @@
+"""The engine's end of management: it passes commands to the voter, and keeps the latest status for health checks."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from collections.abc import Callable
+from concurrent.futures import Future, wait
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+import msgspec
+from msgspec.structs import replace
+
+from memoradb.core.errors import ConsensusError
+from memoradb.core.version import __version__
+
+from .. import words
+from ..roster import Contact
+from .admission import Admission
+from .leader import too_old
+from .messages import Command, Outcome
+from .procedures import procedures
+from .status import Condition, Status
+
+if TYPE_CHECKING:
+    from ..member import RunningMember
+
+T = TypeVar("T")
+Check = Callable[[], None]
+
+STALE_SECONDS: Final = 5.0
+"""Age at which the voter's last status no longer counts."""
+COMMAND_SECONDS: Final = 20.0
+"""Time to wait for the voter, whose own limit for a command is shorter."""
+VERIFY_SECONDS: Final = 600.0
+"""Time to wait for the members' state hashes."""
+
+
+class Operator:
+    """Gives a running member its procedures, its health report and its answer to joiners. Thread-safe."""
+
+    def __init__(self, member: RunningMember, contact: Contact) -> None:
+        self._member, self._contact = member, contact
+        self._status, self._status_at = Status(member.number), 0.0
+        self._waiting: dict[int, Future[Outcome]] = {}
+        member.replica.on_managed = self._hear
+        member.on_join = self._admit
+        member.database.query_engine.procedures.further["cluster"] = partial(procedures, self)
+
+    def _hear(self, word: words.Managed) -> None:
+        self._status, self._status_at = word.status, time.monotonic()
+        for id, outcome in word.outcomes:
+            if waiting := self._waiting.get(id):
+                waiting.set_result(outcome)
+        member, vitals = self._member, self._member.vitals
+        times = (round(float(ms), 1) for ms in (vitals.sync_ms, vitals.late_ms, vitals.election_ms))
+        condition = Condition(self._contact, __version__, member.database.storage.failure or "", *times)
+        if condition != word.status.reports[member.number].condition:
+            member.replica.manage(words.Describe(condition))
+
+    def _latest(self) -> Status:
+        is_fresh = time.monotonic() - self._status_at < STALE_SECONDS
+        return (
+            self._status
+            if is_fresh and not self._member.vitals.failure
+            else replace(self._status, leader=0, reports={})
+        )
+
+    # --- commands, which block and call ``check`` meanwhile
+
+    def run(self, command: Command, check: Check = lambda: None, seconds: float = COMMAND_SECONDS) -> Outcome:
+        """Have the cluster carry out a command."""
+        id = secrets.randbits(62)
+        future = self._waiting[id] = Future()
+        try:
+            self._member.replica.manage(words.Manage(id, command))
+            return _result(future, check, seconds) or Outcome("This member's voter does not answer.", "TIMEOUT")
+        finally:
+            del self._waiting[id]
+
+    def status(self, check: Check) -> dict[str, Any]:
+        """Ask all members for their state. This needs no leader."""
+        self.run(Command("status"), check, STALE_SECONDS)
+        found, peers = self._latest().to_dict(), self._member.vitals.peers
+        for row in found["members"]:
+            if row["state"] == "unreachable" and row["member"] in peers:
+                row["problem"] = peers[row["member"]].problem or None
+        return {"cluster": self._member.cluster, **found}
+
+    def verify(self, check: Check) -> dict[str, Any]:
+        """Compare the members' state hashes at one position. Raise ``ConsensusError`` without a leader."""
+        if reason := self.status(check)["problem"]:
+            raise ConsensusError(f"Comparing the members needs a leader. {reason}")
+        future = self._member.replica.hashes()
+        try:
+            found = _result(future, check, VERIFY_SECONDS)
+        finally:
+            future.cancel()
+        if found is None:
+            raise ConsensusError("The members did not send their state hashes in time.")
+        hashes = {n: found.hashes.get(n, b"").hex() or None for n in sorted(self._status.membership.roster.members)}
+        return {
+            "equal": all(hashes.values()) and len(set(hashes.values())) == 1,
+            "position": found.position,
+            "members": [{"member": number, "hash": hashed} for number, hashed in hashes.items()],
+        }
+
+    def _admit(self, request: bytes) -> bytes:
+        try:
+            outcome = self.run(replace(msgspec.msgpack.decode(request, type=Command), action="join"))
+        except msgspec.MsgspecError as error:
+            outcome = Outcome(f"The request to join cannot be understood: {error}.", "MALFORMED")
+        return msgspec.msgpack.encode(Admission(outcome, self._member.database.storage.uuid))
+
+    # --- what is known without asking
+
+    @property
+    def dismissal(self) -> str:
+        """Why this member must stop for good, or empty."""
+        number = self._member.number
+        if self._status.membership.roster.has_removed(number):
+            return f"Member {number} was removed from the cluster; join with an empty directory to get a new number."
+        return self._member.vitals.refusal
+
+    @property
+    def outdated(self) -> str:
+        """Why this member must stop until it is upgraded, or empty."""
+        return too_old(self._contact.format, self._member.replica.status.membership.roster)
+
+    def health(self) -> dict[str, object]:
+        """Return the cluster's part of the public health report."""
+        status = self._latest()
+        state = status.state(status.member) if status.leader else "leaderless" if status.reports else "failed"
+        return {
+            "mode": "cluster",
+            "role": status.role(status.member),
+            "nodes": len(status.membership.roster.members),
+            "member": status.member,
+            "leader": status.leader or None,
+            "state": state,
+        }
+
+    def metrics(self) -> dict[str, float]:
+        """Return the gauges that docs/operations/cluster.md defines."""
+        status, vitals = self._latest(), self._member.vitals
+        return {
+            "cluster_member": status.member,
+            "cluster_leader": status.leader,
+            "cluster_term": self._member.replica.status.term,
+            "cluster_format": status.membership.roster.format,
+            "cluster_members": len(status.membership.roster.members),
+            "cluster_voters": len(status.membership.configuration.voters),
+            "cluster_reachable": len(status.reports),
+            "cluster_lag": status.lag(status.member) if status.reports else 0,
+            "cluster_sync_ms": vitals.sync_ms,
+            "cluster_timer_late_ms": vitals.late_ms,
+            "cluster_election_timeout_ms": vitals.election_ms,
+        }
+
+
+def _result(future: Future[T], check: Check, seconds: float) -> T | None:
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        if wait([future], 0.05).done:
+            return future.result()
+        check()
+    return None

@@ -1,0 +1,102 @@
+"""``memoradb serve`` for a member of a cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from socket import socket
+from typing import Any, Final
+
+import click
+from msgspec.structs import replace
+
+from memoradb.cluster.management.admission import Application, take_seat
+from memoradb.cluster.management.bootstrap import format_offered
+from memoradb.cluster.member import RunningMember, open_member
+from memoradb.cluster.roster import Contact
+from memoradb.core.clock import SystemClock
+from memoradb.core.errors import ConfigurationError, MembershipRefused, StorageError
+from memoradb.core.garbage import short_collections
+from memoradb.core.printable import printable
+from memoradb.server.app import Server, listening_socket
+from memoradb.server.config import ServerConfig
+from memoradb.server.proxy import contents_of
+from memoradb.server.settings import Settings
+from memoradb.storage.opening.directory import write_identity
+
+from .serve import announcement, stopping
+
+WATCH_SECONDS: Final = 0.5
+"""Interval at which a member checks whether it may go on."""
+
+
+def run_member(data: str, settings: Settings, config: ServerConfig) -> None:
+    """Join if necessary, and serve until interrupted, dismissed or broken."""
+    values, contact = settings.values, Contact(format=format_offered(settings.values["cluster_format"]))
+    if values["durability"] == "relaxed":
+        raise ConfigurationError("A member acknowledges only what is on disk.", hint="Leave out --durability.")
+    config, listeners = _listen(config, settings.sources)
+    join = tuple((values["join"] or "").replace(",", " ").split())
+    application = Application(contact, join, settings.join_token(), values["listen"], values["advertise"])
+    seat = take_seat(data, application, lambda reason: click.echo(printable(reason), err=True))
+    host = seat.public_address.rpartition(":")[0] if config.host in ("", "0.0.0.0", "::") else config.reachable_host
+    contact = replace(
+        contact,
+        peer=seat.public_address,
+        http=f"http://{host}:{config.http_port}" if config.http_port else "",
+        wire=f"memoradb://{host}:{config.wire_port}" if config.wire_port else "",
+    )
+    storage = {name: values[name] for name in ("history", "memory_limit")}
+    member = open_member(data, contact=contact, **storage)
+
+    def announce() -> None:
+        title, *lines = announcement(config, data, contents_of(member.database))
+        click.echo("\n".join([title, f"  member {seat.number} of cluster {seat.cluster} at {contact.peer}", *lines]))
+
+    with short_collections(SystemClock()), member.database as database:
+        asyncio.run(_serve(member, config, listeners, announce))
+        if reason := member.operator.dismissal:
+            write_identity(database.storage.vfs, data, database.storage.uuid, replace(seat, dismissal=reason))
+            raise MembershipRefused(reason, reason="DISMISSED")
+        if reason := member.operator.outdated:
+            raise MembershipRefused(reason, reason="TOO_OLD")
+        if reason := database.storage.failure:
+            raise StorageError(reason)
+
+
+def _listen(config: ServerConfig, sources: Mapping[str, str]) -> tuple[ServerConfig, list[socket]]:
+    """Bind the client ports. Members may share a machine, so a default port that is taken gives way to a free one."""
+    listeners: dict[str, socket] = {}
+    for name in ("http_port", "wire_port", "mcp_port"):
+        if port := getattr(config, name):
+            try:
+                listeners[name] = listening_socket(config.host, port)
+            except ConfigurationError:
+                if sources[name] != "default":
+                    raise
+                listeners[name] = listening_socket(config.host, 0)
+    ports: dict[str, Any] = {name: listener.getsockname()[1] for name, listener in listeners.items()}
+    return dataclasses.replace(config, **ports), list(listeners.values())
+
+
+async def _serve(
+    member: RunningMember, config: ServerConfig, listeners: Sequence[socket], announce: Callable[[], None]
+) -> None:
+    stopped = stopping()
+
+    def must_stop() -> bool:
+        return bool(stopped.is_set() or member.operator.dismissal or member.operator.outdated)
+
+    if must_stop():
+        return
+    server = Server(member.database, config, listeners)
+    await server.start()
+    announce()
+    while not must_stop():
+        with suppress(TimeoutError):
+            await asyncio.wait_for(stopped.wait(), WATCH_SECONDS)
+    click.echo("Stopping.")
+    await asyncio.to_thread(member.resign)  # first, so that writes go on while this server drains
+    await server.stop()

@@ -1,0 +1,118 @@
+"""Founding a cluster, and the directories that may not become or stay members."""
+
+import os
+import shutil
+from contextlib import suppress
+from itertools import count
+
+import pytest
+
+import memoradb
+from memoradb.cluster.management.admission import Application, take_seat
+from memoradb.cluster.management.bootstrap import init, recover, survey
+from memoradb.cluster.peers.authority import Authority
+from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
+from memoradb.database import open_here
+from memoradb.server.settings import Settings
+from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.opening.check import check
+from memoradb.storage.opening.directory import read_seat
+from tests.ports import free_port
+
+ADDRESS = f"127.0.0.1:{free_port()}"
+STRANGER = Application(join=(ADDRESS,), token=Authority.create("another").token)
+
+
+class Crash(BaseException):
+    pass
+
+
+@pytest.fixture
+def single(tmp_path):
+    with memoradb.open(tmp_path / "data") as database:
+        database.execute("CREATE (:A)-[:R]->(:B)")
+    return tmp_path / "data"
+
+
+@pytest.fixture
+def member(single):
+    init(str(single), ADDRESS)
+    return single
+
+
+@pytest.mark.parametrize(
+    ("start", "command"), [("single", lambda path: init(path, ADDRESS)), ("member", lambda p: recover(p, survey(p)))]
+)
+def test_founding_can_be_repeated_after_a_crash_before_any_rename(start, command, request, tmp_path, monkeypatch):
+    source = request.getfixturevalue(start)
+    expected, rename = check(str(source)).state_hash, os.replace
+    for survived in count():
+        path, renames = str(shutil.copytree(source, tmp_path / str(survived))), count(-survived)
+
+        def crashing(*names, renames=renames):
+            if next(renames) >= 0:
+                raise Crash
+            rename(*names)
+
+        with monkeypatch.context() as patched, suppress(Crash):
+            patched.setattr(os, "replace", crashing)
+            command(path)
+            break
+        if survived:
+            with pytest.raises(ForeignDirectory, match="interrupted"):
+                take_seat(path, Application(), print)
+        assert command(path) == take_seat(path, Application(), print)
+        report = check(path)
+        assert report.ok and report.state_hash == expected
+    assert survived > 4
+
+
+def test_a_member_is_not_founded_again_opened_alone_or_joined_elsewhere(member):
+    before = (member / "memoradb.json").read_bytes()
+    with pytest.raises(ForeignDirectory, match="already member 1"):
+        init(str(member), ADDRESS)
+    with pytest.raises(ForeignDirectory, match="single database"):
+        open_here(str(member))
+    with pytest.raises(ForeignDirectory, match="another cluster's"):
+        take_seat(str(member), STRANGER, print)
+    assert (member / "memoradb.json").read_bytes() == before
+
+
+def test_neither_joining_nor_founding_discards_data(single):
+    with pytest.raises(ForeignDirectory, match="would discard"):
+        take_seat(str(single), STRANGER, print)
+    shutil.rmtree(single / "log")
+    with pytest.raises(CorruptionError):
+        init(str(single), ADDRESS)
+    assert read_seat(RealVfs(), str(single)) is None
+
+
+def test_a_wiped_disk_does_not_start_under_its_old_number(member):
+    for path in member.glob("superblock*"):
+        path.unlink()
+    with pytest.raises(ForeignDirectory, match="cluster replace 1"):
+        take_seat(str(member), Application(), print)
+    shutil.rmtree(member)
+    with pytest.raises(ConfigurationError, match="not a member"):
+        take_seat(str(member), Application(listen=ADDRESS), print)
+    assert not member.exists()
+
+
+def test_an_edited_member_number_is_damage(member):
+    identity = member / "memoradb.json"
+    identity.write_text(identity.read_text().replace('"number":1', '"number":2'))
+    with pytest.raises(CorruptionError):
+        take_seat(str(member), Application(), print)
+
+
+@pytest.mark.parametrize("address", ["7600", "0.0.0.0:7600", "[::]:7600", "host:0", "http://host:1"])
+def test_an_unreachable_address_founds_nothing(address, tmp_path):
+    with pytest.raises(ConfigurationError):
+        init(str(tmp_path / "data"), address)
+    assert not (tmp_path / "data").exists()
+
+
+def test_a_join_token_neither_becomes_nor_displaces_the_token_of_clients(tmp_path):
+    (tmp_path / "t").write_text(f"All that init printed:\n  {STRANGER.token}\n")
+    settings = Settings({"token_file": str(tmp_path / "t")}, {"MEMORADB_TOKEN": "secret"})
+    assert (settings.join_token(), settings.server_config().token) == (STRANGER.token, "secret")
