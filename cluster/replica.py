@@ -306,6 +306,11 @@ class Replica:
     # --- as a Sequencer
 
     @property
+    def leads(self) -> bool:
+        """Whether this engine takes writes."""
+        return self._grant is not None
+
+    @property
     def committed(self) -> int:
         """The index up to which entries of all kinds are committed, and visible here."""
         return self._log.tail.committed

@@ -47,6 +47,7 @@ from .jobs import Job
 from .management.machine import Management
 from .roster import Membership, Roster
 from .voting.catch_up import Receiver, Sender, manifest_of
+from .voting.commit_notices import CommitNotices
 from .voting.comparison import Comparison
 from .voting.feed import Feed
 from .voting.old_entries import OldEntries, entry_of
@@ -92,8 +93,6 @@ class Voter:
         """Messages for the driver to send to other members."""
         self.is_leaving = False
         """Set by the driver when this member is about to stop, and so should not lead."""
-        self.late_ticks = 0
-        """The most that a timer has been late."""
 
         found = recover(vfs, path, uuid, loss=self._loss_number())
         self.log = found.writer
@@ -119,6 +118,7 @@ class Voter:
         self._receiver = Receiver(vfs, path, self.member, self._start)
         self._comparison = Comparison(self.member, self._say)
         self.management = Management(self)
+        self._notices = CommitNotices(self.core)
         self._doubts = self.log.doubts
         self._heard: dict[int, int] = {}
         """The tick of each member's latest message."""
@@ -200,8 +200,9 @@ class Voter:
     def ticks_left(self) -> int:
         """Ticks until the next turn is due, unless something arrives."""
         core = self.core
+        due = min(self._rest_at, self._notices.due or NEVER)
         gathering = self._feed.gathers_for if self._feed else 0
-        return min(core.ticks_left, self.management.ticks_left, self._rest_at - core.clock, gathering or NEVER)
+        return min(core.ticks_left, self.management.ticks_left, due - core.clock, gathering or NEVER)
 
     # --- inputs
 
@@ -211,11 +212,11 @@ class Voter:
             return
         core = self.core
         late = count - self.ticks_left
-        self.late_ticks = max(self.late_ticks, late)
         if late >= core.config.heartbeat_ticks and not core.config.lease_reads:  # a lease must expire in real time
             count = core.config.heartbeat_ticks
-        core.reluctance = self._reluctance()
+        reluctance, core.reluctance = core.reluctance, NEVER  # no campaign before this turn's messages are read
         core.tick(count)
+        core.reluctance = reluctance
         self.management.tick(count)
         if core.clock >= self._rest_at:
             self._rest_at = core.clock + REST_TICKS
@@ -349,6 +350,7 @@ class Voter:
         self._propose()
         self._receiver.work(self._files is words.Frozen)
         core.reluctance = self._reluctance()
+        core.tick(0)
         if self._read is not None:
             self._ask_read(self._read[1])
         member.synced()
@@ -359,7 +361,9 @@ class Voter:
         if feed is not None:
             self._tell(feed)
         self._queue.work()
-        self.outbox += member.outbox
+        self._notices.sift(
+            member.outbox, self.outbox, may_delay=self._grant is not None and self._grant.index < core.log.last_index
+        )
         member.outbox.clear()
         member.answers.clear()
 

@@ -1,8 +1,8 @@
 """The parts of ``cluster.voter.Voter``. None of them waits, or imports NumPy.
 
-queued_log   writes to the log, gathered into jobs
-old_entries  entries that have left memory, read by jobs
-feed         committed entries on their way to the engine, and whether it keeps up
-catch_up     sending and receiving a checkpoint
-comparison   state hashes of all members at one position
+- ``queued_log`` gathers writes to the log into jobs; ``old_entries`` reads entries that have left memory.
+- ``feed`` sends committed entries to the engine, and sees whether it keeps up.
+- ``commit_notices`` lets a new commit index travel with the next entries.
+- ``catch_up`` sends and receives checkpoints.
+- ``comparison`` collects the state hashes of all members at one position.
 """

@@ -133,6 +133,9 @@ class Replicas:
         """Deliver messages, and have the followers apply what they are gathering."""
         self.deliver()
         for pair in self.up.values():
+            pair.voter._notices.sift((), pair.voter.outbox, may_delay=False)
+        self.deliver()
+        for pair in self.up.values():
             pair.replica.reach(pair.voter.core.log.applied)
         self.deliver()
 

@@ -63,6 +63,18 @@ def test_writes_share_messages_and_disk_operations(group: Replicas) -> None:
     assert values(group[2]) == list(range(50))
 
 
+def test_a_commit_index_travels_with_the_next_entries_or_a_little_later(group: Replicas) -> None:
+    sent = overheard(group)
+    for value in range(5):
+        group.write(1, value, settle=False)
+        group.deliver()
+    assert sum(isinstance(message, AppendEntries) for message in sent) == 5 * 2
+    for pair in group.up.values():
+        pair.voter.tick(2)
+    group.deliver()
+    assert group[2].voter.core.log.committed == group[1].replica.committed
+
+
 def test_only_jobs_write_to_the_disk(group: Replicas) -> None:
     group[1].slow, before = set(Lane), group.disks[1].operations
     outcome = group.write(1, 1)
@@ -204,7 +216,7 @@ def test_a_slow_engine_is_sent_little_and_then_fed_from_the_disk(monkeypatch: py
     for value in range(60):
         assert group.write(1, value).result(0)
         group.wait(1)
-    assert len(words.encode(group[2].voter.words)) < 1_000
+    assert sum(len(word.entries) for word in group[2].voter.words if isinstance(word, words.Apply)) < 10
     assert len(group[2].voter.core.log._entries) < 20
     group.cut, group[2].is_stalled = set(), False
     group.wait(40)
@@ -229,7 +241,7 @@ def test_a_member_that_overslept_accuses_nobody(group: Replicas) -> None:
 def test_an_idle_group_leaves_its_disks_alone(group: Replicas) -> None:
     group.wait(3 * REST_TICKS)
     before = [disk.operations for disk in group.disks.values()]
-    group.wait(3 * REST_TICKS)
+    group.wait(3 * REST_TICKS + 10)
     assert [disk.operations for disk in group.disks.values()] == before
     assert group[2].voter.ticks_left > group.config.election_ticks
 
