@@ -165,6 +165,10 @@ class RunningMember:
     def leading(self) -> int:
         return self.replica.leading
 
+    @property
+    def age_ns(self) -> int:
+        return self.replica.age_ns
+
     def address_of(self, number: int) -> str:
         contact = self._contact(number)
         return contact.wire or contact.http

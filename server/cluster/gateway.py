@@ -96,8 +96,8 @@ class Gateway:
             if not done.done() and ((is_met := bool(condition())) or now >= end):
                 done.set_result(is_met)
 
-    async def catch_up(self, task: Task, hold: Hold, age_ms: int = 0, position: float = math.inf) -> None:
-        """Wait until this member has all that the cluster had committed ``age_ms`` ago, or has ``position``.
+    async def catch_up(self, task: Task, hold: Hold, position: float = math.inf) -> None:
+        """Wait until this member has all that the cluster has committed so far, or has ``position``.
 
         Concurrent callers share read barriers.
 
@@ -105,7 +105,7 @@ class Gateway:
             NotLeader: the hold ran out.
             Cancelled, DeadlineExceeded: the task was stopped.
         """
-        since, storage = monotonic() - age_ms / 1e3, self.core.database.storage
+        since, storage = monotonic(), self.core.database.storage
 
         def is_current() -> bool:
             if self._confirmed > since or storage.position >= position:

@@ -53,6 +53,11 @@ class Member(Protocol):
         """The term while this member accepts writes, and otherwise 0."""
         ...
 
+    @property
+    def age_ns(self) -> int:
+        """An upper bound on how long ago this member had every commit of the cluster."""
+        ...
+
     def address_of(self, number: int) -> str:
         """Return a URL at which a member serves clients, or an empty string."""
         ...

@@ -18,7 +18,7 @@ from typing import Any, Final, TypeVar, cast
 
 from msgspec import structs
 
-from memoradb.core.errors import Cancelled, ConnectionLost, MemoraDBError, NotLeader, TransactionClosed
+from memoradb.core.errors import Cancelled, ConnectionLost, MemoraDBError, NotLeader, ProposalDropped, TransactionClosed
 from memoradb.core.origin import Origin
 from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.values import Value
@@ -88,8 +88,8 @@ class MemberSession(Session):
         terms, storage = self.terms, self._engine.storage
         if (age_ms := max_age_ms(terms.read)) is None:
             position = max(position, terms.bookmark, self._core.forwarded_position)
-        else:
-            await self._held(task, self._gateway.catch_up(task, Hold(terms.hold_ms), age_ms))
+        elif self._gateway.member.age_ns >= age_ms * 1_000_000:
+            await self._held(task, self._gateway.catch_up(task, Hold(terms.hold_ms)))
         if storage.position < position:
             await self._held(task, self._gateway.catch_up(task, Hold(terms.hold_ms), position=position))
             if age_ms is None and storage.position < terms.bookmark:
@@ -125,7 +125,7 @@ class MemberSession(Session):
         self._admit()
         task, terms = self.task(), self.terms
         await self._freshen(task)
-        access = _MemberAccess(self, task, loop=asyncio.get_running_loop(), first=self._identified(None), terms=terms)
+        access = _MemberAccess(self, task, loop=asyncio.get_running_loop(), origin=self._identified(None), terms=terms)
         self.terms = Terms(hold_ms=terms.hold_ms)  # the level is met, and the key belongs to the transaction
         try:
             return await self._in_worker(task, partial(work, access))
@@ -248,7 +248,9 @@ class MemberSession(Session):
                 if not attempts.may_retry(error) or (error.detail == OUTDATED and after is not None):
                     raise attempts.final(error) from None
                 if hold.left() <= 0 or (self._is_forwarded and member.leader != member.number):
-                    raise attempts.final(gateway.not_leader()) from None
+                    raise attempts.final(
+                        error if isinstance(error, ProposalDropped) else gateway.not_leader()
+                    ) from None
             await gateway.until(lambda seen=seen: (member.leading, member.leader) != seen, REVIEW_SECONDS)
 
     def _check_forwardable(self, query: str) -> None:
@@ -357,6 +359,8 @@ class MemberSession(Session):
             except MemoraDBError as error:
                 if not attempts.may_retry(error) or self._is_forwarded:
                     raise
+        if self.read_only:  # there is nothing to rule out, and this client must not add to the log
+            raise lost_transaction()
 
         async def settle(link: Link | None, after: int) -> Committed:
             return await self._commit(link and Remote(link, 0), origin, task, hold, after)
@@ -388,9 +392,11 @@ class _MemberAccess(Access):
     """Hands the statements of a worker to the session's loop."""
 
     loop: asyncio.AbstractEventLoop
-    first: Origin
+    origin: Origin
+    """Holds the request id of the commit."""
     terms: Terms
     name: Hashable = None
+    """The name of the open transaction, if any."""
 
     def _call(self, work: Coroutine[Any, Any, T]) -> T:
         return asyncio.run_coroutine_threadsafe(work, self.loop).result()
@@ -432,7 +438,7 @@ class _MemberAccess(Access):
             task = self._step()
             task.is_shielded = True
             try:
-                self._call(session._commit_once(name, self.first, task, hold))
+                self._call(session._commit_once(name, self.origin, task, hold))
             except MemoraDBError as error:
                 raise (lost_transaction() if attempts.may_retry(error) else error) from None
 

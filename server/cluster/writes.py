@@ -37,8 +37,8 @@ from .gateway import CANCEL_SECONDS, Gateway, Hold
 OUTDATED: Final = "OutdatedRequest"
 """The ``detail`` of the refusal of a request whose ``after`` is older than the table of requests."""
 
-SETTLED: Final = "cluster.settled"
-"""The graph note that a commit changes if its only purpose is to record the outcome of a request."""
+QUORUM_SECONDS: Final = 60.0
+"""Maximum wait for a majority while this member leads. A leader without one steps down much sooner."""
 
 
 class Write:
@@ -75,9 +75,9 @@ class Write:
                     await (self._record(kept_error(error)) if is_repeated else self._confirm())
                 raise
             summary = result.summary
-            if summary.transaction is not None and summary.position is not None:
+            if summary.transaction is not None and summary.position is not None:  # even if it changed nothing
                 await self._committed(summary.position)
-            elif summary.query_type != "r":
+            elif summary.query_type != "r":  # IN TRANSACTIONS without rows
                 await (self._record(kept_answer(result)) if is_repeated else self._confirm())
         except DuplicateRequest as duplicate:
             return kept_result(await self._first(duplicate), query)
@@ -89,13 +89,20 @@ class Write:
             if transaction is None:
                 await self._record(kept_error(lost_transaction()))
                 raise lost_transaction()
-            transaction.origin = self._origin
-            committed = await self._in_worker(self._task, partial(transaction.commit, wait=False))
+            member = self._gateway.member  # a leader pauses briefly for each change of membership
+            await self._gateway.until(lambda: member.leading or member.leader != member.number, CANCEL_SECONDS)
+            committed = await self._in_worker(self._task, partial(self._submit, transaction))
         except DuplicateRequest as duplicate:
             check_kept_error(first := await self._first(duplicate))
             return Committed(first.position, first.transaction, Counters())
         await self._committed(committed.position)
         return committed
+
+    def _submit(self, transaction: Transaction) -> Committed:
+        overlay = transaction.overlay
+        if overlay.counters != Counters() or not overlay.changeset().is_empty:
+            transaction.origin = self._origin  # its request id would put even a reader into the log
+        return transaction.commit(wait=False)
 
     def _is_applied(self) -> bool:
         return self._requests.find(self._origin.request or "") is not None
@@ -123,7 +130,9 @@ class Write:
         def is_decided() -> bool:
             return store.snapshot().position >= position or storage.store is not store
 
-        await self._gateway.until(lambda: is_decided() or member.leader != member.number or task.is_stopped)
+        await self._gateway.until(
+            lambda: is_decided() or member.leader != member.number or task.is_stopped, QUORUM_SECONDS
+        )
         if not is_decided():
             await self._gateway.until(lambda: is_decided() or task.is_stopped, self._hold.left())
             await self._gateway.until(is_decided, CANCEL_SECONDS / 2 if task.is_stopped else 0)
@@ -135,8 +144,8 @@ class Write:
         store, gateway = self._store, self._gateway
         position = store.position
         await gateway.catch_up(self._task, self._hold)
-        await gateway.until(lambda: store.snapshot().position >= position or not self._leads())
-        if not self._leads():
+        await gateway.until(lambda: store.snapshot().position >= position or not self._leads(), self._hold.left())
+        if store.snapshot().position < position or not self._leads():
             raise NotLeader("The leader has changed.")
 
     def _leads(self) -> bool:
@@ -149,7 +158,6 @@ class Write:
             with self._storage.begin(exclusive=True, origin=structs.replace(self._origin, answer=answer)) as own:
                 if not self._leads():
                     raise NotLeader("The leader has changed.")
-                own.view.put_note(SETTLED, self._origin.request)
                 return own.commit(wait=False).position
 
         await self._committed(await self._in_worker(self._task, submit))

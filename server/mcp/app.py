@@ -84,7 +84,8 @@ class Handlers:
         text, structured = both_forms(answer)
         if tool is QUERY:
             session.record_question("query", arguments, text)
-        return types.CallToolResult(content=[types.TextContent(text=text)], structured_content=structured)
+        meta = {"memoradb/bookmark": (await self._endpoint()).standing().bookmark} if session.is_member else None
+        return types.CallToolResult(content=[types.TextContent(text=text)], structured_content=structured, _meta=meta)
 
     def _origin(self, context: Context, params: types.CallToolRequestParams) -> Origin:
         """Behind a relay, return a request id that stays the same across failovers."""

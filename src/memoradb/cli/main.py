@@ -14,7 +14,7 @@ from .cluster import cluster
 from .config import config, with_settings
 from .fuzz import fuzz
 from .memory import memory
-from .options import data_option, format_option, import_option, store_option, target_options
+from .options import data_option, format_option, import_option, read_option, store_option, target_options
 from .tokens import token as token_command
 from .transfer import export_command, import_command
 
@@ -90,6 +90,7 @@ def window(data: str | None, port: int | None, no_browser: bool) -> None:
     metavar="FILE",
     help="Write the plan of EXPLAIN or PROFILE to FILE as JSON; - is standard output, instead of the rows.",
 )
+@read_option
 def query(
     text: str,
     data: str | None,
@@ -99,6 +100,7 @@ def query(
     params: tuple[str, ...],
     form: str,
     plan_file: str | None,
+    read: str | None,
 ) -> None:
     """Run one statement and print its rows, or what it changed.
 
@@ -121,7 +123,7 @@ def query(
             text = sys.stdin.buffer.read().decode("utf-8")
         except UnicodeDecodeError as error:
             raise click.UsageError(f"Standard input is not UTF-8: {error}.") from None
-    with opened(data, url, token, import_directory) as database:
+    with opened(data, url, token, import_directory, read) as database:
         result = database.execute(text, parameters)
         if plan_file is not None:
             write_plan(result, plan_file)
@@ -133,8 +135,14 @@ def query(
 @click.argument("directory", required=False, type=click.Path(file_okay=False))
 @target_options
 @import_option()
+@read_option
 def shell(
-    directory: str | None, data: str | None, url: str | None, token: str | None, import_directory: str | None
+    directory: str | None,
+    data: str | None,
+    url: str | None,
+    token: str | None,
+    import_directory: str | None,
+    read: str | None,
 ) -> None:
     """Run statements interactively, on DIRECTORY or else on your own store.
 
@@ -148,7 +156,7 @@ def shell(
         if data is not None:
             raise click.UsageError("Give either DIRECTORY or --data.")
         confirm_new(directory)
-    with opened(directory or data, url, token, import_directory) as database:
+    with opened(directory or data, url, token, import_directory, read) as database:
         went_well = run_shell(database, url or getattr(database, "path", ""))
     sys.exit(0 if went_well else 1)
 

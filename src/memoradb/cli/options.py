@@ -41,6 +41,12 @@ def target_options(command: Any) -> Any:
     return command
 
 
+def read_option(command: Any) -> Any:
+    """Add the ``--read`` option."""
+    text = "With --url, how fresh reads in a cluster are: bookmark (the default), linearizable or stale:MILLISECONDS."
+    return click.option("--read", metavar="LEVEL", help=text)(command)
+
+
 def format_option(command: Any) -> Any:
     """Add the ``--format`` option."""
     return click.option(

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 @contextmanager
 def opened(
-    data: str | None, url: str | None, token: str | None, import_directory: str | None = None
+    data: str | None, url: str | None, token: str | None, import_directory: str | None = None, read: str | None = None
 ) -> Iterator[Target]:
     """Connect to ``url`` or open ``data``. If neither is given, open the default store."""
     if data is not None and url is not None:
@@ -33,8 +33,10 @@ def opened(
     if url is not None:
         if import_directory is not None:
             raise click.UsageError("A server reads its own files: give --import-directory to `memoradb serve`.")
-        with memoradb.connect(url, token=token) as client:
+        with memoradb.connect(url, token=token, read=read or "bookmark") as client:
             yield client
+    elif read is not None:
+        raise click.UsageError("--read needs --url.")
     else:
         is_new = data and not os.path.exists(data)
         with memoradb.open(

@@ -50,6 +50,15 @@ def test_what_is_there_and_what_comes_later_gets_a_vector(db: memoradb.Database)
     assert db.execute(text, {"id": id}).value() == 1.0
 
 
+def test_a_follower_embeds_nothing_until_it_leads(db: memoradb.Database, monkeypatch: pytest.MonkeyPatch):
+    upkeep = VectorUpkeep(db, FunctionEmbedder(lengths))
+    db.memory.store("one")
+    for leads in (False, True):
+        monkeypatch.setattr(db.storage._sequencer, "leads", leads)
+        until_idle(upkeep)
+        assert len(vectors(db)) == leads
+
+
 def test_a_text_that_fails_keeps_no_other_waiting_and_is_tried_again(db: memoradb.Database):
     upkeep = VectorUpkeep(db, FunctionEmbedder(lengths))
     assert upkeep.step() is None

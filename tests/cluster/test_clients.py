@@ -1,0 +1,176 @@
+"""What clients see of three real members."""
+
+import json
+import signal
+import subprocess
+import sys
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection
+from typing import Any
+
+import pytest
+
+import memoradb
+from memoradb.cluster.local import LocalCluster, LocalMember, wait_for
+from memoradb.core import errors
+from memoradb.sharing import bulk
+
+ENDLESS = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b WITH sum(a % b) AS n CREATE (:Endless)"
+PATIENT = {"MemoraDB-Hold-Ms": "60000", "User-Agent": "ada"}
+
+
+def post(member: LocalMember, path: str, body: object, headers: dict[str, str] | None = None) -> Any:
+    with closing(HTTPConnection(member.http.removeprefix("http://"), timeout=120)) as connection:
+        connection.request("POST", path, json.dumps(body), PATIENT | (headers or {}))
+        return json.load(connection.getresponse())
+
+
+def connect(*members: LocalMember, protocol: str = "wire") -> Any:
+    return memoradb.connect([getattr(member, protocol) for member in members], retry_seconds=120)
+
+
+def count(member: LocalMember, pattern: str) -> int:
+    with connect(member) as client:
+        return client.execute(f"MATCH {pattern} RETURN count(*)", read="linearizable").value()
+
+
+@contextmanager
+def frozen(*members: LocalMember) -> Iterator[None]:
+    for member in members:
+        member.signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for member in members:
+            member.signal(signal.SIGCONT)
+
+
+@pytest.mark.parametrize("protocol", ["wire", "http"])
+def test_a_follower_serves_writes_like_a_single_node(cluster: LocalCluster, protocol: str) -> None:
+    label, (follower, other) = f"Via{protocol}", cluster.followers()
+    with connect(follower, protocol=protocol) as client, connect(other, protocol=protocol) as reader:
+        texts = [f"{i:100}" for i in range(3_000)]
+        made = client.execute(f"UNWIND $texts AS t CREATE (n:{label} {{t: t}}) RETURN n.t AS t", {"texts": texts})
+        assert made.column("t") == texts
+        with pytest.raises(errors.MemQLError, match="only read"):
+            client.execute(f"CREATE (:{label})", read_only=True)
+        with pytest.raises(errors.ParameterMissing, match=r"\^\^"):
+            client.execute("CREATE ({a: $a})")
+        with pytest.raises(errors.DeadlineExceeded):
+            client.execute(ENDLESS, timeout_ms=50)
+        client.transaction(lambda tx: tx.execute(f"MATCH (n:{label}) WITH n SKIP 1 DELETE n"))
+        with pytest.raises(ZeroDivisionError):
+            client.transaction(lambda tx: (tx.execute(f"CREATE (:{label})"), 1 / 0))
+        reader.bookmark = client.bookmark
+        assert reader.execute(f"MATCH (n:{label}) RETURN count(n)").value() == 1
+
+
+def test_a_follower_reads_what_it_forwarded_under_the_name_of_its_client(cluster: LocalCluster) -> None:
+    follower = cluster.followers()[0]
+    for number in range(1, 20):
+        position = post(follower, "/query", {"query": "CREATE (:Own)"})["summary"]["position"]
+        assert post(follower, "/query", {"query": "MATCH (n:Own) RETURN count(n)"})["rows"] == [[number]]
+    post(follower, "/api/v1/memory/store", {"content": "Ada keeps bees."})
+    assert "bees" in str(post(follower, "/api/v1/memory/recall", {"question": "bees"}))
+    commit = follower.request("GET", f"changes?after={position}")[1]["commits"][-1]
+    assert (commit["principal"], commit["tool"]) == ("ada", "memory.store")
+
+
+def test_hanging_up_on_a_follower_stops_the_statement_on_the_leader(cluster: LocalCluster) -> None:
+    def is_running() -> bool:
+        return "Endless" in str(post(cluster.leader(), "/query", {"query": "SHOW TRANSACTIONS"}))
+
+    with closing(HTTPConnection(cluster.followers()[0].http.removeprefix("http://"))) as connection:
+        connection.request("POST", "/query", json.dumps({"query": ENDLESS}), PATIENT)
+        wait_for(is_running)
+    wait_for(lambda: not is_running(), seconds=20)
+
+
+def test_a_key_counts_once_at_whichever_member(cluster: LocalCluster) -> None:
+    body = {"query": "CREATE (n:Keyed {r: rand()}) RETURN n.r"}
+    batch = {"nodes": [{"id": 71}], "edges": [{"from": 71, "to": 71}]}
+    with ThreadPoolExecutor() as pool:
+        answers = pool.map(lambda m: post(m, "/query", body, {"Idempotency-Key": "a"}), cluster.members * 2)
+        assert len({answer["rows"][0][0] for answer in answers}) == 1
+    for member in (*cluster.followers(), cluster.leader()):
+        assert post(member, "/api/v1/batch", batch, {"Idempotency-Key": "b"})["edges"] == 1
+    assert count(member, "(:Keyed)") == count(member, "(:Item {id: 71})-->()") == 1
+
+
+def test_any_member_settles_a_commit_for_good(cluster: LocalCluster) -> None:
+    first, second = cluster.followers()
+    for order in ((first, second), (second, first)):
+        name = post(first, "/api/v1/transactions", {})["id"]
+        post(first, "/query", {"query": f"CREATE (:Settled {{name: '{name}'}})", "transaction": name})
+        one, two = (post(m, f"/api/v1/transactions/{name}/commit", {}, {"Idempotency-Key": name}) for m in order)
+        assert one.get("position") == two.get("position")
+        assert count(first, f"(:Settled {{name: '{name}'}})") == ("error" not in one)
+    assert one["error"] == "TransactionLost"
+
+
+def test_no_plain_request_fails_in_a_transfer(cluster: LocalCluster) -> None:
+    stop = threading.Event()
+
+    def write(member: LocalMember) -> int:
+        done = 0
+        while not stop.is_set():
+            assert "error" not in post(member, "/query", {"query": "CREATE (:Moved)"})
+            assert "error" not in post(member, "/api/v1/nodes", {"id": 80 + member.number, "done": done})
+            done += 1
+        return done
+
+    with ThreadPoolExecutor() as pool:
+        written = pool.map(write, cluster.members)
+        try:
+            for _ in range(3):
+                post(cluster.leader(), "/query", {"query": "CALL cluster.transfer()"})
+        finally:
+            stop.set()
+        assert sum(written) == count(cluster.leader(), "(:Moved)")
+
+
+def test_clients_leave_a_frozen_leader_and_their_writes_count_once(cluster: LocalCluster) -> None:
+    clients = [connect(*cluster.members, protocol=protocol) for protocol in ("wire", "http")]
+    for client in clients:
+        wait_for(lambda c=client: (c.execute("RETURN 1"), c._standing.member)[1] == cluster.leader().number)
+    clients.append(connect(cluster.followers()[0]))
+    with frozen(leader := cluster.leader()), ThreadPoolExecutor() as pool:
+        list(pool.map(lambda client: (client.execute("CREATE (:Thawed)"), client.close()), clients))
+    assert count(leader, "(:Thawed)") == 3
+
+
+def test_without_a_majority_the_error_says_whether_the_write_may_have_happened(cluster: LocalCluster) -> None:
+    leader, hurried = cluster.leader(), {"MemoraDB-Hold-Ms": "50"}
+    doubtful = {"query": "CREATE (:Doubtful)"}
+    with frozen(*(member for member in cluster.members if member is not leader)), ThreadPoolExecutor() as pool:
+        idle = pool.submit(post, leader, "/query", {"query": "MATCH (n:Absent) DELETE n"}, hurried)
+        first = post(leader, "/query", doubtful, hurried | {"Idempotency-Key": "c"})
+        assert {first["error"], idle.result()["error"]} <= {"OutcomeUnknown", "NotLeader"}
+        assert post(leader, "/query", {"query": "CREATE (:Refused)"}, hurried)["error"] == "NotLeader"
+        assert post(leader, "/query", {"query": "RETURN 1"}, hurried)["rows"] == [[1]]
+    assert count(leader, "(:Doubtful)") <= (first["error"] == "OutcomeUnknown")
+    post(leader, "/query", doubtful, {"Idempotency-Key": "c"})
+    assert (count(leader, "(:Doubtful)"), count(leader, "(:Refused)")) == (1, 0)
+
+
+def test_local_processes_join_a_follower_and_never_take_it_over(cluster: LocalCluster) -> None:
+    follower = cluster.followers()[0]
+    hello = {"protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": {"name": "a", "version": "1"}}
+    calls = {"initialize": hello, "tools/call": {"name": "store_memory", "arguments": {"content": "Bo sails."}}}
+    lines = "".join(json.dumps({"jsonrpc": "2.0", "id": m, "method": m, "params": p}) + "\n" for m, p in calls.items())
+    command = [sys.executable, "-m", "memoradb", "mcp", f"--data={follower.data}"]
+    subprocess.run(command, input=lines.encode(), capture_output=True, check=True, timeout=120)
+    with pytest.raises(errors.NotLeader, match="leader's machine"):
+        bulk.run(str(cluster.followers()[0].data), "import_csv", {}, print)
+    with memoradb.open(follower.data) as database:
+        assert "Bo sails." in str(database.memory.recall("sails"))
+        database.transaction(lambda tx: tx.execute("CREATE (:Joined)"))
+        follower.kill()
+        with pytest.raises(errors.ForeignDirectory, match="member"):
+            memoradb.open(follower.data)
+        follower.start(wait=False)
+        database.execute("CREATE (:Joined)")
+        assert database.execute("MATCH (n:Joined) RETURN count(n)").value() == 2

@@ -1,0 +1,189 @@
+"""Read levels under every protocol, and members that are cut off. ``tests/cluster/test_clients.py`` has real ones."""
+
+import json
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+import pytest
+
+import memoradb
+from memoradb.core import errors
+from memoradb.server.app import running
+from memoradb.server.attempts import COMMITTED, Attempts
+from memoradb.server.client import WireClient
+from memoradb.server.cluster import gateway
+from memoradb.server.config import ServerConfig
+from memoradb.server.terms import Terms, to_headers
+from memoradb.server.wire.messages import Run
+from tests.ports import free_port
+from tests.server.served import Served, serve
+
+
+@dataclass
+class Member:
+    """A member that believes it leads, and has a majority only when the test says so."""
+
+    has_majority: bool = True
+    number: int = 1
+    leader: int = 1
+    leading: int = 1
+    age_ns: int = 10**9
+    on_forwarding: Any = None
+
+    def watch(self, callback: object) -> None:
+        pass
+
+    def read_barrier(self, done: Callable[[bool], None]) -> None:
+        done(self.has_majority)
+
+    def address_of(self, number: int) -> str:
+        return f"memoradb://member{number}" if number else ""
+
+    def dial(self, number: int) -> None:
+        raise errors.ConnectionLost("It is cut off.")
+
+
+@pytest.fixture(scope="module")
+def servers() -> Iterator[tuple[Served, Served]]:
+    with serve(mcp=True) as single, memoradb.open(None) as database:
+        database.storage.store.keep_requests()
+        database.member = Member()
+        config = ServerConfig(http_port=free_port(), wire_port=free_port(), mcp_port=free_port())
+        with running(database, config) as server:
+            for served in (both := (single, Served(database, server))):
+                assert served.request("POST", "/api/v1/nodes", {"id": 1}).status == 201
+            yield both
+
+
+@pytest.fixture
+def member(servers: tuple[Served, Served], monkeypatch: pytest.MonkeyPatch) -> Served:
+    monkeypatch.setattr(gateway, "BARRIER_SECONDS", 0)
+    servers[1].database.member.__init__()
+    return servers[1]
+
+
+def by_http(method: str, path: str, body: object, served: Served, terms: Terms) -> str:
+    answer = served.request(method, path, body, to_headers(terms))
+    assert int(answer.headers["MemoraDB-Bookmark"]) == served.database.storage.position
+    return "" if answer.status == 200 else answer.json()["detail"]
+
+
+def by_wire(served: Served, terms: Terms) -> str:
+    with WireClient(served.socket) as client:
+        try:
+            client._ask(partial(Run, query="RETURN 1", terms=terms))
+        except errors.MemoraDBError as error:
+            return error.message
+        assert client.bookmark == served.database.storage.position
+    return ""
+
+
+def by_mcp(served: Served, terms: Terms) -> str:
+    headers = {"Content-Type": "application/json", "Accept": "application/json, text/event-stream"}
+
+    def post(method: str, params: object) -> Any:
+        body = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
+        return served.request("POST", "/mcp", body, headers, served.config.mcp_port)
+
+    hello = {"protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": {"name": "a", "version": "1"}}
+    headers |= {"Mcp-Session-Id": post("initialize", hello).headers["Mcp-Session-Id"], **to_headers(terms)}
+    text = post("tools/call", {"name": "query", "arguments": {"query": "RETURN 1"}}).body.decode()
+    result = json.loads(text[text.index("{") :]).get("result", {})
+    if "structuredContent" not in result:
+        return text
+    assert not served.database.member or result["_meta"]["memoradb/bookmark"] == served.database.storage.position
+    return ""
+
+
+READS = {
+    "wire": by_wire,
+    "mcp": by_mcp,
+    "query": partial(by_http, "POST", "/query", {"query": "RETURN 1"}),
+    "items": partial(by_http, "GET", "/api/v1/nodes/1", None),
+    "memory": partial(by_http, "POST", "/api/v1/memory/recall", {"question": "tea"}),
+    "changes": partial(by_http, "GET", "/api/v1/changes", None),
+    "schema": partial(by_http, "GET", "/api/v1/schema", None),
+}
+
+LEVELS = [  # level, bookmark; the error on a single node or with a majority, and the error without one
+    ("bookmark", 1, "", ""),
+    ("bookmark", 10**9, "no bookmark", "cannot confirm"),
+    ("bookmark", -1, "no bookmark", "no bookmark"),
+    ("linearizable", 0, "", "cannot confirm"),
+    ("stale:1001", 0, "", ""),
+    ("stale:999", 0, "", "cannot confirm"),
+    ("fresh", 0, "no read level", "no read level"),
+]
+
+
+@pytest.mark.parametrize("protocol", READS)
+def test_every_protocol_honours_every_level(servers: tuple[Served, Served], member: Served, protocol: str) -> None:
+    for level, bookmark, connected, alone in LEVELS:
+        for served, majority, error in (
+            (servers[0], True, connected),
+            (member, True, connected),
+            (member, False, alone),
+        ):
+            member.database.member.has_majority = majority
+            found = READS[protocol](served, Terms(level, bookmark, hold_ms=60_000 if majority else 1))
+            assert error in found if error else not found, (level, bookmark, majority)
+
+
+@pytest.mark.parametrize(
+    ("path", "body"),
+    [
+        ("/query", {"query": "CREATE (:Item {id: 1})"}),
+        ("/api/v1/edges", {"from": 1, "to": 2}),
+        ("/api/v1/transactions", {}),
+    ],
+)
+def test_a_deposed_leader_does_not_pass_its_state_off_as_current(member: Served, path: str, body: object) -> None:
+    member.database.member.has_majority = False
+    assert member.request("POST", path, body, {"MemoraDB-Hold-Ms": "1"}).json()["error"] == "NotLeader"
+
+
+def test_a_transaction_that_only_reads_adds_nothing_to_the_log(member: Served) -> None:
+    position = member.database.storage.position
+    with memoradb.connect(member.wire_url) as client:
+        client.transaction(lambda tx: tx.execute("MATCH (n) RETURN count(n)"))
+    assert member.database.storage.position == position
+
+
+def test_a_follower_that_cannot_forward_names_the_leader(member: Served) -> None:
+    member.database.member.__init__(leader=2, leading=0)
+    answer = member.request("POST", "/query", {"query": "CREATE ()"}, {"MemoraDB-Hold-Ms": "1"})
+    assert (answer.status, answer.json()["address"]) == (503, "memoradb://member2")
+    assert "had no effect" in answer.json()["hint"]
+    assert member.query("CREATE ()", timeout_ms=1).json()["error"] == "DeadlineExceeded"
+
+
+@pytest.mark.parametrize(
+    "query", ["MATCH (n:Late) SET n.x = 1", "MATCH (n:Late) WITH count(n) AS c CREATE ({x: 1 / c})"]
+)
+def test_a_first_attempt_that_arrives_after_its_retry_has_no_effect(member: Served, query: str) -> None:
+    member.query("MATCH (n:Late) DELETE n")
+    retry = member.request("POST", "/query", {"query": query}, to_headers(Terms(key="late", repeated=True)))
+    position = member.query("CREATE (:Late)").json()["summary"]["position"]
+    first = member.request("POST", "/query", {"query": query}, to_headers(Terms(key="late")))
+    assert (first.status, member.database.storage.position) == (retry.status, position)
+
+
+def test_a_client_that_slept_longer_than_requests_are_remembered_still_writes(member: Served) -> None:
+    with memoradb.connect(member.wire_url) as client:
+        table: Any = member.database.storage.store.requests
+        table.floor = member.query("CREATE ()").json()["summary"]["position"]
+        assert client.execute("CREATE ()").summary.position == table.floor + 1
+    forgotten = to_headers(Terms(key="old", after=1, repeated=True, hold_ms=1))
+    assert member.request("POST", "/query", {"query": "CREATE ()"}, forgotten).json()["error"] == "OutcomeUnknown"
+
+
+def test_after_a_lost_answer_only_a_recorded_error_denies_an_effect() -> None:
+    attempts, refusal = Attempts(), errors.NotLeader("No.")
+    assert attempts.may_retry(refusal) and attempts.final(refusal) is refusal
+    assert attempts.may_retry(errors.ConnectionLost("Gone."))
+    for error in (refusal, errors.DeadlineExceeded("Late."), errors.AuthenticationError("Who?")):
+        assert isinstance(attempts.final(error), errors.OutcomeUnknown)
+    for error in (errors.UniqueViolation("Twice."), errors.ConnectionLost("Large.", detail=COMMITTED)):
+        assert not attempts.may_retry(error) and attempts.final(error) is error
