@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 def too_old(format: int, roster: Roster) -> str:
     """Explain why a member that understands ``format`` cannot take part; empty if it can."""
-    if format >= roster.format:
+    if format >= roster.format or not roster.members:
         return ""
     return f"The cluster uses format {roster.format}, but this member understands only {format}. Upgrade it."
 

@@ -86,6 +86,7 @@ class Operator:
         for row in found["members"]:
             if row["state"] == "unreachable" and row["member"] in peers:
                 row["problem"] = peers[row["member"]].problem or None
+        found["problem"] = self._member.vitals.failure or found["problem"]
         return {"cluster": self._member.cluster, **found}
 
     def verify(self, check: Check) -> dict[str, Any]:
