@@ -311,14 +311,15 @@ class Scheduler:
         """Account for the calling thread's work, and pause it if other work comes first."""
         elapsed = now - task.looked_ns
         used = self._cpu_ns() - task.looked_cpu_ns
-        if used < STEP_NS and elapsed > 10 * STEP_NS:  # it polls while it waits for something else
-            if (lane := self._lane(task)).holder is task:
-                lane.leave(task)
+        if task.is_background:
+            task.used_ns += used
+            self._wait_for_quiet(task, now, used)
+        elif used < STEP_NS and elapsed > 10 * STEP_NS:  # it polls while it waits for something else
+            if self._long.holder is task:
+                self._long.leave(task)
         else:
             task.used_ns += used
-            if task.is_background:
-                self._wait_for_quiet(task, now, used)
-            elif task.is_long:
+            if task.is_long:
                 self._give_way(task, now, used)
         task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
 
