@@ -87,7 +87,7 @@ class Benchmark:
             time.sleep(2)
             return max(processor_seconds(pid) - used for pid, used in before.items()) / 2 * 100
 
-        time.sleep(2)
+        time.sleep(8)  # heartbeats slow down after a few seconds
         yield Row("idle, the busiest member", median(percent() for _ in range(self.rounds)), 1, "target", "% of a core")
 
     def commits(self, cluster: LocalCluster) -> Iterator[Row]:

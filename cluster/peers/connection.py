@@ -47,11 +47,18 @@ class Refusal(Struct, frozen=True, tag=2):
     is_final: bool
 
 
+class Timing(Struct, frozen=True):
+    """The seconds of silence that a member asks others to allow it, and that it allows them."""
+
+    delay: float = 0.0
+    patience: float = 0.0
+
+
 class Ping(Struct, frozen=True, tag=3):
-    """Sent by the dialler and echoed by the other end, each with the seconds by which it may itself be slow."""
+    """Sent by the dialler and echoed by the other end, each with its own timing."""
 
     sent_at: float
-    delay: float
+    timing: Timing
 
 
 Control: TypeAlias = Hello | Refusal | Ping
@@ -67,7 +74,7 @@ class Connection(Stream):
         self.is_dialled = bool(number)
         self.hello: Hello | None = None
         """The other end's greeting, once it is accepted."""
-        self.round_trip = self.delay = 0.0
+        self.round_trip, self.timing = 0.0, Timing()
         self._network = network
         self._opened_at = self.loop.now
 
@@ -103,11 +110,10 @@ class Connection(Stream):
                 raise AuthenticationError(f"It sent a message from member {message.sender} to member {message.to}.")
             network.owner.receive(message)
         elif isinstance(message, Ping) and self.hello is not None:
-            self.delay = message.delay
             if self.is_dialled:
-                self.round_trip = time.monotonic() - message.sent_at
+                self.round_trip, self.timing = time.monotonic() - message.sent_at, message.timing
             elif self.outbox.size < FRAME_BYTES:
-                self.tell(Ping(message.sent_at, network.delay))
+                self.tell(Ping(message.sent_at, network.timing))
         elif isinstance(message, Hello) and self.hello is None:
             network.greeted(self, message)
         elif isinstance(message, Refusal) and self.is_dialled:

@@ -24,7 +24,7 @@ from memoradb.core.errors import AuthenticationError, ConfigurationError, Remote
 
 from ..roster import Roster
 from .addresses import HANDSHAKE_SECONDS, PREAMBLE_BYTES, Endpoint, Purpose, listen_at, resolve, socket_from
-from .connection import Connection, Hello, Ping, Refusal
+from .connection import Connection, Hello, Ping, Refusal, Timing
 from .frames import MESSAGE
 from .loop import Loop
 from .tls import Credentials, explain
@@ -102,8 +102,8 @@ class Network:
         self.loop, self.owner, self.credentials, self.hello = loop, owner, credentials, hello
         self.number = credentials.member
         self.due = 0.0
-        self.delay = 0.0
-        """Seconds by which this member may be slow; pings tell the others."""
+        self.timing = Timing()
+        """What pings tell the others."""
         self.refusal = ""
         """Why the cluster has refused this process for good."""
         self._roster = Roster()
@@ -164,10 +164,10 @@ class Network:
             for number, p in self._peers.items()
         }
 
-    def delay_of(self, member: int) -> float:
-        """Return the seconds that an answer of ``member`` may take, or 0 without a connection."""
-        peer = self._peers.get(member)
-        return peer.sender.round_trip + peer.sender.delay if peer and peer.sender else 0.0
+    def timings(self) -> dict[int, Timing]:
+        """Return the timing of each connected member, with the round trip added to its delay."""
+        senders = [peer.sender for peer in self._peers.values() if peer.sender]
+        return {s.number: Timing(s.timing.delay + s.round_trip, s.timing.patience) for s in senders}
 
     def tend(self) -> None:
         """Enforce time limits, send pings and dial the members that have no connection."""
@@ -189,7 +189,7 @@ class Network:
                 self._dial(peer)
                 self.due = min(self.due, now + REDIAL_SECONDS / 2)
             elif pings:
-                peer.sender.tell(Ping(time.monotonic(), self.delay))
+                peer.sender.tell(Ping(time.monotonic(), self.timing))
 
     def stop_listening(self) -> None:
         """Free the port for this member's next process."""

@@ -38,8 +38,6 @@ class Vitals(Struct, frozen=True, tag=1):
     """The IP address at which it listens."""
     late_ms: float = 0.0
     """The worst recent lateness of its timer."""
-    late_ms_max: float = 0.0
-    """The worst lateness since it started."""
     sync_ms: float = 0.0
     """The 99th percentile of its recent writes to the log."""
     election_ms: float = 0.0

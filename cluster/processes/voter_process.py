@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gc
 import logging
-import math
 import os
 import random
 import signal
@@ -34,7 +33,8 @@ from ..peers.tls import Credentials
 from ..voter import Voter
 from ..words import Word
 from .control import HANDOVER_SECONDS, VOTER_LOCK, Control, Failed, Launch, Logged, Vitals, encode, link_inbox
-from .pace import Pace, election_seconds
+from .notices import CommitNotices
+from .pace import HEARTBEAT_SECONDS, Pace
 
 TICK_SECONDS: Final = 0.01
 STAGGER_TICKS: Final = 4
@@ -87,6 +87,7 @@ class VoterProcess:
         self._workers = {lane: stack.enter_context(closing(Worker(link.loop, lane.name))) for lane in Lane}
         self._network = stack.enter_context(closing(Network(link.loop, self, credentials, launch.listen, launch.hello)))
         self._pace = Pace()
+        self._notices = CommitNotices()
         self._ticks = 0
         self._report_at = 0.0
         self._membership = None
@@ -109,14 +110,14 @@ class VoterProcess:
             voter.hear(words)
         voter.is_leaving = link.is_leaving
         voter.work()
-        if voter.outbox:
-            network.send(voter.outbox)
-            voter.outbox.clear()
         if voter.words:
             for word in voter.words:
                 link.outbox.put(MESSAGE, encode(link.outbox.detach(word)))
             voter.words.clear()
             link.flush()
+        if voter.outbox or loop.now >= self._notices.due:
+            network.send(self._notices.sift(voter.outbox, loop.now))
+            voter.outbox.clear()
         if voter.jobs:
             for job in voter.jobs:
                 self._workers[job.lane].submit(partial(_timed, job), partial(self._done, job))
@@ -128,7 +129,7 @@ class VoterProcess:
             network.tend()
             if loop.now >= self._report_at:
                 self._report()
-        ready = loop.wait(min(network.due, (self._ticks + voter.ticks_left) * TICK_SECONDS))
+        ready = loop.wait(min(network.due, self._notices.due, (self._ticks + voter.ticks_left) * TICK_SECONDS))
         self._pace.lateness = max(self._pace.lateness, loop.late)
         if ticks := int(loop.now / TICK_SECONDS) - self._ticks:
             self._ticks += ticks
@@ -144,26 +145,26 @@ class VoterProcess:
         """Adapt the election timeout to this member and those that it waits for, and send the vitals."""
         core, pace, network = self._voter.core, self._pace, self._network
         self._report_at = self._loop.now + 1
-        pace.advance()
-        network.delay = pace.delay
-        awaited = core.configuration.voters if core.leader in (0, core.id) else ()
-        delays = sorted(map(network.delay_of, awaited or (core.leader,)))
-        election = election_seconds(max(pace.delay, delays[len(delays) // 2]))
-        ticks = math.ceil(election / TICK_SECONDS)
-        if ticks != core.config.election_ticks:
-            core.election_timeout = ticks + random.randrange(ticks)
-            core.config = replace(core.config, election_ticks=ticks)
+        awaited = core.configuration.voters if core.leader in (0, core.id) else (core.leader,)
+        pace.advance(network.timings(), awaited, core.log.last_index if self._voter.leads else 0)
+        network.timing = pace.timing
+        self._set_timers(pace.heartbeat)
         vitals = Vitals(
             pid=os.getpid(),
             source=network.source,
             late_ms=pace.late * 1e3,
-            late_ms_max=pace.late_max * 1e3,
             sync_ms=pace.sync_p99 * 1e3,
-            election_ms=election * 1e3,
+            election_ms=pace.timing.patience * 1e3,
             peers=network.states(),
             refusal=network.refusal,
         )
         self._link.tell(vitals)
+
+    def _set_timers(self, heartbeat: float) -> None:
+        core, ticks = self._voter.core, round(self._pace.timing.patience / TICK_SECONDS)
+        if ticks != core.config.election_ticks and core.leader:  # an election that is under way keeps its schedule
+            core.election_timeout = ticks + random.randrange(ticks)
+        core.config = replace(core.config, election_ticks=ticks, heartbeat_ticks=round(heartbeat / TICK_SECONDS))
 
     # --- as the network's owner
 
@@ -172,6 +173,7 @@ class VoterProcess:
 
     def unreachable(self, member: int) -> None:
         self._voter.core.unreachable(member)
+        self._set_timers(HEARTBEAT_SECONDS)  # a restarted member does not know that the group is idle
 
     def hung_up(self, member: int) -> None:
         """Campaign soon if the leader hung up. If it lives after all, the others refuse the pre-vote."""
