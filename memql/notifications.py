@@ -68,6 +68,13 @@ class NotificationKind(Enum):
         "UNRECOGNIZED",
         "A property that nothing has",
     )
+    DIFFERENT_TYPES = _Kind(
+        "Neo.ClientNotification.Statement.DifferentTypesCompared",
+        "03000",
+        "INFORMATION",
+        "GENERIC",
+        "A comparison of different types",
+    )
     DEPRECATED = _Kind(
         "Neo.ClientNotification.Statement.FeatureDeprecationWarning",
         "01N01",

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from typing import Protocol
 
+from memoradb.core.values import Value
 from memoradb.storage.view import GraphView, IndexDefinition
 
 from ..functions.registry import FunctionDefinition, FunctionRegistry
@@ -46,6 +47,10 @@ class Catalog(Protocol):
 
     def property_keys(self) -> frozenset[str]:
         """Return the property keys known to the graph."""
+        ...
+
+    def examples(self, label: str, key: str) -> list[Value]:
+        """Return a property's values in a few nodes with the label, without scanning."""
         ...
 
     def nodes_with_label(self, label: str) -> int:
@@ -99,3 +104,6 @@ class GraphCatalog:
 
     def nodes_with_label(self, label: str) -> int:
         return self._view.statistics.nodes_with_label(label)
+
+    def examples(self, label: str, key: str) -> list[Value]:
+        return self._view.statistics.examples(label, key)

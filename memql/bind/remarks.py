@@ -1,7 +1,7 @@
 """Find notifications for a valid statement, using its syntax tree and the catalog.
 
-They cover names unknown to the graph (probably misspelt); Cartesian products, unbounded paths and unindexed lookups
-(probably slow); and deprecated Cypher syntax, with its replacement.
+They cover names unknown to the graph and comparisons of different types (probably mistakes); Cartesian products,
+unbounded paths and unindexed lookups (probably slow); and deprecated Cypher syntax, with its replacement.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.semantics import type_name
 from memoradb.core.spans import Span
 from memoradb.storage.view import Element, IndexKind
 
@@ -17,6 +18,7 @@ from ..notifications import NotificationKind, Remark
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
+from ..syntax.fingerprint import lifted_type
 from ..syntax.suggest import did_you_mean
 from ..syntax.walk import walk
 from .catalog import Catalog
@@ -204,6 +206,29 @@ class _Reader:
                         self._add(Remark(kind, description, element.span, quoted=(pattern.span,)), element.span)
                 elif isinstance(element, p.NodePattern):
                     self._index(element, clause.where)
+                    self._compared(element, clause.where)
+
+    def _compared(self, node: p.NodePattern, where: e.Expression | None) -> None:
+        """Remark on a string or number that is compared with a property of another type, as in ``age > '30'``."""
+        if not isinstance(node.labels, p.LabelName):
+            return
+        pairs = list(node.properties.entries) if isinstance(node.properties, e.MapLiteral) else []
+        for term in _conjuncts(where):
+            if isinstance(term, e.Comparison) and len(term.operands) == 2:
+                for side, other in (term.operands, term.operands[::-1]):
+                    if isinstance(side, e.Property) and side.subject == node.variable:
+                        pairs.append((side.key, other))
+        for key, given in pairs:
+            check_cancelled()
+            if (kind := _literal_kind(given)) is None:
+                continue
+            stored = [value for value in self._catalog.examples(node.labels.name, key) if value is not None]
+            if stored and all(_LITERAL_KINDS.get(type(value)) != kind for value in stored):
+                description = (
+                    f"Nodes `{node.labels.name}` have {type_name(stored[0])} values in `{key}`, "
+                    f"which are never equal to, less than or greater than {kind}."
+                )
+                self._add(Remark(NotificationKind.DIFFERENT_TYPES, description, node.span), description)
 
     def _cartesian(self, clause: a.Match, bound: set[str]) -> None:
         groups: list[tuple[set[str], list[p.PathPattern]]] = []
@@ -264,6 +289,13 @@ class _Reader:
 
 
 _LOOK_UPS: Final = (IndexKind.RANGE, IndexKind.UNIQUE, IndexKind.KEY)
+_LITERAL_KINDS: Final[dict[type | None, str]] = {str: "a string", int: "a number", float: "a number"}
+
+
+def _literal_kind(given: e.Expression) -> str | None:
+    if isinstance(given, e.Parameter):
+        return _LITERAL_KINDS.get(lifted_type(given.name))
+    return _LITERAL_KINDS.get(type(given.value)) if isinstance(given, e.Literal) else None
 
 
 def _written(clause: e.Syntax) -> set[str]:

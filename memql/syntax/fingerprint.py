@@ -199,6 +199,11 @@ def fingerprint(text: str) -> Fingerprint:
     return Fingerprint(walk.key().strip(), walk.parameters)
 
 
+def lifted_type(name: str) -> type | None:
+    """Return the type of the literal that a parameter stands for, or None for a parameter of the user's."""
+    return {"s": str, "i": int, "f": float}.get(name[-1]) if name.startswith(PREFIX) else None
+
+
 def in_text(text: str, span: Span) -> Span:
     """Map a span in the fingerprint key back to ``text``, by scanning the text again."""
     return places_in_text(text)(span)

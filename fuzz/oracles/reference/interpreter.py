@@ -69,6 +69,9 @@ class _Catalog:
         records = (*self._graph.nodes.values(), *self._graph.relationships.values())
         return frozenset(key for record in records for key in record.properties)
 
+    def examples(self, label: str, key: str) -> list[Value]:
+        return [node.properties.get(key) for node in self._graph.nodes.values() if label in node.labels]
+
     def nodes_with_label(self, label: str) -> int:
         return sum(label in node.labels for node in self._graph.nodes.values())
 

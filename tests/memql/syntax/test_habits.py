@@ -17,3 +17,19 @@ import memoradb
 def test_the_error_says_what_to_write(query, said):
     with memoradb.open() as db, pytest.raises(memoradb.MemoraDBError, match=said):
         db.execute(query)
+
+
+@pytest.mark.parametrize(
+    ("pattern", "stored"),
+    [
+        ("(e:E) WHERE e.age > '30'", ["INTEGER"]),
+        ("(e:E {id: 3})", ["STRING"]),
+        ("(e:E) WHERE '2020-01-01' < e.hired AND e.id > 1.5", ["DATE", "STRING"]),
+        ("(e:E {id: '3'}) WHERE e.age > 1.5 AND e.age = $years", []),
+    ],
+)
+def test_comparing_different_types_gets_a_note(pattern, stored):
+    with memoradb.open() as db:
+        db.execute("CREATE (:E {id: '3', age: 31, hired: date()})")
+        notes = db.execute(f"MATCH {pattern} RETURN e", {"years": 31}).summary.notifications
+    assert [note.description.split()[3] for note in notes] == stored
