@@ -96,11 +96,15 @@ def _columns(text: str) -> int:
     return sum(0 if unicodedata.combining(c) else 2 if unicodedata.east_asian_width(c) in "WF" else 1 for c in text)
 
 
+def truncated(text: str, length: int) -> str:
+    """Cut a text to ``length`` characters, marking the cut."""
+    return text if len(text) <= length else f"{text[: length - 3]}..."
+
+
 def shortened(text: str, length: int = 40) -> str:
     """Return ``text`` as a single printable line of at most ``length`` characters, for use in messages.
 
     >>> shortened("x" * 100, 10)
     'xxxxxxx...'
     """
-    cut = text if len(text) <= length else text[: length - 3] + "..."
-    return "".join(map(_visible, cut))
+    return "".join(map(_visible, truncated(text, length)))

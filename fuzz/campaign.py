@@ -12,7 +12,8 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final
 
-from memoradb.core.errors import ConfigurationError, MissingExtra
+from memoradb.core.errors import ConfigurationError
+from memoradb.core.extras import import_extra
 
 from .examine import MODES, Tally, examine
 from .oracles.agreement import Finding, Verdict
@@ -193,12 +194,11 @@ def quick(settings: Settings) -> Report:
         MissingExtra: Hypothesis is not installed.
     """
     settings.check()
-    try:
-        from hypothesis import HealthCheck, Phase, given
-        from hypothesis import seed as with_seed
-        from hypothesis import settings as hypothesis_settings
-    except ImportError as error:
-        raise MissingExtra("Fuzzing needs Hypothesis.", hint='Install it with: pip install "memoradb[fuzz]"') from error
+    import_extra("hypothesis", "fuzz", "Fuzzing")
+    from hypothesis import HealthCheck, Phase, given
+    from hypothesis import seed as with_seed
+    from hypothesis import settings as hypothesis_settings
+
     from .strategies.given import graphs, queries, values
 
     report = Report("quick", settings.seed)

@@ -12,11 +12,12 @@ from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.printable import printable
+from memoradb.core.spans import truncated
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.display.graphs import Graph
 from memoradb.display.notation import cell, property_notation
 from memoradb.display.picture import caption, drawable
-from memoradb.display.tables import PREVIEW_CHARACTERS, shortened
+from memoradb.display.tables import PREVIEW_CHARACTERS
 from memoradb.memql.result import StatementResult
 
 from ..summary import summary_value
@@ -37,7 +38,7 @@ def shown(result: StatementResult) -> dict[str, Any]:
         values = [_clipped(value, iter(range(CELL_CHARACTERS // 2))) for value in row]
         graph.add(values)
         numeric = {i for i in numeric if row[i] is None or type(row[i]) in (int, float)}
-        rows.append([None if value is None else shortened(cell(value), CELL_CHARACTERS) for value in values])
+        rows.append([None if value is None else truncated(cell(value), CELL_CHARACTERS) for value in values])
         if (room := room - sum(map(len, filter(None, rows[-1])))) < 0:
             break
     nodes, edges = drawable(graph)
@@ -71,10 +72,10 @@ def _clipped(value: Value, budget: Iterator[int]) -> Value:
 
 def _node(node: Node) -> dict[str, Any]:
     check_cancelled()
-    texts = {key: shortened(property_notation(value), PREVIEW_CHARACTERS) for key, value in node.properties.items()}
+    texts = {key: truncated(property_notation(value), PREVIEW_CHARACTERS) for key, value in node.properties.items()}
     return {
         "id": str(node.id),
-        "label": shortened(caption(node), PREVIEW_CHARACTERS),
+        "label": truncated(caption(node), PREVIEW_CHARACTERS),
         "group": ":".join(node.labels) or "No label",
         "properties": [[key, printable(text)] for key, text in texts.items()],
     }

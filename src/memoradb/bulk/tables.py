@@ -9,7 +9,8 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.columns import Column
-from memoradb.core.errors import ArgumentError, MissingExtra
+from memoradb.core.errors import ArgumentError
+from memoradb.core.extras import import_extra
 
 from .blocks import open_file
 from .columns import named
@@ -26,11 +27,7 @@ RELATIONSHIP_PART_ROWS: Final = 1_000_000
 
 def require_pyarrow(what: str) -> Any:
     """Import and return pyarrow, or raise ``MissingExtra`` with the install command."""
-    try:
-        import pyarrow
-    except ImportError as error:
-        raise MissingExtra(f"{what} needs pyarrow.", hint='Install it with: pip install "memoradb[arrow]"') from error
-    return pyarrow
+    return import_extra("pyarrow", "arrow", what)
 
 
 class TableParts(ABC):

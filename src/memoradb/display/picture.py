@@ -11,11 +11,12 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.spans import truncated
 from memoradb.core.values import Node, Relationship
 
 from .graphs import Graph
 from .notation import cell
-from .tables import PREVIEW_CHARACTERS, shortened
+from .tables import PREVIEW_CHARACTERS
 
 NODES_MAX: Final = 100
 RELATIONSHIPS_MAX: Final = 300
@@ -102,8 +103,8 @@ def caption(node: Node) -> str:
 
 
 def _tip(element: Node | Relationship) -> str:
-    return f"<title>{escape(shortened(cell(element), PREVIEW_CHARACTERS))}</title>"
+    return f"<title>{escape(truncated(cell(element), PREVIEW_CHARACTERS))}</title>"
 
 
 def _text(at: complex, text: str, size: int) -> str:
-    return f'<text x="{at.real:.0f}" y="{at.imag:.0f}" font-size="{size}">{escape(shortened(cell(text), 22))}</text>'
+    return f'<text x="{at.real:.0f}" y="{at.imag:.0f}" font-size="{size}">{escape(truncated(cell(text), 22))}</text>'

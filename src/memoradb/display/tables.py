@@ -12,6 +12,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
+from memoradb.core.spans import truncated
 from memoradb.core.values import Value
 
 from .notation import cell
@@ -28,12 +29,7 @@ PREVIEW_CHARACTERS: Final = 300
 
 def preview(rows: Iterable[Sequence[Value]]) -> list[list[str]]:
     """Return the text of each value, shortened if it is long."""
-    return [[shortened(cell(value), PREVIEW_CHARACTERS) for value in row] for row in rows]
-
-
-def shortened(text: str, length: int) -> str:
-    """Cut a text to ``length`` characters, marking the cut."""
-    return text if len(text) <= length else f"{text[: length - 3]}..."
+    return [[truncated(cell(value), PREVIEW_CHARACTERS) for value in row] for row in rows]
 
 
 def text_table(columns: Sequence[str], rows: Iterable[Iterable[str]]) -> str:
