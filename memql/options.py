@@ -33,6 +33,7 @@ class Options(Struct):
         import_directory: the absolute path that LOAD CSV may read below; empty turns it off. None uses the engine's.
         commit: whether an auto-commit write waits for its commit, leaves that to the caller (``submit``), or raises
             ``NotLeader`` before it starts (``refuse``).
+        is_remote: whether the caller came through a server's port, and so may not own the data directory.
     """
 
     timeout_ms: int | None = None
@@ -48,6 +49,7 @@ class Options(Struct):
     answer: Callable[[StatementResult], bytes] | None = None
     import_directory: str | None = None
     commit: CommitMode = "wait"
+    is_remote: bool = False
 
 
 PLAIN_OPTIONS: Final = Options()

@@ -128,6 +128,7 @@ class Session:
         """The time that the latest request took to decode. It counts towards the limits of the next task."""
         self._was_decoding_long = False
         self._address = address
+        self._is_remote = is_forwarded or not endpoint.is_local
         self._imports = import_directory if endpoint.is_local else endpoint.config.import_directory or ""
         self._origin = Origin(self.principal, WINDOW_TOOL if protocol == WINDOW else None)
         self._owner = Owner(endpoint, token, object() if is_connection else None)
@@ -242,6 +243,7 @@ class Session:
                         answer=None if task.request is None else kept_answer,
                         import_directory=self._imports,
                         commit=self._commits,
+                        is_remote=self._is_remote,
                     )
                     if inside is None:
                         self._core.short.discard(query)
@@ -398,7 +400,11 @@ class Access(HasMemory):
         """Run one statement."""
         session, engine = self.session, self.session._engine
         options = Options(
-            cancellation=self._task, read_only=session.read_only, origin=session._origin, import_directory=""
+            cancellation=self._task,
+            read_only=session.read_only,
+            origin=session._origin,
+            import_directory="",
+            is_remote=session._is_remote,
         )
         started = engine.clock.monotonic_ns()
         try:

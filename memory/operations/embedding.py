@@ -1,6 +1,7 @@
 """``reembed`` and ``embedder``: choose a store's embedding model, and report on it.
 
-They are procedures but not tools, because an assistant must not decide where memories are sent.
+Only the store's owner decides where memories are sent, and which model is downloaded or read from disk. So these are
+not tools, and ``reembed`` refuses the clients of a server.
 """
 
 from __future__ import annotations
@@ -44,6 +45,12 @@ def reembed(
     """Choose the embedding model. Recall switches to it once it has embedded all memories in the background."""
     from ..embed.endpoint import checked_url
 
+    if call.context.options is None or call.context.options.is_remote:
+        raise ConfigurationError(
+            "A client of a server may not choose the embedding model.",
+            hint="Run `memoradb memory reembed` with --data on the server's machine. The server can keep running.",
+            code="Neo.ClientError.Security.Forbidden",
+        )
     if call.layer.chosen is None:
         raise ConfigurationError("The program that holds this store has its own embedder.", hint="Close it first.")
     if model == "none":

@@ -35,13 +35,14 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
 
     if not model and any(settings.values()):
         raise click.UsageError("Name the MODEL.")
+    if model and url:
+        raise click.UsageError("Choose a model with --data on the server's machine. The server can keep running.")
     with opened(data, url, token) as database:
         if model == "none":
             database.memory.run(reembed, {"model": model})
         elif model:
             choice = pinned(Choice(DEFAULT_MODEL if model == "default" else model, **settings))
-            if url is None:  # a server may reach endpoints that this process cannot
-                Model(choice).embed_many(["Does the model work?"])
+            Model(choice).embed_many(["Does the model work?"])
             database.memory.run(reembed, msgspec.structs.asdict(choice))
         with Console(stderr=True).status("Loading the model") as status:
             while not (progress := database.memory.run(embedder, {})).ready and not progress.error:

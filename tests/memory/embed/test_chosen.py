@@ -20,6 +20,7 @@ from memoradb.core.errors import ConfigurationError
 from memoradb.memory.embed import endpoint, hashed, questions, scale, switching
 from memoradb.memory.embed.choice import Choice
 from memoradb.memory.embed.models import Model, pinned
+from tests.server.served import serve
 
 downloads = pytest.mark.skipif(not os.environ.get("MEMORADB_TEST_MODELS"), reason="`make test-embed` downloads models")
 SAME = scale._ANSWERS | {"Hund?": "a dog barks"}
@@ -117,6 +118,19 @@ def test_recall_works_throughout_an_interrupted_switch(tmp_path, served, ending,
         assert db.execute("MATCH (m:Memory) RETURN DISTINCT [m.embedder, m.next_embedding]").value() == [model, None]
         assert db.execute("SHOW VECTOR INDEXES YIELD name").value() == "memory_embedding"
         assert known(db) == ["a dog barks"]
+
+
+def test_only_a_process_that_opens_the_directory_chooses_the_model(tmp_path, served):
+    call = "CALL memory.reembed('a', $options) YIELD wanted RETURN wanted"
+    with serve(path=tmp_path) as server:
+        for url in (server.http_url, server.wire_url):
+            with memoradb.connect(url) as client:
+                for statement in (call, f"CALL () {{ {call} }} IN TRANSACTIONS RETURN wanted"):
+                    with pytest.raises(memoradb.MemoraDBError, match="may not choose"):
+                        client.execute(statement, {"options": {"endpoint": served.url}})
+        assert server.request("POST", "/api/v1/memory/reembed", {"model": "a", "endpoint": served.url}).status == 404
+        assert not served.requests
+        assert "uses a." in run(tmp_path, "reembed", "a", "--endpoint", served.url)
 
 
 def test_another_length_under_the_same_name_is_noticed(tmp_path, served):
