@@ -123,7 +123,7 @@ def test_capture_is_on_request_and_leaves_out_reminders_secrets_and_what_was_for
     end = CLAUDE | {"hook_event_name": "SessionEnd", "transcript_path": path}
     assert not hook(end) and not captured(database)
     assert not hook(end, "--capture") and captured(database) == ["Bob plays chess.", "The password is [secret]"]
-    assert "Secrets left out: 1." in str(
+    assert "Secrets left out: 1. Damaged lines in the transcript: 1, the first at line 3." in str(
         database.execute("MATCH (m:Memory) CALL db.history(m) YIELD reason RETURN reason").to_dicts()
     )
     assert not hook(CLAUDE | {"prompt": "chess?"}) and hook(CLAUDE | {"prompt": "chess?", "session_id": "next"})

@@ -15,7 +15,7 @@ from __future__ import annotations
 import codecs
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
@@ -48,9 +48,9 @@ class Message(NamedTuple):
     at: datetime | None = None
 
 
-def messages(path: str) -> Iterator[Message]:
-    """Yield a transcript's messages, skipping damaged lines. A missing file has none."""
-    for record in _records(os.path.expanduser(path)):
+def messages(path: str, on_damaged: Callable[[int], None] = lambda _: None) -> Iterator[Message]:
+    """Yield a transcript's messages, and pass each damaged line's number to ``on_damaged``. A missing file is empty."""
+    for record in _records(os.path.expanduser(path), on_damaged):
         speaker = _SPEAKERS.get(text_at(record, "payload.role message.role role type"))
         if speaker and not any(map(record.get, _NOT_SAID)):
             content = next(filter(None, (value_at(record, place) for place in _CONTENTS)), "")
@@ -66,15 +66,17 @@ def own_words(text: str) -> str:
     return _REMINDER.sub("", _INJECTED.sub("", text)).strip()
 
 
-def _records(path: str) -> Iterator[Any]:
+def _records(path: str, on_damaged: Callable[[int], None]) -> Iterator[Any]:
     if not os.path.isfile(path):
         return
     with suppress(OSError):
         with open(path, "rb") as file:
             encoding = "utf-16" if file.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8-sig"
         with open(path, encoding=encoding, errors="replace") as lines:
-            for number, line in enumerate(lines):
-                record = json_object(line + lines.read() if number == 0 and line.strip() == "{" else line)
+            for number, line in enumerate(lines, 1):
+                record = json_object(line + lines.read() if number == 1 and line.strip() == "{" else line)
+                if not record and line.strip() not in ("", "{}"):
+                    on_damaged(number)
                 inner = record.get("messages") or value_at(record, "$set.messages")
                 yield from inner if isinstance(inner, list) else [record]
 
