@@ -1,6 +1,6 @@
 """The exception hierarchy.
 
-Every error carries ``code`` (a Neo4j status code, which drivers recognise), ``gqlstatus``, and the openCypher TCK's
+Every error carries ``code`` (a status code in Neo4j's format), ``gqlstatus``, and the openCypher TCK's
 classification: ``kind`` (such as ``TypeError``), ``phase`` (``compile time`` or ``runtime``) and ``detail`` (such as
 ``UndefinedVariable``). An error that points into a query has a ``span``; ``located`` attaches the query text, from
 which ``position`` and the caret in the message are derived. ``hint`` suggests a remedy.

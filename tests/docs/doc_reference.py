@@ -193,6 +193,16 @@ def errors_page() -> str:
         lines.append(f"| {indent}`{kind.__name__}` | `Neo.{code}` | `{kind.gqlstatus}` | {meaning} |")
     lines += [
         "",
+        "Codes have Neo4j's format, whose second part tells a driver whether to retry. Some, such as `OutOfDisk` and",
+        "`DatabaseLocked`, are MemoraDB's own. A program ported from Neo4j must also allow for these differences:",
+        "",
+        "| MemoraDB | Neo4j |",
+        "|---|---|",
+        f"| `{errors.TransactionError.code}` | `Neo.ClientError.Transaction.Terminated` |",
+        f"| `{errors.MemQLError.code}` | `Neo.DatabaseError.Statement.ExecutionFailed` |",
+        "| `Neo.ClientError.Schema.ConstraintCreationFailed` | `Neo.DatabaseError.Schema.ConstraintCreationFailed` |",
+        f"| `{errors.StorageError.code}` | `Neo.DatabaseError.General.StorageDamageDetected` |",
+        "",
         "## Statement error details",
         "",
         "A statement error also has openCypher's `kind`, `phase` and `detail`, which determine its",
