@@ -7,6 +7,7 @@ between the two, and the median is used.
 from __future__ import annotations
 
 import json
+import math
 import os
 import platform
 import statistics
@@ -75,9 +76,9 @@ def machine() -> dict[str, object]:
     }
 
 
-def _rounded(figure: float) -> float:
+def _rounded(figure: float) -> float | None:
     """Round to three significant digits. More would be noise, and the docs quote these values."""
-    return float(f"{figure:.3g}")
+    return float(f"{figure:.3g}") if math.isfinite(figure) else None  # JSON has no NaN
 
 
 def publish(

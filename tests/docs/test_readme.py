@@ -1,6 +1,9 @@
 """Check the sample page against the sample's queries, and the README's figures against the benchmark results."""
 
+import json
 import re
+
+import pytest
 
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_runner import ROOT
@@ -29,3 +32,8 @@ def test_figures_stand_in_the_results_of_benchmarks() -> None:
     results = "\n".join(p.read_text("utf-8") for p in sorted((ROOT / "bench" / "results").rglob("*")) if p.is_file())
     known = set(re.findall(r"\d+(?:[.,]\d+)*", results))
     assert [n for n in re.findall(r"\d+(?:[.,]\d+)*", found[1]) if n not in known] == []
+
+
+def test_the_results_of_benchmarks_are_standard_json() -> None:
+    for path in (ROOT / "bench" / "results").glob("*.json"):
+        json.loads(path.read_text("utf-8"), parse_constant=pytest.fail)
