@@ -68,6 +68,7 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/query", QueryHandler, base),
             (r"/api/v1/health", HealthHandler, base),
             (r"/api/v1/metrics", MetricsHandler, base),
+            (r"/metrics", MetricsHandler, base),
             (r"/api/v1/cluster", ClusterStatusHandler, base),
             (r"/api/v1/cluster/(transfer|drain|resume|remove|replace|finalize|verify)", ClusterCommandHandler, base),
             (r"/api/v1/changes", ChangesHandler, base),

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Mapping
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from memoradb.core.printable import printable
 from memoradb.core.version import __version__
@@ -13,6 +14,12 @@ from .endpoint import Endpoint
 
 Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
 """Values by name. A name that ends in ``_by_LABEL`` has one count per value of that label."""
+
+_COUNTER: Final = re.compile(
+    r"statements(?!_running).*|statement_.*|.*_(hits|misses|failures|replayed|corrected)"
+    r"|commits|checkpoints|log_bytes|log_syncs"
+)
+"""The names of the metrics that only grow. All others are gauges."""
 
 
 def health(endpoint: Endpoint) -> dict[str, object]:
@@ -60,17 +67,20 @@ def prometheus_text(metrics: Metrics) -> bytes:
     r"""Format metrics in the Prometheus exposition format, version 0.0.4.
 
     >>> print(prometheus_text({"nodes": 3, "statements_by_principal": {'a"\n': 2}}).decode(), end="")
+    # TYPE memoradb_nodes gauge
     memoradb_nodes 3
+    # TYPE memoradb_statements_by_principal counter
     memoradb_statements_by_principal{principal="a\"\\u000a"} 2
     """
     lines: list[str] = []
     for name, value in metrics.items():
+        lines.append(f"# TYPE memoradb_{name} {'counter' if _COUNTER.fullmatch(name) else 'gauge'}")
         if isinstance(value, dict):
             counts: Counter[str] = Counter()  # two names may look alike once escaped, and a series must be unique
             for key, count in value.items():
                 counts[printable(key, keep="").replace("\\", "\\\\").replace('"', '\\"')] += count
             label = name.rpartition("_by_")[2]
-            lines += [f'{name}{{{label}="{key}"}} {count}' for key, count in sorted(counts.items())]
+            lines += [f'memoradb_{name}{{{label}="{key}"}} {count}' for key, count in sorted(counts.items())]
         else:
-            lines.append(f"{name} {value}")
-    return "".join(f"memoradb_{line}\n" for line in lines).encode()
+            lines.append(f"memoradb_{name} {value}")
+    return "".join(f"{line}\n" for line in lines).encode()

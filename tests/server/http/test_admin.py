@@ -67,3 +67,6 @@ def test_the_monitoring_page_names_exactly_the_metrics_that_exist(tmp_path: Path
     names = re.findall(r"\w+", " ".join(re.findall(r"^\|(.*)\| (?:counter|gauge) \|", page, re.MULTILINE)))
     with serve(path=tmp_path) as served:
         assert sorted(served.request("GET", "/api/v1/metrics").json()) == sorted(names)
+        text = served.request("GET", "/metrics", headers={"Accept": "text/plain"}).body.decode()
+    kinds = dict(re.findall(r"# TYPE memoradb_(\w+) (\w+)", text))
+    assert [name for name in names if not re.search(rf"`{name}`[^|]*\| {kinds[name]} ", page)] == []
