@@ -1,9 +1,13 @@
-"""The programs in ``examples/`` run, and print what they should."""
+"""The programs in ``examples/`` and the docs' JavaScript run, and print what they should."""
 
 import runpy
+import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
+
+from tests.server.served import serve
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 EXPECTED = {
@@ -51,3 +55,12 @@ def test_a_program_prints_what_it_should(
     assert len(printed) >= len(EXPECTED[name])
     for line, wanted in zip(printed, EXPECTED[name], strict=False):
         assert line.endswith(wanted)
+
+
+@pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
+def test_the_javascript_example_gets_its_answer() -> None:
+    page = (EXAMPLES.parent / "docs" / "how-do-i.md").read_text("utf-8")
+    with serve() as served:
+        script = page.split("```javascript\n")[1].split("```")[0].replace("http://127.0.0.1:8080", served.http_url)
+        assert served.http_url in script
+        assert subprocess.check_output(["node", "--input-type=module"], input=script, text=True, timeout=60) == "42\n"

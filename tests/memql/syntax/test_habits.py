@@ -12,6 +12,7 @@ import memoradb
         ("MATCH (e) WHERE e.x NOT IN [1] RETURN e", "NOT stands before"),
         ("MATCH (e) WHERE e.x NOT CONTAINS 'a' RETURN e", "NOT stands before"),
         ("RETURN SUBSTR('ab', 1)", "`substring`"),
+        ("RETURN len('ab')", "`size`"),
     ],
 )
 def test_the_error_says_what_to_write(query, said):

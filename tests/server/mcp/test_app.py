@@ -261,6 +261,14 @@ def test_the_sdks_client_asks_over_http(graph: Served) -> None:
     talk(graph.mcp_url, *EVERYTHING)
 
 
+def test_no_notifications_of_changes_are_promised(graph: Served) -> None:
+    async def look(client: Any) -> Any:
+        return client.server_capabilities
+
+    offered = talk(graph.mcp_url, look)
+    assert not (offered.resources.subscribe or offered.resources.list_changed or offered.tools.list_changed)
+
+
 def test_the_sdks_client_asks_over_stdio(stdio: Any) -> None:
     talk(stdio, *EVERYTHING)
 
