@@ -16,7 +16,7 @@ Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
 """Values by name. A name that ends in ``_by_LABEL`` has one count per value of that label."""
 
 _COUNTER: Final = re.compile(
-    r"statements(?!_running).*|statement_.*|.*_(hits|misses|failures|replayed|corrected)"
+    r"statements(?!_running).*|statement_.*|.*_(hits|misses|failures|replayed|replaced|corrected)"
     r"|commits|checkpoints|log_bytes|log_syncs"
 )
 """The names of the metrics that only grow. All others are gauges."""

@@ -214,7 +214,12 @@ class MemberSession(Session):
                 return await self._forward(link, Run(0, query, origin=origin, terms=terms), parameters, task, hold)
             own = structs.replace(origin, after=after)
             options = Options(
-                cancellation=task, origin=own, answer=kept_answer, import_directory=self._imports, commit="submit"
+                cancellation=task,
+                origin=own,
+                answer=kept_answer,
+                import_directory=self._imports,
+                commit="submit",
+                is_remote=self._is_remote,
             )
             write = Write(self._gateway, self._in_worker, task, hold, own)
             return await write.statement(query, parameters, options, attempts.is_in_doubt)
