@@ -13,7 +13,7 @@ HEARTBEAT_SECONDS: Final = 0.05
 ELECTION_SECONDS_MIN: Final = 0.15
 ELECTION_SECONDS_MAX: Final = 3.0
 ELECTION_SECONDS_IDLE: Final = 0.6
-"""The timeout that an idle leader asks for, so that it can send fewer heartbeats. They are most of what idling costs."""
+"""The timeout that an idle leader asks for, so that it can send fewer heartbeats. They dominate the idle cost."""
 IDLE_SECONDS: Final = 3
 """Time without new entries after which a leader is idle."""
 MEMORY_SECONDS: Final = 10
