@@ -49,6 +49,8 @@ class Tally:
     cpu: float = 0.0
     storage: int = 0
     """Number of seeds that ran with the real storage engine."""
+    simulated_storage: int = 0
+    """Their share of ``simulated``."""
     faults: Counter[str] = field(default_factory=Counter)
     marks: Counter[str] = field(default_factory=Counter)
     """Occurrences of each Raft event, which show whether rare code paths were reached."""
@@ -62,12 +64,13 @@ class Tally:
 
     def text(self) -> str:
         """Format the totals for the terminal."""
-        hours = self.simulated / SECOND / 3600
+        hours, paired = self.simulated / SECOND / 3600, self.simulated_storage / SECOND / 3600
         rate = self.events / self.cpu if self.cpu else 0
         faults = ", ".join(f"{count:,} {kind}" for kind, count in self.faults.most_common())
         count = f"{self.seeds:,} seeds ({self.storage:,} with storage)"
         return (
-            f"{count}, {hours:.1f} simulated hours, {self.events:,} events ({rate:,.0f} a second of one core), "
+            f"{count}, {hours:.2f} simulated hours ({paired:.2f} with storage and two processes a member), "
+            f"{self.events:,} events ({rate:,.0f} a second of one core), "
             f"{self.requests:,} requests\nfaults: {faults or 'none'}\n{len(self.failures)} failures"
         )
 
@@ -98,6 +101,7 @@ def campaign(cases: Iterable[Scenario], ends: Callable[[], bool] = lambda: False
         tally.storage += case.storage
         tally.events += cluster.events
         tally.simulated += cluster.schedule.now
+        tally.simulated_storage += case.storage * cluster.schedule.now
         tally.requests += cluster.requests
         tally.faults.update(cluster.faults)
         tally.marks.update(cluster.marks)

@@ -11,13 +11,14 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
+from itertools import pairwise
 from typing import Final
 
 import msgspec
 
 from memoradb.consensus.raft.events import Event
-from memoradb.consensus.raft.membership import Change, Configuration
-from memoradb.consensus.raft.messages import FORMAT, EntryKind
+from memoradb.consensus.raft.membership import Configuration
+from memoradb.consensus.raft.messages import FORMAT
 from memoradb.consensus.raft.ready import Role
 from memoradb.core.errors import ConsensusError
 
@@ -30,10 +31,13 @@ from .memory_host import MemoryHost
 from .network import Network
 from .node import Node
 from .operator import Operator
+from .pair import faults as pair_faults
+from .pair.host import StorageHost
+from .pair.ledger import Ledger
+from .pair.operator import CommandOperator
 from .recorder import Recorder
 from .scenario import Scenario
 from .schedule import MILLISECOND, SECOND, Schedule
-from .storage_host import StorageHost
 
 REST: Final = 100 * MILLISECOND
 """Interval of periodic maintenance on the nodes, in microseconds."""
@@ -56,7 +60,9 @@ class Cluster:
             recorder.now = lambda: self.schedule.now
         witness = None if recorder is None else recorder.witness
         self.network = Network(scenario.seed, self.schedule, scenario.weather, witness)
-        self.watch = Invariants(self.network.nodes)
+        begins = Configuration(tuple(range(1, scenario.size + 1)))
+        self.watch = Invariants(self.network.nodes, begins)
+        self.ledger = Ledger(self.watch)
         self.history: list[Operation] = []
         """The operations that clients observed."""
         self.undecided = 0
@@ -70,12 +76,11 @@ class Cluster:
         """The ids of nodes that lost their disks."""
         self._forgetful: set[int] = set()
         """The ids of nodes that may not have recovered from disk damage yet."""
-        begins = Configuration(tuple(range(1, scenario.size + 1)))
         for id in begins.voters:
             self._add(id, begins)
         for id in range(scenario.size + 1, scenario.size + 3):
             self._add(id, None)
-        self.operator = Operator(self, begins.voters)
+        self.operator = (CommandOperator if scenario.managed else Operator)(self, begins.voters)
         self.schedule.after(REST, self._rest)
         for fault in scenario.faults:
             self.schedule.after(fault.at, self._begin, fault)
@@ -83,9 +88,7 @@ class Cluster:
 
     def _add(self, id: int, begins: Configuration | None) -> None:
         scenario = self.scenario
-        host: Host = (
-            StorageHost(begins, scenario.seed * 100 + id) if scenario.storage else MemoryHost(begins, scenario.compact)
-        )
+        host: Host = StorageHost(self, id, begins) if scenario.storage else MemoryHost(begins, scenario.compact)
         config = scenario.config
         is_older = id <= scenario.older
         if is_older:
@@ -131,9 +134,10 @@ class Cluster:
             with suppress(ConsensusError):
                 node.write(Command(client, 1, client % KEYS, client), done)
 
-    def _note(self, node: int, what: str) -> None:
+    def note(self, node: int, what: object) -> None:
+        """Record an event of a node, if this run is recorded."""
         if self._recorder is not None:
-            self._recorder.note(node, what)
+            self._recorder.note(node, str(what))
 
     @property
     def events(self) -> int:
@@ -160,8 +164,8 @@ class Cluster:
     # --- faults
 
     def _begin(self, fault: Fault) -> None:
-        self._note(0, f"fault: {fault}")
-        end = KINDS[fault.kind](self, fault)
+        self.note(0, f"fault: {fault}")
+        end = (KINDS | pair_faults.KINDS)[fault.kind](self, fault)
         self.faults[fault.kind] = self.faults.get(fault.kind, 0) + 1
         if end is not None:
             self.schedule.after(fault.length, lambda _: end())
@@ -169,7 +173,7 @@ class Cluster:
     def stop(self, id: int, luck: float) -> None:
         """Crash a node if it is up. See ``Host.crash`` for ``luck``."""
         if self.nodes[id].is_up:
-            self._note(id, "STOPS")
+            self.note(id, "STOPS")
             self.nodes[id].stop(luck)
 
     def fall(self, id: int, length: int) -> None:
@@ -182,7 +186,7 @@ class Cluster:
         """Restart a stopped node, unless its disk is lost."""
         node = self.nodes[id]
         if not node.is_up and id not in self._gone:
-            self._note(id, "STARTS")
+            self.note(id, "STARTS")
             node.start()
 
     def can_lose(self, id: int) -> bool:
@@ -193,7 +197,7 @@ class Cluster:
         """
         newest = max((node for node in self.nodes.values() if node.life), key=lambda node: node.member.core.log.applied)
         members = (newest, *(self.nodes[member] for member in newest.member.core.configuration.members))
-        if any(node.member.core.log.newest_snapshot() is None for node in members):
+        if not self.operator.is_predictable:
             return False  # the possible configurations cannot be determined
         known = {configuration for node in members for configuration in _believable(node)}
         halves = {half for configuration in known for half in (configuration.voters, configuration.outgoing)}
@@ -267,8 +271,8 @@ class Cluster:
         """Start these nodes, clear their faults, and repair the links between them."""
         self.network.heal(ids)
         for id in ids:
-            self.start(id)
             self.nodes[id].heal()
+            self.start(id)
 
     def _check_liveness(self) -> None:
         """Heal a majority, and check that every client completes a new request in time."""
@@ -281,7 +285,7 @@ class Cluster:
         for id in rest[: self.scenario.seed % 3]:
             self.stop(id, 1.0)
         if rest and self.leader is not None:
-            self.leader.ask(lambda core: core.transfer(rest[0]))  # a transfer that may never complete
+            self.leader.transfer(rest[0])  # a transfer that may never complete
         while not all(client.answered > began for client in self.clients):
             if self.schedule.now - began > PATIENCE:
                 raise Violation(f"A healed majority did nothing for {PATIENCE // SECOND} s.")
@@ -311,7 +315,7 @@ class Cluster:
         if core.configuration.is_joint or core.log.applied != core.log.last_index:
             return False
         members = [self.nodes[id] for id in core.configuration.members if id not in self._gone]
-        if any(node.member.core.log.applied != core.log.applied for node in members):
+        if any({node.member.core.log.applied, node.host.applied} != {core.log.applied} for node in members):
             return False
         hashes = {node.host.state_hash() for node in members}
         if len(hashes) > 1:
@@ -325,7 +329,7 @@ class Cluster:
         now = self.schedule.now
         # A final read of each key verifies that every acknowledged write is present exactly once.
         last = [
-            Operation(0, "read", key, result=tuple(leader.host.read(key)), invoked=now + key, returned=now + key)
+            Operation(0, "read", key, result=tuple(leader.host.values(key)), invoked=now + key, returned=now + key)
             for key in range(KEYS)
         ]
         verdict = check_linearizable([*self.history, *last], Log())
@@ -338,11 +342,6 @@ def _believable(node: Node) -> Iterator[Configuration]:
     """Yield the configurations that a node may use, given that a restart can lower its commit index."""
     core = node.member.core
     yield core.configuration
-    snapshot = core.log.newest_snapshot()
-    assert snapshot is not None
-    configuration = snapshot.configuration
-    for entry in core.log.entries(snapshot.index + 1, core.log.committed, 1 << 62):
-        if entry.kind is EntryKind.MEMBERSHIP:
-            if entry.index > node.remembered:
-                yield configuration
-            configuration = configuration.after(Change.decode(entry.payload))
+    for (_, before), (index, _) in pairwise(node.watch.configurations):
+        if node.host.remembered < index <= core.log.committed:
+            yield before

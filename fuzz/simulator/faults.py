@@ -328,7 +328,7 @@ def transfer(cluster: Cluster, fault: Fault) -> Callable[[], None] | None:
     leader = cluster.leader
     if leader is None:
         return None
-    leader.ask(lambda core: core.transfer(fault.nodes[0]))
+    leader.transfer(fault.nodes[0])
     return _cut(cluster, [(other, id) for id, other in _sides(cluster, (leader.id,))]) if fault.level > 0.5 else None
 
 

@@ -15,8 +15,8 @@ from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING
 
 from memoradb.consensus.codec import PeerMessage
-from memoradb.consensus.raft.membership import Configuration
-from memoradb.consensus.raft.messages import NOBODY, AppendReply, Entry, VoteReply
+from memoradb.consensus.raft.membership import Change, Configuration
+from memoradb.consensus.raft.messages import NOBODY, AppendReply, Entry, EntryKind, VoteReply
 from memoradb.consensus.raft.ready import Role
 
 if TYPE_CHECKING:
@@ -53,12 +53,14 @@ class _Seen:
 class Invariants:
     """Observes all nodes of a group and raises Violation when an invariant is broken."""
 
-    def __init__(self, nodes: Mapping[int, Node]) -> None:
+    def __init__(self, nodes: Mapping[int, Node], begins: Configuration) -> None:
         self._nodes = nodes
         self.newest = 0
         """The highest index of an entry that was ever committed."""
         self.committed: dict[int, Entry] = {}
         """Every entry that was ever committed, by index."""
+        self.configurations = [(0, begins)]
+        """Every configuration that was committed, with the index of its entry."""
         self._newest: dict[int, int] = {}
         """For each term, the highest index first seen committed during it."""
         self._leaders: dict[int, int] = {}
@@ -161,6 +163,9 @@ class Invariants:
                 known[entry.index] = entry
                 self.newest = max(self.newest, entry.index)
                 self._newest[node.member.core.term] = entry.index
+                if entry.kind is EntryKind.MEMBERSHIP:
+                    following = self.configurations[-1][1].after(Change.decode(entry.payload))
+                    self.configurations.append((entry.index, following))
             elif other.term != entry.term or other.payload != entry.payload:
                 raise Violation(
                     f"Node {node.id} committed another entry at {entry.index} (term {entry.term}) than was committed "
@@ -183,7 +188,7 @@ class Invariants:
 
     def read(self, node: Node, index: int, newest: int) -> None:
         """Check that a read reflects ``newest``, the highest index committed when it was requested."""
-        if min(index, node.member.core.log.applied) < newest:
+        if min(index, node.host.applied) < newest:
             raise Violation(f"Node {node.id} answers a read as of entry {index}; {newest} was committed before it.")
 
     def applied(self, node: Node, index: int, hashed: bytes) -> None:

@@ -27,6 +27,11 @@ class Operator:
         """Microseconds left to stay in a joint configuration. With 0, the leader leaves it automatically."""
         self._is_working = False
 
+    @property
+    def is_predictable(self) -> bool:
+        """Whether ``next`` is the only configuration that may be on its way."""
+        return True
+
     def want(self, voters: tuple[int, ...], level: float = 0.0) -> None:
         """Set the target voters. A ``level`` above 0.5 prolongs joint configurations."""
         self.wanted = tuple(sorted(voters))
@@ -50,7 +55,7 @@ class Operator:
             try:
                 following = now.after(change)
                 if self._cluster.has_whole_majority(following.voters):
-                    leader.change(change)
+                    leader.turn(leader.host.change, change)
                     self.next = following
             except ConsensusError:
                 pass  # another change or a leadership transfer is in progress; retry later

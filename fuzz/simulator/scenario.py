@@ -14,6 +14,7 @@ import msgspec
 from memoradb.consensus.raft.config import Config
 
 from .faults import KINDS, Fault
+from .pair import faults as pair_faults
 from .schedule import MILLISECOND, SECOND
 
 ONE_NODE: Final = frozenset(("failing sync", "damage", "lost disk", "transfer", "upgrade"))
@@ -31,7 +32,7 @@ class Scenario(msgspec.Struct, frozen=True):
 
     seed: int
     storage: bool = False
-    """Whether nodes use the real storage engine."""
+    """Whether each node is a voter and an engine on real storage."""
     size: int = 3
     clients: int = 3
     pause_us: int = 20 * MILLISECOND
@@ -44,6 +45,12 @@ class Scenario(msgspec.Struct, frozen=True):
     faults: tuple[Fault, ...] = ()
     weather: tuple[float, float] = (0.0, 0.0)
     """The baseline probabilities of message loss and duplication."""
+    managed: bool = False
+    """With ``storage``: whether the group has a roster, and changes its members by commands."""
+    padding: int = 0
+    """With ``storage``: extra bytes in each write, so that log segments fill up."""
+    history: str = "all"
+    """With ``storage``: the history retention setting."""
 
     def keeping(self, numbers: tuple[int, ...]) -> Scenario:
         """Return a copy with only the faults at the given indexes."""
@@ -75,6 +82,8 @@ def scenario(seed: int, storage: bool | None = None) -> Scenario:
         apply_bytes=choice.choice((200, 8 << 20)),
     )
     kinds = choice.sample(sorted(KINDS), choice.choice((1, 2, 3, 4, len(KINDS) // 2, len(KINDS))))
+    if storage:
+        kinds += choice.sample(sorted(pair_faults.KINDS), choice.choice((1, 2, 3, len(pair_faults.KINDS))))
     rate = choice.choice((1, 5, 10, 20))
     faults: list[Fault] = []
     at = 0.0
@@ -97,6 +106,9 @@ def scenario(seed: int, storage: bool | None = None) -> Scenario:
         choice.choice((0, 0, 0, (size + 1) // 2)),
         tuple(faults),
         choice.choice(WEATHERS),
+        managed=storage and choice.random() < 0.4,
+        padding=0 if is_long else choice.choice((0, 0, 8_000)),
+        history=choice.choice(("all", "1KB")),
     )
 
 
