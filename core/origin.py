@@ -32,10 +32,9 @@ class Origin(Struct, frozen=True, omit_defaults=True):
     """A position that was committed before the request's first attempt. It is not logged."""
 
     def __post_init__(self) -> None:
-        for name in ("principal", "tool", "reason", "request"):
-            text = getattr(self, name)
-            if text is not None:
-                _check(name, text)
+        for text in (self.principal, self.tool, self.reason, self.request):
+            if text is not None and not (type(text) is str and len(text) <= ORIGIN_TEXT_MAX and text.isascii()):
+                _check(next(name for name in self.__struct_fields__ if getattr(self, name) is text), text)
         if self.answer is not None and type(self.answer) is not bytes:
             raise TypeMismatch(f"The answer of a transaction is bytes, not a Python {type(self.answer).__name__}.")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import Final, cast
+from typing import Final
 from weakref import WeakValueDictionary
 
 from memoradb.database import Database
@@ -111,13 +111,12 @@ class SessionCore:
                 self.short.clear()
             self.short.add(query)
 
-    def classify_write(self, query: str, summary: Summary | None = None) -> None:
-        """Remember that a statement needs the leader and, after a run, whether it is short."""
+    def classify_write(self, query: str, is_short: bool = False) -> None:
+        """Remember that a statement needs the leader, and whether it may run on an event loop."""
         if len(self.writes) >= SHORT_MAX:
             self.writes.clear()
         if len(query) <= SHORT_TEXT_MAX:
-            is_short = summary is not None and summary.time_ns - summary.compile_ns <= 2 * SHORT_NS
-            self.writes[query] = is_short and "w" in cast(Summary, summary).query_type and _is_restartable(query)
+            self.writes[query] = is_short and _is_restartable(query)
 
 
 def _is_restartable(query: str) -> bool:

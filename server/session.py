@@ -171,6 +171,8 @@ class Session:
         origin = (transaction and transaction.origin) or self._origin
         if claimed is None:
             return origin
+        if claimed.principal is claimed.tool is claimed.reason is None:
+            return structs.replace(origin, request=claimed.request or origin.request)
         principal = None if self._token else claimed.principal
         return origin.updated(structs.replace(claimed, principal=principal, answer=None))
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from msgspec.structs import asdict
+
 from memoradb.memql.result import StatementResult
 
 
 def summary_value(result: StatementResult) -> dict[str, object]:
     """Return the summary as a plain map, with times in milliseconds and without zero counters or unset fields."""
     summary = result.summary
-    counters = {n: v for n in type(summary.counters).__struct_fields__ if (v := getattr(summary.counters, n))}
+    counters = {name: count for name, count in asdict(summary.counters).items() if count}
     value: dict[str, object] = {
         "query_type": summary.query_type,
         "counters": counters,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Generator
+from contextlib import contextmanager, suppress
 from functools import partial
 from time import monotonic
 from typing import Final
@@ -23,6 +23,9 @@ REVIEW_SECONDS: Final = 0.02
 BARRIER_SECONDS: Final = 0.5
 """Time after which an unanswered read barrier is asked for again."""
 
+
+DETOUR_SECONDS: Final = 0.1
+"""How long short writes wait for one that had to go to a worker."""
 
 FAREWELL_SECONDS: Final = 0.1
 """How long a former leader has to answer once its successor is known."""
@@ -56,6 +59,8 @@ class Gateway:
         self._is_woken = False
         self._asked = self._confirmed = -math.inf
         """When the latest read barrier began, and when the latest successful one did."""
+        self.detours: set[object] = set()
+        """The short writes that have lately gone to a worker, and are still there."""
         self._notes: object = None
         self._links: dict[int, Link] = {}
         self.member.watch(self._changed)
@@ -95,6 +100,18 @@ class Gateway:
         for done, (condition, end) in self._waits.items():
             if not done.done() and ((is_met := bool(condition())) or now >= end):
                 done.set_result(is_met)
+
+    @contextmanager
+    def detour(self) -> Generator[None]:
+        """Count the block among the ``detours``, for at most ``DETOUR_SECONDS``."""
+        self.detours.add(mark := object())
+        timer = asyncio.get_running_loop().call_later(DETOUR_SECONDS, self.detours.discard, mark)
+        try:
+            yield
+        finally:
+            timer.cancel()
+            self.detours.discard(mark)
+            self._wake()
 
     async def catch_up(self, task: Task, hold: Hold, position: float = math.inf) -> None:
         """Wait until this member has all that the cluster has committed so far, or has ``position``.

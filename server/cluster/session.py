@@ -87,7 +87,7 @@ class MemberSession(Session):
         """Wait until reads here satisfy the request's level, and include ``position`` if the log has it."""
         terms, storage = self.terms, self._engine.storage
         if (age_ms := max_age_ms(terms.read)) is None:
-            position = max(position, terms.bookmark, self._core.forwarded_position)
+            position = max(position, terms.bookmark, self._core.forwarded_position, 1)  # a joiner starts with nothing
         elif self._gateway.member.age_ns >= age_ms * 1_000_000:
             await self._held(task, self._gateway.catch_up(task, Hold(terms.hold_ms)))
         if storage.position < position:

@@ -7,7 +7,9 @@ runs there, which saves two handoffs between threads.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import nullcontext
 from functools import partial
+from time import thread_time_ns
 from typing import Any, Final, cast
 
 from msgspec import structs
@@ -29,13 +31,16 @@ from memoradb.storage.transactions.transaction import Committed, Transaction
 from memoradb.storage.view import Counters
 
 from ..attempts import REFUSALS, VERDICTS, in_doubt, lost_transaction
-from ..retried import check_kept_error, kept_answer, kept_error, kept_result
+from ..retried import check_kept_error, kept_error, kept_result
 from ..scheduler import Task
 from ..session import LOOP_BUDGET_NS
 from .gateway import CANCEL_SECONDS, Gateway, Hold
 
 OUTDATED: Final = "OutdatedRequest"
 """The ``detail`` of the refusal of a request whose ``after`` is older than the table of requests."""
+
+SHORT_NS: Final = 1_000_000
+"""Processor time below which a write runs on the loop next time."""
 
 QUORUM_SECONDS: Final = 60.0
 """Maximum wait for a majority while this member leads. A leader without one steps down much sooner."""
@@ -74,11 +79,8 @@ class Write:
                 if not self._is_applied():
                     await (self._record(kept_error(error)) if is_repeated else self._confirm())
                 raise
-            summary = result.summary
-            if summary.transaction is not None and summary.position is not None:  # even if it changed nothing
-                await self._committed(summary.position)
-            elif summary.query_type != "r":  # IN TRANSACTIONS without rows
-                await (self._record(kept_answer(result)) if is_repeated else self._confirm())
+            # Its request id puts even a write that changed nothing into the log.
+            await self._committed(result.summary.position or 0)
         except DuplicateRequest as duplicate:
             return kept_result(await self._first(duplicate), query)
         return result
@@ -108,20 +110,30 @@ class Write:
         return self._requests.find(self._origin.request or "") is not None
 
     async def _execute(self, query: str, parameters: Mapping[str, Any] | None, options: Options) -> StatementResult:
-        core, lock, result = self._gateway.core, self._storage.writer_lock, None
-        engine = core.database.query_engine
-        if core.writes.get(query) and lock.try_acquire():
+        gateway, lock = self._gateway, self._storage.writer_lock
+        core, engine = gateway.core, gateway.core.database.query_engine
+        is_short = core.writes.get(query)
+        if is_short and gateway.detours:
+            # Workers that queue for the writer lock would keep it from the loop for as long as writes keep coming.
+            await gateway.until(lambda: not gateway.detours)
+            self._task.check_stopped()
+        if is_short and lock.try_acquire():
             budget = Cancellation(engine.clock, engine.clock.monotonic_ns() + LOOP_BUDGET_NS)
             try:
-                result = engine.execute(query, parameters, options=structs.replace(options, cancellation=budget))
+                return engine.execute(query, parameters, options=structs.replace(options, cancellation=budget))
             except DeadlineExceeded:
-                core.classify_write(query)  # it had no effect, and starts again in a worker
+                pass  # it had no effect, and starts again in a worker
             finally:
                 lock.release()
-        if result is None:
-            result = await self._in_worker(self._task, partial(engine.execute, query, parameters, options=options))
-            core.classify_write(query, result.summary)
-        return result
+
+        def execute() -> StatementResult:
+            began = thread_time_ns()
+            result = engine.execute(query, parameters, options=options)
+            core.classify_write(query, "w" in result.summary.query_type and thread_time_ns() - began < SHORT_NS)
+            return result
+
+        with gateway.detour() if is_short else nullcontext():
+            return await self._in_worker(self._task, execute)
 
     async def _committed(self, position: int) -> None:
         """Wait until what this member applied up to ``position`` is committed, or raise ``OutcomeUnknown``."""

@@ -59,6 +59,8 @@ def is_light(value: Any) -> bool:
 
 def is_short(result: StatementResult) -> bool:
     """Return whether a result is at most one light row. Splitting it would cost more than a point read."""
+    if not result.columns:
+        return True
     return result.row_count <= 1 and _weight([*chain(*result.values)], SHORT_WEIGHT) <= SHORT_WEIGHT
 
 

@@ -30,7 +30,9 @@ _BYTES, _EXTENSION, _TEXT, _LIST, _MAP = b"\xc6", b"\xc9", b"\xdb", b"\xdd", b"\
 def answer_frames(number: int, result: StatementResult, standing: Standing | None = None) -> Payload:
     """Encode a complete response: the rows, then the summary."""
     done = encode_frame(to_frame(Done(number, list(result.columns), summary_value(result), standing)))
-    if result.row_count and result.columns and is_short(result):
+    if not (result.row_count and result.columns):
+        return Payload((done,), is_owed=True)
+    if is_short(result):
         return Payload((_halved(number, result.values)[0] + done,), is_owed=True)
     return encoded(chain(row_frames(number, result.values), (done,)), result)
 
