@@ -33,7 +33,6 @@ from ..peers.tls import Credentials
 from ..voter import Voter
 from ..words import Word
 from .control import HANDOVER_SECONDS, VOTER_LOCK, Control, Failed, Launch, Logged, Vitals, encode, link_inbox
-from .notices import CommitNotices
 from .pace import HEARTBEAT_SECONDS, Pace
 
 TICK_SECONDS: Final = 0.01
@@ -87,7 +86,6 @@ class VoterProcess:
         self._workers = {lane: stack.enter_context(closing(Worker(link.loop, lane.name))) for lane in Lane}
         self._network = stack.enter_context(closing(Network(link.loop, self, credentials, launch.listen, launch.hello)))
         self._pace = Pace()
-        self._notices = CommitNotices()
         self._ticks = 0
         self._report_at = 0.0
         self._membership = None
@@ -115,8 +113,8 @@ class VoterProcess:
                 link.outbox.put(MESSAGE, encode(link.outbox.detach(word)))
             voter.words.clear()
             link.flush()
-        if voter.outbox or loop.now >= self._notices.due:
-            network.send(self._notices.sift(voter.outbox, loop.now))
+        if voter.outbox:
+            network.send(voter.outbox)
             voter.outbox.clear()
         if voter.jobs:
             for job in voter.jobs:
@@ -129,7 +127,7 @@ class VoterProcess:
             network.tend()
             if loop.now >= self._report_at:
                 self._report()
-        ready = loop.wait(min(network.due, self._notices.due, (self._ticks + voter.ticks_left) * TICK_SECONDS))
+        ready = loop.wait(min(network.due, (self._ticks + voter.ticks_left) * TICK_SECONDS))
         self._pace.lateness = max(self._pace.lateness, loop.late)
         if ticks := int(loop.now / TICK_SECONDS) - self._ticks:
             self._ticks += ticks

@@ -1,11 +1,9 @@
-"""Timeouts follow measurements, and commit notices wait only briefly."""
+"""Timeouts follow measurements."""
 
 import pytest
 
 from memoradb.cluster.peers.connection import Timing
-from memoradb.cluster.processes.notices import CommitNotices
 from memoradb.cluster.processes.pace import IDLE_SECONDS, MEMORY_SECONDS, Pace
-from memoradb.consensus.raft.messages import AppendEntries, Entry, ReadReply
 
 
 def test_slow_syncs_and_late_timers_lengthen_the_timeout_for_a_while() -> None:
@@ -33,11 +31,3 @@ def test_an_idle_leader_slows_its_heartbeats_only_while_followers_expect_that() 
         beats.append(leader.heartbeat)
     assert beats[-3:] == pytest.approx([0.05, 0.2, 0.05])
     assert follower.timing.patience == 0.15
-
-
-def test_a_commit_notice_is_replaced_by_entries_taken_along_or_sent_when_due() -> None:
-    notices, (two, three, four) = CommitNotices(), (AppendEntries(1, to, 1, 5, 1, 5) for to in (2, 3, 4))
-    entries, read = AppendEntries(1, 2, 1, 5, 1, 5, (Entry(6, 1),)), ReadReply(1, 3, 1, 5, b"")
-    assert notices.sift([two, three, four], 0.0) == []
-    assert notices.sift([entries, read], 0.001) == [entries, three, read]
-    assert notices.sift([], notices.due) == [four]
