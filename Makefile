@@ -142,6 +142,11 @@ bench-memory: $(VENV)/.test
 bench-assistants: $(VENV)/.test
 	$(BIN)/python bench/assistants.py --only '$(ONLY)' --locomo '$(LOCOMO)' --beam '$(BEAM)'
 
+# CLONES holds the flags that `bench/beliefs.py --help` lists, such as `--atise DIR`.
+.PHONY: bench-beliefs
+bench-beliefs: $(VENV)/.test
+	OPENBLAS_NUM_THREADS=1 $(BIN)/python bench/beliefs.py --only '$(ONLY)' --memories $(MEMORIES) $(CLONES)
+
 # LDBC and LSQB are clones of the repositories named in bench/public_queries.py.
 bench-public: $(VENV)/.test
 	$(BIN)/python bench/public.py --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --rounds $(ROUNDS)
