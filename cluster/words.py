@@ -6,12 +6,11 @@ Both ends run the same release, so the encoding may change freely.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, TypeAlias
+from typing import TypeAlias
 
 import msgspec
 
 from memoradb.consensus.raft.messages import Entry
-from memoradb.core.errors import RemoteProtocolError
 
 from .management import status as management
 from .management.messages import Command, Outcome
@@ -203,23 +202,3 @@ EngineWord: TypeAlias = (
 )
 VoterWord: TypeAlias = Welcome | Load | Apply | Lead | Pause | Status | ReadAt | Ping | Freeze | Thaw | Hashes | Managed
 Word: TypeAlias = EngineWord | VoterWord
-
-_encode: Final = msgspec.msgpack.Encoder().encode
-_decode: Final = msgspec.msgpack.Decoder(list[Word]).decode
-
-
-def encode(words: list[Word]) -> bytes:
-    """Encode the words of one turn."""
-    return _encode(words)
-
-
-def decode(data: bytes | bytearray | memoryview) -> list[Word]:
-    """Decode the output of ``encode``.
-
-    Raises:
-        RemoteProtocolError: the bytes are not a list of words.
-    """
-    try:
-        return _decode(data)
-    except (msgspec.MsgspecError, ValueError) as error:
-        raise RemoteProtocolError(f"A message between engine and voter cannot be understood: {error}.") from error

@@ -12,6 +12,7 @@ from functools import partial
 
 from memoradb.consensus.log_store import HARD_STATE
 from memoradb.core.errors import DiskFull, StorageError
+from memoradb.storage.log.maintenance import SEGMENTS_WAITING_MAX
 from memoradb.storage.log.writer import LogWriter
 
 from ..jobs import Job, Lane
@@ -124,7 +125,7 @@ class QueuedLog:
     def _tend(self) -> None:
         if self._horizon:
             self._writer.forget(self._horizon)
-        self._writer.tend()
+        self._writer.tend(0 if self._rested == self.appended else SEGMENTS_WAITING_MAX)
 
     def _tended(self, _: StorageError | None) -> None:
         self._is_tending = False  # the next write reports an error that matters

@@ -485,7 +485,9 @@ class LogWriter:
         """
         with self._lock:
             self._check()
-            self._roll(0)
+            header = self._segment.header
+            if header.number == 1 or header.sequence < self._sequence:  # otherwise an earlier attempt has begun one
+                self._roll(0)
             self._sync_file(self._segment.file)  # a checkpoint is about to refer to this segment
         return self.place
 

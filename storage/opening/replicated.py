@@ -240,6 +240,9 @@ def adopt(vfs: Vfs, path: str, manifest: Manifest, writer: LogWriter) -> Manifes
         StorageError: a disk operation failed; recovery will find either the old or the new state.
     """
     at = manifest.state
+    for data in manifest.files:  # a process that was killed may have left one complete, but not durable
+        with closing(vfs.open(f"{path}/{data.path}")) as opened:
+            opened.sync()
     for folder in sorted({file.path.rpartition("/")[0] for file in manifest.files}):
         vfs.sync_directory(f"{path}/{folder}")
     if writer.group().entry(at.index - 1) is not None:

@@ -6,7 +6,6 @@ from concurrent.futures import Future
 from itertools import count as numbers
 from typing import Any, Final
 
-from memoradb.cluster import words
 from memoradb.cluster.founding import found
 from memoradb.cluster.jobs import Lane
 from memoradb.cluster.replica import Replica
@@ -60,7 +59,7 @@ class Pair:
         voter, is_busy = self.voter, True
         while is_busy:
             if not self.is_stalled:
-                voter.hear(words.decode(words.encode(self.replica.take())))
+                voter.hear(self.replica.take())
             voter.work()
             jobs = [job for job in voter.jobs if job.lane not in self.slow]
             is_busy = bool(jobs)
@@ -70,7 +69,7 @@ class Pair:
                 voter.done(job)
             if voter.words and not self.is_stalled:
                 said, voter.words, is_busy = voter.words, [], True
-                self.replica.hear(words.decode(words.encode(said)))
+                self.replica.hear(said)
         mail, voter.outbox = voter.outbox, []
         return mail
 
