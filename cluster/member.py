@@ -169,6 +169,13 @@ class RunningMember:
     def age_ns(self) -> int:
         return self.replica.age_ns
 
+    @property
+    def committed(self) -> int:
+        return self.replica.committed
+
+    def gather(self, is_on: bool) -> None:
+        self.replica.gather(is_on)
+
     def address_of(self, number: int) -> str:
         contact = self._contact(number)
         return contact.wire or contact.http

@@ -108,6 +108,7 @@ class Replica:
         self._grant: words.Lead | None = None
         self._unsent: list[Entry] = []
         """Proposals that wait for the previous batch to commit."""
+        self._is_gathering = False
         self._commits = Waiters()
         self._readers = Waiters()
         self._asked: list[Future[int]] = []
@@ -291,6 +292,17 @@ class Replica:
             self._words.append(words.Propose(self._grant.grant, self._unsent))
             self._unsent = []
 
+    def _propose_if_due(self) -> None:
+        if self._unsent and self._unsent[0].index == self.committed + 1 and not self._is_gathering:
+            self._propose()
+
+    def gather(self, is_on: bool) -> None:
+        """Hold proposals back while more are about to follow, or stop doing so."""
+        with self._lock:
+            self._is_gathering = is_on
+            self._propose_if_due()
+        self._flush()
+
     def outcome(self, position: int) -> Future[int]:
         """Return a future for the commit of a change that was just submitted. It fails as ``wait`` does."""
         future: Future[int] = Future()
@@ -333,8 +345,7 @@ class Replica:
             entry = Entry(tail.index + 1, self.check_leads().term, EntryKind.COMMAND, payload, time_us)
             self._log.add(entry)
             self._unsent.append(entry)
-            if entry.index == tail.committed + 1:
-                self._propose()
+            self._propose_if_due()
         self._flush()
         return entry.index
 
@@ -425,8 +436,7 @@ class Replica:
         """Record that the entries up to ``position`` are visible: send the next batch, and end waits."""
         with self._lock:
             self._log.tail.commit(position)
-            if self._unsent and self._unsent[0].index == position + 1:
-                self._propose()
+            self._propose_if_due()
             done = self._commits.take(position) + self._readers.take(position)
         self._flush()
         complete(done, position)

@@ -56,7 +56,7 @@ class Gateway:
         self._waits: dict[asyncio.Future[bool], tuple[Callable[[], object], float]] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._timer: asyncio.TimerHandle | None = None
-        self._is_woken = False
+        self._is_woken = self._is_gathering = False
         self._asked = self._confirmed = -math.inf
         """When the latest read barrier began, and when the latest successful one did."""
         self.detours: set[object] = set()
@@ -101,6 +101,14 @@ class Gateway:
             if not done.done() and ((is_met := bool(condition())) or now >= end):
                 done.set_result(is_met)
 
+    def gather(self, is_on: bool = True) -> None:
+        """Make the writes of this turn of the loop share one proposal, which costs far more than a write."""
+        if is_on != self._is_gathering:
+            self._is_gathering = is_on
+            self.member.gather(is_on)
+            if is_on:
+                asyncio.get_running_loop().call_soon(self.gather, False)
+
     @contextmanager
     def detour(self) -> Generator[None]:
         """Count the block among the ``detours``, for at most ``DETOUR_SECONDS``."""
@@ -122,10 +130,10 @@ class Gateway:
             NotLeader: the hold ran out.
             Cancelled, DeadlineExceeded: the task was stopped.
         """
-        since, storage = monotonic(), self.core.database.storage
+        since = monotonic()
 
         def is_current() -> bool:
-            if self._confirmed > since or storage.position >= position:
+            if self._confirmed > since or self.member.committed >= position:
                 return True
             if self._confirmed >= self._asked or monotonic() > self._asked + BARRIER_SECONDS:
                 self._asked = monotonic()

@@ -58,6 +58,15 @@ class Member(Protocol):
         """An upper bound on how long ago this member had every commit of the cluster."""
         ...
 
+    @property
+    def committed(self) -> int:
+        """The position up to which the log is published here, including entries that do not change the graph."""
+        ...
+
+    def gather(self, is_on: bool) -> None:
+        """Hold proposals back while more are about to follow, or stop doing so."""
+        ...
+
     def address_of(self, number: int) -> str:
         """Return a URL at which a member serves clients, or an empty string."""
         ...

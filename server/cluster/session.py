@@ -75,6 +75,7 @@ class MemberSession(Session):
         name, address = client.principal, client.address
         session = cls(endpoint, client.protocol, name=name, address=address, is_connection=True, is_forwarded=True)
         session._imports = session._imports if client.may_import else ""
+        session._is_remote = client.is_remote
         return session
 
     @property
@@ -85,14 +86,14 @@ class MemberSession(Session):
 
     async def _freshen(self, task: Task, position: int = 0) -> None:
         """Wait until reads here satisfy the request's level, and include ``position`` if the log has it."""
-        terms, storage = self.terms, self._engine.storage
+        terms, member = self.terms, self._gateway.member
         if (age_ms := max_age_ms(terms.read)) is None:
             position = max(position, terms.bookmark, self._core.forwarded_position, 1)  # a joiner starts with nothing
-        elif self._gateway.member.age_ns >= age_ms * 1_000_000:
+        elif member.age_ns >= age_ms * 1_000_000:
             await self._held(task, self._gateway.catch_up(task, Hold(terms.hold_ms)))
-        if storage.position < position:
+        if member.committed < position:
             await self._held(task, self._gateway.catch_up(task, Hold(terms.hold_ms), position=position))
-            if age_ms is None and storage.position < terms.bookmark:
+            if age_ms is None and member.committed < terms.bookmark:
                 raise unknown_bookmark(terms.bookmark)
 
     async def _held(self, task: Task, work: Awaitable[T]) -> T:
@@ -277,7 +278,8 @@ class MemberSession(Session):
         return (await self._ask(link, run.id, frame, task, hold, run.query)).result(run.query)
 
     def _client(self) -> Client:
-        return Client(self.principal, self.protocol, self._address, bool(self._imports) and not self._endpoint.is_local)
+        may_import = bool(self._imports) and not self._endpoint.is_local
+        return Client(self.principal, self.protocol, self._address, may_import, self._is_remote)
 
     async def _ask(self, link: Link, number: int, frame: bytes, task: Task, hold: Hold, query: str = "") -> Answer:
         if link.is_closed:

@@ -15,6 +15,7 @@ from typing import Any, Final, cast
 from msgspec import structs
 
 from memoradb.core.cancellation import Cancellation
+from memoradb.core.clock import Clock
 from memoradb.core.errors import (
     DeadlineExceeded,
     DuplicateRequest,
@@ -44,6 +45,19 @@ SHORT_NS: Final = 1_000_000
 
 QUORUM_SECONDS: Final = 60.0
 """Maximum wait for a majority while this member leads. A leader without one steps down much sooner."""
+
+
+class _Budget(Cancellation):
+    """Limits a write on the loop by processor time, so that a busy machine does not send it to a worker."""
+
+    def __init__(self, clock: Clock) -> None:
+        super().__init__(clock, clock.monotonic_ns() + 10 * LOOP_BUDGET_NS)  # in case it waits for something
+        self._end_ns = thread_time_ns() + LOOP_BUDGET_NS
+
+    def check(self) -> None:
+        if thread_time_ns() > self._end_ns:
+            self.end_by(0)
+        super().check()
 
 
 class Write:
@@ -118,8 +132,9 @@ class Write:
             await gateway.until(lambda: not gateway.detours)
             self._task.check_stopped()
         if is_short and lock.try_acquire():
-            budget = Cancellation(engine.clock, engine.clock.monotonic_ns() + LOOP_BUDGET_NS)
+            budget = _Budget(engine.clock)
             try:
+                gateway.gather()
                 return engine.execute(query, parameters, options=structs.replace(options, cancellation=budget))
             except DeadlineExceeded:
                 pass  # it had no effect, and starts again in a worker

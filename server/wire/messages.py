@@ -55,6 +55,7 @@ class Client(msgspec.Struct, frozen=True, array_like=True):
     protocol: str
     address: str
     may_import: bool
+    is_remote: bool
 
 
 class Run(msgspec.Struct, tag=True):

@@ -30,7 +30,11 @@ class Member:
     leader: int = 1
     leading: int = 1
     age_ns: int = 10**9
+    committed: int = 10**6
     on_forwarding: Any = None
+
+    def gather(self, is_on: bool) -> None:
+        pass
 
     def watch(self, callback: object) -> None:
         pass
