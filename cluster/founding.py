@@ -31,3 +31,4 @@ def found(vfs: Vfs, path: str, uuid: str, membership: Membership) -> None:
         Engine(store, LocalSequencer(writer), vfs, path, log=writer, members=membership.encode).checkpoint()
         # No entry names these members, so recovery must never start from an older checkpoint.
         writer.restart(writer.group().state)
+        writer.trust()  # nobody is left to send what a former member had lost

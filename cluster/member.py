@@ -11,6 +11,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Generator
+from concurrent.futures import wait
 from contextlib import ExitStack, closing, contextmanager
 from functools import partial
 from typing import Any, Final
@@ -29,7 +30,7 @@ from memoradb.database import open_here
 from memoradb.sharing.door import Door
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.opening.directory import open_directory, read_seat
+from memoradb.storage.opening.directory import read_seat
 
 from .management.operator import Operator
 from .peers.addresses import Purpose, dial, split_address
@@ -39,6 +40,7 @@ from .peers.joining import answer_joiner
 from .peers.tls import Credentials, explain
 from .processes.control import HANDOVER_SECONDS, Launch, Leave, Vitals
 from .processes.link import Link, VoterChild
+from .processes.locks import lock_directory
 from .replica import Replica
 from .roster import Contact, Listing
 
@@ -102,7 +104,7 @@ class RunningMember:
         self._resigned = threading.Event()
 
         vfs, door = RealVfs(), stack.enter_context(closing(Door()))
-        self._uuid, self._lock = open_directory(vfs, path, False, str, note=door.note, as_member=True)
+        self._uuid, self._lock = lock_directory(path, note=door.note)
         stack.callback(self._lock.release)
         seat = read_seat(vfs, path)
         if seat is None or not seat.number:
@@ -123,6 +125,8 @@ class RunningMember:
         self._link = Link(self.replica, child, start_voter, self._heard)
         self._link.start()
         stack.callback(self._link.close)
+        while not (wait([self.replica.ready], 0.1).done or self.vitals.failure):
+            pass  # until then, readers would see only the last checkpoint
         self.database.closing = self._closing(door, stack.pop_all())
         door.open(self.database)
 

@@ -478,7 +478,7 @@ class MembershipRefused(ConsensusError):
 
     def __init__(self, message: str, *, reason: str) -> None:
         super().__init__(message)
-        self.reason = reason
+        self.reason = self.detail = reason
 
 
 # --- limits, protocols, configuration ----------------------------------------

@@ -22,11 +22,12 @@ from msgspec.structs import replace
 from memoradb.core.errors import ConfigurationError, ConnectionLost, ForeignDirectory
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.superblock import NAMES, Superblock, write_superblock
-from memoradb.storage.opening.directory import Seat, open_directory, read_seat, write_identity
+from memoradb.storage.opening.directory import Seat, read_seat, write_identity
 
 from ..peers.addresses import listen_at, resolve, split_address
 from ..peers.authority import Authority, fingerprint
 from ..peers.joining import join
+from ..processes.locks import lock_directory
 from ..roster import Contact
 from .bootstrap import moved
 from .messages import Command, Outcome
@@ -69,7 +70,7 @@ def take_seat(path: str, application: Application, tell: Callable[[str], None]) 
     vfs = RealVfs()
     _check(vfs, path, application)  # before anything is created
     blank = Seat("", 0, ticket=secrets.token_hex(16))
-    uuid, lock = open_directory(vfs, path, True, lambda: _UNKNOWN, as_member=True, seat=blank)
+    uuid, lock = lock_directory(path, _UNKNOWN, blank)
     try:
         stored = read_seat(vfs, path)
         if stored is None:

@@ -23,13 +23,13 @@ from memoradb.storage.log.groups import GroupState
 from memoradb.storage.log.reader import LogReader
 from memoradb.storage.log.record import RecordKind
 from memoradb.storage.opening import recovery, replicated
-from memoradb.storage.opening.directory import Seat, open_directory, read_seat, write_identity
+from memoradb.storage.opening.directory import Seat, read_seat, write_identity
 
 from ..founding import found
 from ..peers.addresses import split_address
 from ..peers.authority import Authority, fingerprint
 from ..peers.joining import has_member_at
-from ..processes.voter_process import lock_log
+from ..processes.locks import lock_directory, lock_log
 from ..roster import Contact, Listing, Membership, Roster
 from .status import named
 
@@ -58,9 +58,9 @@ def moved(seat: Seat, listen: str | None, advertise: str | None) -> Seat:
 
 
 @contextmanager
-def locked(vfs: Vfs, path: str, create: bool = False) -> Generator[str]:
+def _locked(vfs: Vfs, path: str, create: bool = False) -> Generator[str]:
     """Lock a directory, whether or not it is a member's, and yield its database's UUID."""
-    uuid, lock = open_directory(vfs, path, create, lambda: str(uuid4()), as_member=True)
+    uuid, lock = lock_directory(path, str(uuid4()) if create else "")
     try:
         if read_seat(vfs, path):
             lock_log(path).release()  # the voter of a killed engine lives a moment longer
@@ -78,7 +78,7 @@ def init(path: str, listen: str, advertise: str | None = None, format: int = 0) 
     """
     vfs, seat, format = RealVfs(), moved(Seat("", 0), listen, advertise), format_offered(format)
     _refuse_member(vfs, path)  # a clearer answer than that a running member has the lock
-    with locked(vfs, path, create=True) as uuid:
+    with _locked(vfs, path, create=True) as uuid:
         _refuse_member(vfs, path)
         return _found(vfs, path, uuid, seat, format)
 
@@ -125,7 +125,7 @@ def survey(path: str) -> Remains:
         DatabaseLocked: the member is running.
     """
     vfs = RealVfs()
-    with locked(vfs, path) as uuid:
+    with _locked(vfs, path) as uuid:
         seat, manifest = read_seat(vfs, path), next(newest_manifests(vfs, path), None)
         if seat is None or manifest is None:
             raise ForeignDirectory(f"{path} holds no data of a cluster.", hint="Give a surviving member's directory.")
@@ -146,7 +146,7 @@ def recover(path: str, remains: Remains, listen: str | None = None, advertise: s
         MembershipRefused: a member of the old cluster is running.
     """
     vfs, seat = RealVfs(), moved(remains.seat, listen, advertise)
-    with locked(vfs, path) as uuid:
+    with _locked(vfs, path) as uuid:
         if seat.number:
             authority, members = Authority.load(path), remains.roster.members
             if running := [n for n, listing in members.items() if has_member_at(listing.contact.peer, authority)]:

@@ -20,8 +20,8 @@ from msgspec.structs import replace
 from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.raft.config import Config
 from memoradb.core.clock import SystemClock
-from memoradb.core.errors import DatabaseLocked, MemoraDBError
-from memoradb.storage.disk.vfs import Lock, RealVfs
+from memoradb.core.errors import MemoraDBError
+from memoradb.storage.disk.vfs import RealVfs
 
 from ..jobs import Job, Lane
 from ..peers.addresses import Purpose
@@ -32,14 +32,13 @@ from ..peers.stream import Stream
 from ..peers.tls import Credentials
 from ..voter import Voter
 from ..words import Word
-from .control import HANDOVER_SECONDS, VOTER_LOCK, Control, Failed, Launch, Logged, Vitals, encode, link_inbox
+from .control import HANDOVER_SECONDS, Control, Failed, Launch, Logged, Vitals, encode, link_inbox
+from .locks import lock_log
 from .pace import HEARTBEAT_SECONDS, Pace
 
 TICK_SECONDS: Final = 0.01
 STAGGER_TICKS: Final = 4
 """Ticks between the campaigns of successive members after the leader hung up, so that they do not split the vote."""
-LOCK_SECONDS: Final = 10.0
-"""Time to wait for the voter of an earlier engine to exit."""
 
 
 class EngineLink(Stream):
@@ -190,16 +189,6 @@ def _timed(job: Job) -> float:
     started = time.monotonic()
     job.run()
     return time.monotonic() - started
-
-
-def lock_log(path: str) -> Lock:
-    """Lock a member's log against other voters. Wait for one that is exiting, then raise ``DatabaseLocked``."""
-    lock, deadline = partial(RealVfs().lock, f"{path}/{VOTER_LOCK}"), time.monotonic() + LOCK_SECONDS
-    while time.monotonic() < deadline:
-        with suppress(DatabaseLocked):
-            return lock()
-        time.sleep(0.02)
-    return lock()
 
 
 def main(launch: str, link_descriptor: str, handoff_descriptor: str) -> None:

@@ -64,6 +64,8 @@ def remote_error(fields: Mapping[str, Any], query: str | None = None) -> MemoraD
         error = kind(message, horizon=int(fields.get("horizon") or 0))
     elif issubclass(kind, errors.NotLeader):
         error = kind(message, leader=int(fields.get("leader") or 0), address=str(fields.get("address") or ""))
+    elif issubclass(kind, errors.MembershipRefused):
+        error = kind(message, reason=str(fields.get("detail")))
     else:
         error = kind(message)
     for attribute in ("code", "gqlstatus", "kind", "phase", "detail", "hint"):

@@ -6,6 +6,7 @@ from contextlib import suppress
 from itertools import count
 
 import pytest
+from msgspec.structs import replace
 
 import memoradb
 from memoradb.cluster.management.admission import Application, take_seat
@@ -15,6 +16,7 @@ from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDir
 from memoradb.database import open_here
 from memoradb.server.settings import Settings
 from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.log.superblock import read_superblock, write_superblock
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import read_seat
 from tests.ports import free_port
@@ -96,6 +98,13 @@ def test_a_wiped_disk_does_not_start_under_its_old_number(member):
     with pytest.raises(ConfigurationError, match="not a member"):
         take_seat(str(member), Application(listen=ADDRESS), print)
     assert not member.exists()
+
+
+def test_a_survivor_that_was_repairing_itself_may_lead_after_recovery(member):
+    vfs, path = RealVfs(), str(member)
+    write_superblock(vfs, path, replace(read_superblock(vfs, path), losses=1, doubts=True))
+    recover(path, survey(path))
+    assert not read_superblock(vfs, path).doubts
 
 
 def test_an_edited_member_number_is_damage(member):
