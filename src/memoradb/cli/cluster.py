@@ -156,7 +156,7 @@ def _await_voters(count: int, target: dict[str, Any]) -> dict[str, Any]:
     import time
 
     from memoradb.cluster.management.status import working_voters
-    from memoradb.core.errors import ConnectionLost, DatabaseLocked, ForeignDirectory
+    from memoradb.core.errors import DatabaseLocked, ForeignDirectory, ProtocolError
 
     told = None
     while True:
@@ -165,7 +165,7 @@ def _await_voters(count: int, target: dict[str, Any]) -> dict[str, Any]:
             if working_voters(found) >= count:
                 return found
             reason = found["problem"] or f"{working_voters(found)} of {count} voters are working."
-        except (ConnectionLost, DatabaseLocked, ForeignDirectory) as error:  # the member may be starting or joining
+        except (ProtocolError, DatabaseLocked, ForeignDirectory) as error:  # the member may be starting or joining
             reason = error.message
         if reason != told:
             click.echo(printable(f"Waiting. {reason}"), err=True)

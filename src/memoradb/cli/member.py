@@ -37,10 +37,12 @@ def run_member(data: str, settings: Settings, config: ServerConfig) -> None:
     values, contact = settings.values, Contact(format=format_offered(settings.values["cluster_format"]))
     if values["durability"] == "relaxed":
         raise ConfigurationError("A member acknowledges only what is on disk.", hint="Leave out --durability.")
-    config, listeners = _listen(config, settings.sources)
+    for listener in _listen(config, settings.sources)[1]:
+        listener.close()  # report a busy port now, but keep no client waiting while joining
     join = tuple((values["join"] or "").replace(",", " ").split())
     application = Application(contact, join, settings.join_token(), values["listen"], values["advertise"])
     seat = take_seat(data, application, lambda reason: click.echo(printable(reason), err=True))
+    config, listeners = _listen(config, settings.sources)
     host = seat.public_address.rpartition(":")[0] if config.host in ("", "0.0.0.0", "::") else config.reachable_host
     contact = replace(
         contact,
