@@ -49,6 +49,18 @@ def collection_deferred(objects: int = DEFERRED_MIN) -> Generator[None]:
         gc.enable()
 
 
+@contextmanager
+def tenured() -> Generator[None]:
+    """Put the objects that a block creates into the oldest generation without scanning them, as suits modules."""
+    if gc.get_freeze_count():  # what the program has frozen must stay frozen
+        yield
+        return
+    with collection_deferred():
+        yield
+        gc.freeze()
+        gc.unfreeze()
+
+
 def untracked(values: list[T]) -> list[T]:
     """Hide a list from the collector, whose full passes would visit every item. It must never be part of a cycle."""
     import ctypes

@@ -16,6 +16,7 @@ from typing import Any, Final
 from tornado.web import Application
 
 from memoradb.core.errors import ConfigurationError, RemoteProtocolError
+from memoradb.core.lazy_modules import import_lazy_modules
 from memoradb.database import Database
 
 from .config import ServerConfig
@@ -201,8 +202,9 @@ class Server:
         self._background.append(task)
 
     async def _warm_up(self) -> None:
-        """Load the parser now, so that the first client does not wait for it."""
+        """Load the parser and the lazy modules now, so that the first client does not wait for them."""
         await asyncio.to_thread(lambda: self.core.database.execute("RETURN 1"))
+        await asyncio.to_thread(import_lazy_modules)
 
     async def _serve_mcp(self, listener: socket.socket) -> None:
         try:

@@ -52,6 +52,7 @@ from .store.graph_store import GraphStore
 from .store.index_builder import IndexBuilder
 from .store.prepared import ROWS_MIN, prepared
 from .store.replay import Replay
+from .store.search_indexes import is_vector, vector_index
 from .store.snapshot import Snapshot
 from .transactions.disk_space import DiskSpace
 from .transactions.gil_handoff import GilHandoff
@@ -68,7 +69,6 @@ from .transactions.transaction import (
 )
 from .transactions.validation import check_commit
 from .transactions.writer_lock import WriterLock
-from .vector.vector_index import Source, VectorIndex
 from .view import Statistics
 
 PACED_BYTES_MIN = 64 << 10
@@ -698,10 +698,10 @@ class Engine:
                 self.writer_lock.release()
         for index in self.store.indexes.values():
             index.seal()
-            if self.store.builder is None and isinstance(index, VectorIndex):
+            if self.store.builder is None and is_vector(index):
                 view = self.snapshot()
                 while index.is_due(view.position):
-                    index.build_step(Source(view.property, view.position))
+                    index.build_step(vector_index.Source(view.property, view.position))
 
     # --- checkpoints
 

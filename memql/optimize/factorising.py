@@ -19,8 +19,6 @@ from ..cost.cardinality import degree, label_rows, relationship_rows
 from ..exec.rows.project import Project
 from ..exec.runtime.operator import Alternative, Estimate, Operator
 from ..exec.scans.index_scan import NodeById, NodeIndexSeek
-from ..exec.trees.factorised import FactorisedAggregation, measures
-from ..exec.trees.message_passing import holds
 from ..plan import nodes
 from ..plan.expr import Expr, Property, Variable, free_variables, rewrite_up, subqueries_in
 from ..plan.failure import is_safe
@@ -28,6 +26,7 @@ from ..plan.pattern import PatternGraph, PatternRelationship
 from ..plan.properties import is_volatile
 from ..plan.tree import First, TreeNode
 from .catalog import PlanningCatalog
+from .on_demand import factorised_tree, message_passing
 from .pattern_tree import TreeBuilder, fits_tree, predicates_on
 from .uniqueness import Uniqueness
 
@@ -59,9 +58,14 @@ def factorised(
     if independent is None:
         return otherwise
     guard, partners = independent
-    if not holds(guard, catalog.view) or (partners and any(a.function in ("min", "max") for a in items)):
+    if not message_passing.holds(guard, catalog.view) or (
+        partners and any(a.function in ("min", "max") for a in items)
+    ):
         return otherwise
-    carried, rows = tuple(dict.fromkeys(m for a in items for m in measures(a))), _candidate_rows(graph, catalog)
+    carried, rows = (
+        tuple(dict.fromkeys(m for a in items for m in factorised_tree.measures(a))),
+        _candidate_rows(graph, catalog),
+    )
     candidates: list[tuple[float, TreeNode, PlanningCatalog]] = []
     for root in roots:
         trial = catalog.trial()
@@ -74,7 +78,7 @@ def factorised(
     catalog.adopt(trial)
     catalog.use(NAME)
     estimate = Estimate(known.rows, cost, (Alternative("rows made and aggregated", known.rows, known.cost),))
-    return FactorisedAggregation(otherwise, tree, keys, items, guard, estimate=estimate)
+    return factorised_tree.FactorisedAggregation(otherwise, tree, keys, items, guard, estimate=estimate)
 
 
 def _begins_at_one(operator: Operator) -> bool:
@@ -107,7 +111,7 @@ def _bounded(operator: Operator, first: First, catalog: PlanningCatalog) -> Oper
         below = items.get(name, Variable(name) if operator.keep else None)
         if isinstance(below, Variable) and all(is_safe(e) and not subqueries_in(e) for e in items.values()):
             return operator.with_fields(input=_bounded(operator.input, replace(first, variable=below.name), catalog))
-    elif isinstance(operator, FactorisedAggregation) and operator.is_by_node:
+    elif isinstance(operator, factorised_tree.FactorisedAggregation) and operator.is_by_node:
         if any(a.variable == name and a.function in ("count", "sum") for a in operator.aggregates):
             catalog.use(FIRST)
             return operator.with_fields(first=first)

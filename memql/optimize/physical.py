@@ -19,16 +19,13 @@ from memoradb.core.cancellation import check_cancelled
 
 from ..cost.cardinality import group_rows, list_rows
 from ..cost.scope import EMPTY, Scope, scope_of
-from ..exec.rows import aggregate, distinct, eager, limit, procedure, project, sort, union, unwind
+from ..exec.rows import aggregate, eager, limit, project
 from ..exec.rows.filter import Filter
 from ..exec.rows.results import ProduceResults
 from ..exec.rows.weights import ExpandWeights
 from ..exec.runtime.operator import Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
-from ..exec.subqueries import apply
-from ..exec.writes import schema
 from ..exec.writes import update as write
-from ..exec.writes.merge import Merge
 from ..plan import nodes
 from ..plan.expr import Expr, Literal, Subquery, Variable, free_variables, is_expression, map_children
 from ..plan.nodes import ApplyKind, LogicalNode
@@ -46,12 +43,26 @@ from .catalog import PlanningCatalog
 from .distinct_rows import matches_as_sets
 from .eager import read_conflict, reads_what_it_writes, update_conflict
 from .factorising import bound_by_top, factorised
-from .merging import joints, key_writes, merge_conflict, other_matches
-from .outer_join import match_of, outer_join
+from .on_demand import (
+    apply,
+    distinct,
+    in_transactions,
+    load_csv,
+    merge,
+    merging,
+    outer_join,
+    path_search,
+    physical_search,
+    physical_subquery,
+    procedure,
+    schema,
+    sort,
+    union,
+    unwind,
+    update_bodies,
+    value_joins,
+)
 from .physical_match import plan_match
-from .physical_subquery import once, semijoin
-from .update_bodies import batched_body, keeps_order
-from .value_joins import joined_by_value, stable_matches
 
 GROUPS_GUESS = 0.1
 """The assumed fraction of distinct rows if a grouping key has no statistics."""
@@ -131,38 +142,34 @@ class PhysicalPlanner:
         matched = plan_match(graph, source, catalog, required, available, expression, fold, as_set, joins, is_stable)
         if context.optional is None or context.optional[0] is not node or not isinstance(node.input, nodes.Argument):
             return matched
-        return outer_join(graph, matched, context.optional[1], catalog, required, available, expression)
+        return outer_join.outer_join(graph, matched, context.optional[1], catalog, required, available, expression)
 
     def _is_stable(self, node: nodes.Match) -> bool:
         if self._read_only:
             return True
         if self._stable is None:
-            self._stable = stable_matches(self._root)
+            self._stable = value_joins.stable_matches(self._root)
         return id(node.graph) in self._stable
 
     def _path_search(self, node: nodes.PathSearch, required: frozenset[str], context: PlanContext) -> Operator:
-        from ..exec.paths.path_search import PathSearch, suits_bidirectional  # few statements need it
-
         expressions = expressions_of(node)
         below = ((required | _read(expressions)) - node.path.variables).union(node.path.bound)
         source = _unweighted_for(expressions, self.plan(node.input, below, context))
         (path,) = self._items((replace(node.path, steps=self._items(node.path.steps, context)),), context)
-        bidirectional = suits_bidirectional(path) and self._catalog.enabled("bidirectional_selector")
+        bidirectional = path_search.suits_bidirectional(path) and self._catalog.enabled("bidirectional_selector")
         if bidirectional:
             self._catalog.use("bidirectional_selector")
         walked = _rows(source) * PATHS_GUESS
         rows = _rows(source) if len(path.bound) == 2 else walked
         estimate = Estimate(rows, _cost(source) + walked * self._costs.var_expand_row_ns)
-        return PathSearch(source, path, required, bidirectional, estimate=estimate)
+        return path_search.PathSearch(source, path, required, bidirectional, estimate=estimate)
 
     def _search(self, node: nodes.Search, required: frozenset[str], context: PlanContext) -> Operator:
-        from .physical_search import plan_search  # few statements need it
-
         expressions = expressions_of(node)
         below = (required | _read(expressions)) & output_columns(node.input)
         source = _unweighted_for(expressions, self.plan(node.input, below, context))
         inside = PlanContext(scope_of(node, context.outer))
-        return plan_search(
+        return physical_search.plan_search(
             node,
             source,
             self._catalog.scoped(inside.outer),
@@ -172,11 +179,11 @@ class PhysicalPlanner:
         )
 
     def _search_among(self, node: nodes.SearchAmong, required: frozenset[str], context: PlanContext) -> Operator:
-        from .physical_search import plan_search_among  # few statements need it
-
         below = (required | _read(expressions_of(node))) - node.ranking.outputs
         source = self.plan(node.input, below, PlanContext(context.outer))
-        return plan_search_among(node.element, self._ranking(node.ranking, required, context), source, self._catalog)
+        return physical_search.plan_search_among(
+            node.element, self._ranking(node.ranking, required, context), source, self._catalog
+        )
 
     def _ranking(self, ranking: nodes.Ranking, required: frozenset[str], context: PlanContext) -> nodes.Ranking:
         """Plan the subqueries of ``ranking`` and drop its unused outputs."""
@@ -198,7 +205,7 @@ class PhysicalPlanner:
         cost = _cost(source) + _rows(source) * self._costs.filter_row_ns
         estimate = Estimate(_rows(source) * selectivity.of(resolved), cost, parts=(selectivity.part(resolved),))
         expression = partial(self._expression, context=context)
-        joined = joined_by_value(source, node, self._catalog, self._read_only, expression)
+        joined = value_joins.joined_by_value(source, node, self._catalog, self._read_only, expression)
         if joined is not source:
             estimate = Estimate(estimate.rows, _cost(source))
             source = joined.with_fields(estimate=estimate)
@@ -281,7 +288,7 @@ class PhysicalPlanner:
         inside = PlanContext(
             scope_of(node.outer, context.outer),
             existential=kind in (ApplyKind.SEMI, ApplyKind.ANTI),
-            optional=(match_of(node.inner), _rows(outer)) if may_join else None,
+            optional=(outer_join.match_of(node.inner), _rows(outer)) if may_join else None,
         )
         if updates:
             inner, per_row, subjects = self._body(node.inner, frozenset(shown), inside)
@@ -289,7 +296,7 @@ class PhysicalPlanner:
             inner, per_row, subjects = self.plan(node.inner, frozenset(shown), inside), False, ()
         repeated = not isinstance(node.outer, nodes.Argument) and kind in (ApplyKind.CROSS, ApplyKind.OPTIONAL)
         if repeated and not updates and not volatile:
-            inner = once(inner, arguments, self._catalog)
+            inner = physical_subquery.once(inner, arguments, self._catalog)
         rows = _rows(outer) * (max(_rows(inner), 1.0) if kind is ApplyKind.OPTIONAL else _rows(inner))
         if kind in (ApplyKind.SEMI, ApplyKind.ANTI, ApplyKind.UNIT):
             rows = _rows(outer)
@@ -299,8 +306,6 @@ class PhysicalPlanner:
         )
 
     def _in_transactions(self, node: nodes.InTransactions, required: frozenset[str], context: PlanContext) -> Operator:
-        from ..exec.subqueries.in_transactions import InTransactions
-
         passed = required & output_columns(node.input)
         shown = tuple(v for v in node.variables if v in required - passed)
         carried = tuple(sorted(passed.union(argument_variables(node.inner))))
@@ -308,16 +313,14 @@ class PhysicalPlanner:
         call = nodes.Apply(nodes.Argument(carried), node.inner, node.kind, shown)
         inner = self.plan(call, passed.union(shown), PlanContext(scope_of(node.input, context.outer)))
         batching = node.batching if node.batching.status in required else replace(node.batching, status=None)
-        return InTransactions(source, inner, batching, carried, tuple(sorted(passed)), shown)
+        return in_transactions.InTransactions(source, inner, batching, carried, tuple(sorted(passed)), shown)
 
     def _load_csv(self, node: nodes.LoadCsv, required: frozenset[str], context: PlanContext) -> Operator:
-        from ..exec.scans.load_csv import LoadCsv
-
         source = self.plan(node.input, (required - {node.variable}) | free_variables(node.source), context)
         rows = _rows(source) * FILE_ROWS_GUESS
         estimate = Estimate(rows, _cost(source) + rows * self._costs.other_row_ns)
         url = self._expression(node.source, context)
-        return LoadCsv(source, url, node.variable, node.headers, node.terminator, estimate=estimate)
+        return load_csv.LoadCsv(source, url, node.variable, node.headers, node.terminator, estimate=estimate)
 
     def _eager(self, node: nodes.Eager, required: frozenset[str], context: PlanContext) -> Operator:
         return eager.Eager(self.plan(node.input, required, context.blocking()))
@@ -345,10 +348,10 @@ class PhysicalPlanner:
     def _merge(self, node: nodes.Merge, required: frozenset[str], context: PlanContext) -> Operator:
         below = required | set(node.arguments) | _creation_reads(node) | _item_reads(node.on_create + node.on_match)
         below |= _read(e for e, _ in node.non_null)
-        conflict = merge_conflict(node)
+        conflict = merging.merge_conflict(node)
         plan = partial(self.plan, required=frozenset(node.variables), context=context)
         match = plan(node.match)
-        return Merge(
+        return merge.Merge(
             self.plan(node.input, below & output_columns(node.input), context),
             match,
             self._items(node.nodes, context),
@@ -361,10 +364,10 @@ class PhysicalPlanner:
             conflict.always,
             tuple(sorted(conflict.subjects)),
             tuple(sorted(update_conflict(node.on_match).subjects)),
-            () if conflict.always else key_writes(node),
-            joints(node),
+            () if conflict.always else merging.key_writes(node),
+            merging.joints(node),
             node.undirected,
-            *other_matches(node, match, not conflict.always, self._catalog, plan),
+            *merging.other_matches(node, match, not conflict.always, self._catalog, plan),
         )
 
     def _foreach(self, node: nodes.Foreach, required: frozenset[str], context: PlanContext) -> Operator:
@@ -381,9 +384,9 @@ class PhysicalPlanner:
         self, body: LogicalNode, required: frozenset[str], context: PlanContext
     ) -> tuple[Operator, bool, tuple[str, ...]]:
         """Plan an inner plan that writes; also return the ``per_row`` and ``subjects`` of its ``Apply``."""
-        batched, subjects = batched_body(body, self._catalog) or (None, ())
+        batched, subjects = update_bodies.batched_body(body, self._catalog) or (None, ())
         plan = self.plan(batched or body, required, context)
-        if batched is None or not keeps_order(plan):
+        if batched is None or not update_bodies.keeps_order(plan):
             return plan, True, ()
         self._catalog.use("batch_updates")
         return plan, False, tuple(sorted(subjects))
@@ -453,11 +456,11 @@ class PhysicalPlanner:
         plan = self.plan(logical, required, PlanContext(context.outer, existential=exists))
         if exists:
             expression = partial(self._expression, context=context)
-            plan = semijoin(logical, plan, self._catalog.scoped(context.outer), expression)
+            plan = physical_subquery.semijoin(logical, plan, self._catalog.scoped(context.outer), expression)
         if plan_is_volatile(logical):
             return replace(subquery, plan=plan)
         # Equal subqueries share one plan, and with it their results.
-        self._subqueries[key] = replace(subquery, plan=once(plan, subquery.arguments, self._catalog))
+        self._subqueries[key] = replace(subquery, plan=physical_subquery.once(plan, subquery.arguments, self._catalog))
         return self._subqueries[key]
 
     def _expressions(self, items: Iterable[Expr], context: PlanContext) -> tuple[Expr, ...]:

@@ -11,21 +11,11 @@ from collections.abc import Callable, Sequence
 from msgspec.structs import replace
 
 from ..exec.paths.expand import Expand, ExpandInto, ProjectEndpoints
-from ..exec.paths.intersect import Intersect, Leg
-from ..exec.paths.reach import Reach, is_reachability
-from ..exec.paths.shortest_path import ShortestPath
-from ..exec.paths.var_expand import VarLengthExpand
 from ..exec.rows.filter import Attempt, BoundNodes, Filter, Untried
-from ..exec.rows.hash_join import HashJoin
-from ..exec.rows.union import Union
-from ..exec.rows.value_join import ValueJoin
 from ..exec.rows.weights import ExpandWeights
 from ..exec.runtime.operator import Estimate, Operator
 from ..exec.scans.index_search import RelationshipIndexSearch
 from ..exec.scans.node_scan import ArgumentScan
-from ..exec.subqueries.apply import Apply, Foreach
-from ..exec.trees.fold import Fold
-from ..exec.writes.merge import Merge
 from ..exec.writes.update import Create, Delete, Update
 from ..plan.expr import (
     Call,
@@ -42,9 +32,21 @@ from ..plan.nodes import ApplyKind
 from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..plan.properties import expressions_of, graph_variables, is_volatile
 from .catalog import PlanningCatalog
-from .exclusions import with_exclusions
 from .join_errors import with_error_checks
 from .match_order import ordered
+from .on_demand import (
+    apply,
+    exclusions,
+    folded_tree,
+    hash_join,
+    intersect,
+    merge,
+    reach,
+    shortest_path,
+    union,
+    value_join,
+    var_expand,
+)
 from .patterns.bitsets import FEW
 from .patterns.parts import name_of, parts_of
 from .patterns.steps import (
@@ -132,8 +134,8 @@ def plan_match(
             catalog.use("index_union")
             arguments = tuple(sorted(_reads(graph) & available))
             estimate = Estimate(rows * each.rows, base + rows * each.cost)
-            return Apply(
-                input, Union(arms, made, True, estimate=each), ApplyKind.CROSS, made, arguments, estimate=estimate
+            return apply.Apply(
+                input, union.Union(arms, made, True, estimate=each), ApplyKind.CROSS, made, arguments, estimate=estimate
             )
     graph = planned
     match = _Match(graph, catalog, available, physical_expression, as_set, is_stable)
@@ -145,7 +147,7 @@ def plan_match(
         inner = inner.with_fields(estimate=Estimate(costed[-1].rows / max(rows, 1.0), costed[-1].cost / max(rows, 1.0)))
         made = tuple(sorted(v for v in required - available if v in match.variables))
         estimate = Estimate(costed[-1].rows, base + costed[-1].cost)
-        return Apply(outer, inner, ApplyKind.CROSS, made, arguments, estimate=estimate)
+        return apply.Apply(outer, inner, ApplyKind.CROSS, made, arguments, estimate=estimate)
     return match.whole(costed, _tested_arguments(graph, input, Estimate(rows, base)), required, base)
 
 
@@ -158,7 +160,8 @@ def _writes(operator: Operator) -> bool:
     waiting = [operator]
     while waiting:
         at = waiting.pop()
-        if isinstance(at, (Create, Update, Delete, Merge, Foreach)):
+        # No leaf writes, so the first MATCH of a statement does not import these operators.
+        if at.children and isinstance(at, (Create, Update, Delete, merge.Merge, apply.Foreach)):
             return True
         waiting.extend(at.children)
     return False
@@ -234,7 +237,7 @@ class _Match:
                         terms.append(following.predicate)
                         parts += parts_of(following, self._labels, self._selectivity, self._name)
                     test = self._filter(operator, terms, step.lenient, later[position])
-                    operator = with_exclusions(test, self._catalog)
+                    operator = exclusions.with_exclusions(test, self._catalog)
                     if operator is not test and test.input.estimate is not None:
                         parts += test.input.estimate.parts
                 case BindNode(path):
@@ -244,7 +247,7 @@ class _Match:
                     operator = self._seek_relationship(step, operator, solved, live, item, base)
                     solved.add(step.relationship.variable)
                 case Count(root):
-                    operator = Fold(operator, root)
+                    operator = folded_tree.Fold(operator, root)
                 case Project(relationship):
                     operator = self._project(relationship, operator, item, base)
                 case Follow() as step:
@@ -263,7 +266,7 @@ class _Match:
                     operator = self._join(step, operator, solved, live)
                     solved |= step.relationships
                     if (
-                        isinstance(operator, ValueJoin)
+                        isinstance(operator, value_join.ValueJoin)
                         and not operator.apart
                         and step.listed is None
                         and len(costed) <= FEW
@@ -401,15 +404,17 @@ class _Match:
         labels = self._nodes[step.target].labels
         for follow in step.legs:
             labels = self._catalog.labels_to_check(follow.relationship.types, follow.direction, labels)
-        legs: list[Leg] = []
+        legs: list[intersect.Leg] = []
         known = set(solved)
         for follow in step.legs:
             relationship = follow.relationship
             variable = relationship.variable
             unique = tuple(sorted(self._uniqueness.of(variable) & known))
-            legs.append(Leg(follow.source, variable, relationship.types, follow.direction, variable in live, unique))
+            legs.append(
+                intersect.Leg(follow.source, variable, relationship.types, follow.direction, variable in live, unique)
+            )
             known.add(variable)
-        return Intersect(input, step.target if step.target in live else None, tuple(legs), labels)
+        return intersect.Intersect(input, step.target if step.target in live else None, tuple(legs), labels)
 
     def _join(self, step: Join, input: Operator, solved: set[str], live: frozenset[str]) -> Operator:
         found = step.relationships
@@ -424,7 +429,7 @@ class _Match:
         values = tuple((self._expression(mine), self._expression(its)) for mine, its in step.values)
         if values:
             kept = self._is_stable()
-            return ValueJoin(
+            return value_join.ValueJoin(
                 input,
                 right,
                 (),
@@ -436,7 +441,7 @@ class _Match:
                 scans_max=step.scans_max,
                 listed=step.listed,
             )
-        return HashJoin(input, right, step.keys, tuple(sorted(shown)), apart, step.correlated)
+        return hash_join.HashJoin(input, right, step.keys, tuple(sorted(shown)), apart, step.correlated)
 
     def _follow(self, step: Follow, input: Operator, solved: set[str], live: frozenset[str]) -> Operator:
         relationship = step.relationship
@@ -451,7 +456,7 @@ class _Match:
         hop = None if hop is None else self._expression(hop)
         if relationship.shortest is not None:
             assert relationship.length is not None
-            return ShortestPath(
+            return shortest_path.ShortestPath(
                 input,
                 relationship.source,
                 relationship.target,
@@ -467,10 +472,10 @@ class _Match:
             )
         if relationship.length is not None:
             low, high = relationship.length.low, relationship.length.high
-            ends_only = self._as_set and is_reachability(low, high, shown is not None, bool(unique))
+            ends_only = self._as_set and reach.is_reachability(low, high, shown is not None, bool(unique))
             if ends_only and self._catalog.enabled("reachability"):
                 self._catalog.use("reachability")
-                return Reach(
+                return reach.Reach(
                     input,
                     step.source,
                     step.target if step.into or step.target in live else None,
@@ -483,7 +488,7 @@ class _Match:
                     labels,
                     step.into,
                 )
-            return VarLengthExpand(
+            return var_expand.VarLengthExpand(
                 input,
                 step.source,
                 shown,

@@ -40,7 +40,10 @@ def __getattr__(name: str) -> "Any":
     if name in _HOMES:
         from importlib import import_module
 
-        value = getattr(import_module(_HOMES[name]), name)
+        from memoradb.core.garbage import tenured
+
+        with tenured():
+            value = getattr(import_module(_HOMES[name]), name)
         globals()[name] = value
         return value
     raise AttributeError(f"module 'memoradb' has no attribute {name!r}")

@@ -27,9 +27,8 @@ from ..index.rebuilt import RebuiltIndex
 from ..properties.column import PropertyColumn
 from ..store.graph_store import GraphStore
 from ..store.requests import RequestTable
+from ..store.search_indexes import is_fulltext, is_vector
 from ..store.snapshot import Snapshot
-from ..text.fulltext import FulltextIndex
-from ..vector.vector_index import VectorIndex
 from ..view import Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
@@ -124,10 +123,10 @@ def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False
     for i, (type, adjacency, _) in enumerate(pin.types):
         yield partial(adjacency.installed, pin.bases[type], sections[f"edges/adjacency-{i}"])
     for i, index in enumerate(pin.indexes.values()):
-        if isinstance(index, FulltextIndex):
+        if is_fulltext(index):
             yield partial(index.installed, sections, _index_section(index.definition, i))
     for index in pin.indexes.values():
-        if isinstance(index, VectorIndex):
+        if is_vector(index):
             yield partial(index.installed, sections)
     yield store.refresh
 
@@ -173,9 +172,9 @@ def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
         store.live_by_type[type] = types["live"][i]
     for i, definition in enumerate(map(definition_from_value, indexes["definitions"])):
         index = store.indexes[definition.name] = store.make_index(definition)
-        if isinstance(index, RebuiltIndex | FulltextIndex):
+        if isinstance(index, RebuiltIndex) or is_fulltext(index):
             index.fill_later(lambda definition=definition: store.indexed_values(definition), store.run_build)
-        if isinstance(index, FulltextIndex):
+        if is_fulltext(index):
             index.on_rebuilt = lambda: None if store.builder is None else store.builder.on_built()
         if index.load(sections, _index_section(definition, i)):
             continue

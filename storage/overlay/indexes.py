@@ -27,12 +27,11 @@ from ..index.condition import Condition
 from ..index.index import Index
 from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
-from ..text.fulltext import FulltextIndex
-from ..text.reader import TextReader
-from ..vector.vector_index import Source, VectorIndex
+from ..store.search_indexes import is_fulltext, is_vector, vector_index
 from ..view import Element, IndexDefinition, IndexKind, RangeBound, Scored
 
 if TYPE_CHECKING:
+    from ..text.reader import TextReader
     from .view import OverlayView
 
 _NONE = np.zeros(0, np.int64)
@@ -66,7 +65,7 @@ class _Private(Struct):
 
     def update(self, view: OverlayView, stale: BitMap) -> None:
         """Replace the entries of ``stale`` with the current values."""
-        index, rows, is_fork = self.index, self.rows, isinstance(self.index, FulltextIndex)
+        index, rows, is_fork = self.index, self.rows, is_fulltext(self.index)
         while self.added:
             check_cancelled()
             rows.update(_rows(*self.added.pop()))
@@ -178,9 +177,9 @@ class OwnIndexes:
         if _untouched(view):
             return view.base.vector_search(name, query, k, candidates)
         private = self._own(view, name)
-        if not isinstance(private.index, VectorIndex):
+        if not is_vector(private.index):
             raise EntityNotFound(f"`{name}` is no vector index.", detail="IndexNotFound")
-        parts = [private.index.search(query, k, Source(view.property, 0), candidates)]
+        parts = [private.index.search(query, k, vector_index.Source(view.property, 0), candidates)]
         if not _is_own(view, name):
             if dirty := private.dirty:
                 top = view.changes.chunks(private.index.definition.element).base
@@ -193,7 +192,7 @@ class OwnIndexes:
         if _untouched(view):
             return view.base.text_reader(name)
         index = self._own(view, name).index
-        if not isinstance(index, FulltextIndex):
+        if not is_fulltext(index):
             raise EntityNotFound(f"`{name}` is no full-text index.", detail="IndexNotFound")
         return index.reader(0, view.text_graph())
 

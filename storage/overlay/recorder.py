@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -22,9 +22,8 @@ from memoradb.core.values import Value
 
 from ..index.condition import Condition, between
 from ..store.constraints import check_view
+from ..store.search_indexes import TextSearches, similarity
 from ..store.statistics import ViewStatistics
-from ..text.reader import TextReader, TextSearches
-from ..vector.similarity import Similarity
 from ..view import (
     Counters,
     Direction,
@@ -39,6 +38,10 @@ from ..view import (
 )
 from .overlay import Overlay
 from .read_set import ReadSet
+
+if TYPE_CHECKING:
+    from ..text.reader import TextReader
+
 
 SCORE_MARGIN: Final = 1e-6
 """Tolerance for rounding: a vector's score varies slightly with the batch in which it is computed."""
@@ -318,7 +321,7 @@ class Recorder(TextSearches):
         definition = self._definition(name)
         if definition is not None and len(found.slots) == k > 0:
             # Vectors that score below the last hit cannot change the result.
-            score, least = Similarity(definition).scorer(query), float(found.scores[-1]) - SCORE_MARGIN
+            score, least = similarity.Similarity(definition).scorer(query), float(found.scores[-1]) - SCORE_MARGIN
             self._reads.index_test(definition, lambda values: (got := score(values[0])) is not None and got >= least)
         else:
             self._index_scan(name)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import chain
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -29,10 +29,9 @@ from memoradb.core.values import Value
 from ..graph.bitmaps import bitmap_of, contained
 from ..index.condition import Condition
 from ..properties.overwrites import replaced
+from ..store.search_indexes import TextSearches, links
 from ..store.snapshot import Snapshot
 from ..store.statistics import ViewStatistics
-from ..text.links import Graph
-from ..text.reader import TextReader, TextSearches
 from ..view import (
     ONLINE,
     Counters,
@@ -53,6 +52,9 @@ from ..view import (
 from .adjacency import OwnAdjacency
 from .changes import Changes, copied
 from .indexes import OwnIndexes
+
+if TYPE_CHECKING:
+    from ..text.reader import TextReader
 
 
 class OverlayView(TextSearches):
@@ -463,10 +465,12 @@ class OverlayView(TextSearches):
     def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
         return self._indexes.vector_search(self, name, query, k, candidates)
 
-    def text_graph(self) -> Graph:
+    def text_graph(self) -> links.Graph:
         """Return the relationships along which full-text indexes find neighbours."""
         changes = self.changes
-        return Graph(self, changes.relationships.top, self.base.deleted_relationships | changes.dead_relationships)
+        return links.Graph(
+            self, changes.relationships.top, self.base.deleted_relationships | changes.dead_relationships
+        )
 
     def text_reader(self, name: str) -> TextReader:
         return self._indexes.text_reader(self, name)

@@ -41,10 +41,9 @@ from ..index.text_index import TextIndex
 from ..properties.column import PropertyColumn
 from ..properties.pieced import decoded_cache
 from ..properties.undo import UndoLog
-from ..text.fulltext import FulltextIndex
-from ..vector.vector_index import VectorIndex
 from ..view import Element, IndexDefinition, IndexKind
 from .requests import RequestTable
+from .search_indexes import fulltext, vector_index
 from .statistics import Measured
 
 if TYPE_CHECKING:
@@ -320,9 +319,9 @@ class GraphStore:
     def _empty_index(definition: IndexDefinition) -> Index:
         match definition.kind:
             case IndexKind.VECTOR:
-                return VectorIndex(definition)
+                return vector_index.VectorIndex(definition)
             case IndexKind.FULLTEXT:
-                return FulltextIndex(definition)
+                return fulltext.FulltextIndex(definition)
             case IndexKind.TEXT:
                 return TextIndex(definition)
             case IndexKind.POINT:

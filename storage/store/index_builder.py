@@ -22,8 +22,7 @@ from ..index.declared import POSTPONED
 from ..index.index import Index
 from ..index.populating import ONLINE_ROWS_MIN, PopulatingIndex
 from ..index.rebuilt import RebuiltIndex
-from ..vector.segment import warn_of_scans
-from ..vector.vector_index import Source, VectorIndex
+from .search_indexes import is_vector, segment, vector_index
 
 if TYPE_CHECKING:
     from .graph_store import GraphStore
@@ -111,7 +110,7 @@ class IndexBuilder:
     def renew(self) -> None:
         """Start work on the graphs of the vector indexes that need it. Any thread may call this."""
         for index in self._store.indexes.values():
-            if isinstance(index, VectorIndex) and index not in self._threads and index.is_due(self._store.position):
+            if is_vector(index) and index not in self._threads and index.is_due(self._store.position):
                 self._spawn(index, partial(self._link, index))
 
     def is_building(self, name: str | None) -> bool:
@@ -143,18 +142,18 @@ class IndexBuilder:
                 self._threads[index] = thread
                 atexit.register(self._join, EXIT_SECONDS)  # a thread that returns from C++ during exit would abort
 
-    def _link(self, index: VectorIndex) -> bool:
+    def _link(self, index: vector_index.VectorIndex) -> bool:
         """Run one step of a graph's build. After a failure, searches scan and later writes cause a retry."""
         head, name, has_linked = self._store.head(), index.definition.name, False
         try:
             with suppress(SnapshotTooOld):
-                has_linked = index.build_step(Source(head.property, head.position))
+                has_linked = index.build_step(vector_index.Source(head.property, head.position))
         except Cancelled:
             return False
         except Exception as error:  # the library may raise anything
             if name not in self._failing:
                 self._failing.add(name)
-                warn_of_scans(f"Building the graph of index `{name}` failed", error)
+                segment.warn_of_scans(f"Building the graph of index `{name}` failed", error)
             return False
         if has_linked:
             self._failing.discard(name)
@@ -178,7 +177,7 @@ class IndexBuilder:
     def stop(self) -> None:
         """Cancel unfinished builds and join their threads. Do not call this with the writer lock held."""
         self._join()
-        if any(isinstance(index, VectorIndex) and index.unsaved_rows for index in self._store.indexes.values()):
+        if any(is_vector(index) and index.unsaved_rows for index in self._store.indexes.values()):
             self.on_built()
 
     def await_build(self, build: Callable[[], None]) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import weakref
 from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING
 
 import numpy as np
 from pyroaring import BitMap
@@ -19,10 +20,6 @@ from ..index.index import Index
 from ..index.populating import PopulatingIndex
 from ..index.range_index import RangeIndex, between
 from ..index.rebuilt import RebuiltIndex
-from ..text.fulltext import FulltextIndex
-from ..text.links import Graph
-from ..text.reader import TextReader, TextSearches
-from ..vector.vector_index import Source, VectorIndex
 from ..view import (
     Element,
     IndexDefinition,
@@ -32,8 +29,12 @@ from ..view import (
     Statistics,
 )
 from .elements import Elements
+from .search_indexes import TextSearches, fulltext, is_fulltext, is_vector, links, vector_index
 from .state_hash import state_hash
 from .statistics import SnapshotStatistics
+
+if TYPE_CHECKING:
+    from ..text.reader import TextReader
 
 
 class Snapshot(Elements, TextSearches):
@@ -162,28 +163,28 @@ class Snapshot(Elements, TextSearches):
 
     def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
         index = self._search_index(name)
-        if not isinstance(index, VectorIndex):
+        if not is_vector(index):
             raise EntityNotFound(f"`{name}` is no vector index.", detail="IndexNotFound")
-        found = index.search(query, k, Source(self.property, self.position), candidates)
+        found = index.search(query, k, vector_index.Source(self.property, self.position), candidates)
         self.check_undo()
         return found
 
-    def _fulltext_index(self, name: str) -> FulltextIndex:
+    def _fulltext_index(self, name: str) -> fulltext.FulltextIndex:
         index = self._search_index(name)
-        if not isinstance(index, FulltextIndex):
+        if not is_fulltext(index):
             raise EntityNotFound(f"`{name}` is no full-text index.", detail="IndexNotFound")
         return index
 
-    def text_graph(self) -> Graph:
+    def text_graph(self) -> links.Graph:
         """Return the relationships along which full-text indexes find neighbours."""
-        return Graph(self, self.relationships_top, self.deleted_relationships)
+        return links.Graph(self, self.relationships_top, self.deleted_relationships)
 
     def text_reader(self, name: str) -> TextReader:
         reader = self._fulltext_index(name).reader(self.position, self.text_graph())
         self.check_undo()
         return reader
 
-    def text_fork(self, name: str) -> FulltextIndex:
+    def text_fork(self, name: str) -> fulltext.FulltextIndex:
         """Return a private copy of a full-text index, for a transaction to change."""
         fork = self._fulltext_index(name).forked(self.position, self.text_graph())
         self.check_undo()

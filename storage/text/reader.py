@@ -225,21 +225,6 @@ class TextReader:
         return [TextTerm(names[term], documents.item(term), occurrences.item(term)) for term in paced(used)]
 
 
-class TextSearches:
-    """Gives a view its full-text methods, in terms of ``text_reader``."""
-
-    def text_reader(self, name: str) -> TextReader:
-        raise NotImplementedError
-
-    def text_search(
-        self, name: str, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None
-    ) -> TextHits:
-        return self.text_reader(name).search(query, k, candidates)
-
-    def text_terms(self, name: str, slot: int | None = None) -> list[TextTerm]:
-        return self.text_reader(name).terms(slot)
-
-
 def _elements(corpus: Corpus, terms: Sequence[Postings], matching: BitMap | None) -> BitMap:
     """Return the elements that match, given a result of ``_evaluated``."""
     if matching is None:

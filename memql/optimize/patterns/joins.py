@@ -11,10 +11,10 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 
-from ...exec.rows.value_join import START_ROWS
 from ...plan.expr import Call, Expr, Variable, free_variables
 from ...plan.failure import cannot_fail, failing_parts, is_safe
 from ...plan.pattern import PatternRelationship
+from ..on_demand import value_join
 from .bitsets import PatternIndex
 from .estimates import Estimates
 from .extensions import Extensions
@@ -267,7 +267,7 @@ class Joins:
         for number in equal:
             rows *= self._estimates.share_kept(number, left)
         read = part.cost + part.rows * costs.call_ns * sum(not is_safe(its) for _, its in equal.values())
-        scan = read + (START_ROWS + part.rows) * costs.filter_row_ns
+        scan = read + (value_join.START_ROWS + part.rows) * costs.filter_row_ns
         build = read + part.rows * len(equal) * costs.value_hash_ns
         hashed = build + self._join_cost(left.rows, part.rows, rows, len(equal))
         hashed += left.rows * len(equal) * costs.value_hash_ns

@@ -14,8 +14,10 @@ def get_ready() -> None:
     """
     import memoradb.server.wire.listener
     import memoradb.sharing.host  # noqa: F401
+    from memoradb.core.lazy_modules import import_lazy_modules
     from memoradb.database import open_here
 
+    import_lazy_modules()
     with open_here(None) as database:
         database.execute("MERGE (n:Note {text: $text}) SET n.read = true RETURN n.text ORDER BY n.text", {"text": ""})
         database.execute("MATCH (n:Note) WHERE n.text = $text RETURN count(*)", {"text": ""})

@@ -6,7 +6,7 @@ import pytest
 
 from memoradb.storage.engine import Engine
 from memoradb.storage.overlay.recorder import Recorder
-from memoradb.storage.text.reader import TextSearches
+from memoradb.storage.store.search_indexes import TextSearches
 from memoradb.storage.view import GraphView, GraphWriter
 
 UNCHANGING = {"relationship_type", "coded_types", "endpoints", "ids", "element_id"}

@@ -1,0 +1,44 @@
+"""The operators and planning steps that simple statements do not need. Each is imported on first use."""
+
+from typing import TYPE_CHECKING
+
+from memoradb.core.lazy_modules import LazyModule
+
+if TYPE_CHECKING:
+    from ..exec.paths import intersect, path_search, reach, shortest_path, var_expand
+    from ..exec.rows import distinct, hash_join, procedure, sort, union, unwind, value_join
+    from ..exec.scans import load_csv
+    from ..exec.subqueries import apply, in_transactions
+    from ..exec.trees import factorised as factorised_tree
+    from ..exec.trees import fold as folded_tree
+    from ..exec.trees import message_passing
+    from ..exec.writes import merge, schema
+    from . import exclusions, merging, outer_join, physical_search, physical_subquery, update_bodies, value_joins
+else:
+    intersect = LazyModule("memoradb.memql.exec.paths.intersect")
+    path_search = LazyModule("memoradb.memql.exec.paths.path_search")
+    reach = LazyModule("memoradb.memql.exec.paths.reach")
+    shortest_path = LazyModule("memoradb.memql.exec.paths.shortest_path")
+    var_expand = LazyModule("memoradb.memql.exec.paths.var_expand")
+    distinct = LazyModule("memoradb.memql.exec.rows.distinct")
+    hash_join = LazyModule("memoradb.memql.exec.rows.hash_join")
+    procedure = LazyModule("memoradb.memql.exec.rows.procedure")
+    sort = LazyModule("memoradb.memql.exec.rows.sort")
+    union = LazyModule("memoradb.memql.exec.rows.union")
+    unwind = LazyModule("memoradb.memql.exec.rows.unwind")
+    value_join = LazyModule("memoradb.memql.exec.rows.value_join")
+    load_csv = LazyModule("memoradb.memql.exec.scans.load_csv")
+    apply = LazyModule("memoradb.memql.exec.subqueries.apply")
+    in_transactions = LazyModule("memoradb.memql.exec.subqueries.in_transactions")
+    factorised_tree = LazyModule("memoradb.memql.exec.trees.factorised")
+    folded_tree = LazyModule("memoradb.memql.exec.trees.fold")
+    message_passing = LazyModule("memoradb.memql.exec.trees.message_passing")
+    merge = LazyModule("memoradb.memql.exec.writes.merge")
+    schema = LazyModule("memoradb.memql.exec.writes.schema")
+    exclusions = LazyModule("memoradb.memql.optimize.exclusions")
+    merging = LazyModule("memoradb.memql.optimize.merging")
+    outer_join = LazyModule("memoradb.memql.optimize.outer_join")
+    physical_search = LazyModule("memoradb.memql.optimize.physical_search")
+    physical_subquery = LazyModule("memoradb.memql.optimize.physical_subquery")
+    update_bodies = LazyModule("memoradb.memql.optimize.update_bodies")
+    value_joins = LazyModule("memoradb.memql.optimize.value_joins")

@@ -1,0 +1,39 @@
+"""Opening a database and running a simple query imports only what they need."""
+
+import gc
+import sys
+
+import memoradb
+from memoradb.core.garbage import tenured
+from tests.end_to_end.checkout import run
+from tests.end_to_end.processes import environment
+
+PROGRAM = """
+import gc, sys, memoradb
+with memoradb.open("graph") as db:
+    db.execute("MATCH (p:Person {id: 1})-[:KNOWS]->(q) RETURN count(q), min(q.age)")
+assert gc.isenabled()
+print(*sys.modules)
+memoradb.core.lazy_modules.import_lazy_modules()
+print(*memoradb.core.lazy_modules._NAMES)
+"""
+UNNEEDED = ("cluster", "consensus", "server", "memory.operations", "memql.explain", "storage.text", "storage.vector")
+MODULES_MAX = 410
+"""The number of MemoraDB's own modules. Each adds about 0.1 % to the time until the first answer."""
+
+
+def test_a_simple_query_imports_no_other_features(tmp_path):
+    with memoradb.open(tmp_path / "graph") as db:
+        db.execute("CREATE INDEX FOR (p:Person) ON (p.id)")
+        db.execute("UNWIND range(1, 999) AS i CREATE (:Person {id: i})-[:KNOWS]->(:Person {age: i})")
+    printed = run(sys.executable, "-c", PROGRAM, cwd=tmp_path, env=environment()).stdout
+    loaded, lazy = (set(line.split()) for line in printed.splitlines())
+    assert not loaded & {*lazy, *(f"memoradb.{name}" for name in UNNEEDED), "asyncio", "scipy", "pyarrow"}
+    assert sum(name.startswith("memoradb.") for name in loaded) <= MODULES_MAX
+
+
+def test_importing_leaves_frozen_objects_frozen():
+    gc.freeze()
+    with tenured():
+        pass
+    assert gc.get_freeze_count()
