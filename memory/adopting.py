@@ -61,7 +61,8 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
     counts.known = sum(len(document["items"]) for document in documents) - counts.added - counts.forgotten
 
     if new:
-        store_items(call, new, with_similar=False)
+        rejected = sum(stored.status == "rejected" for stored in store_items(call, new, with_similar=False))
+        counts.added, counts.forgotten = counts.added - rejected, counts.forgotten + rejected
         grown = (one for one in accepted if one["title"] and any(_key(item) not in held for item in one["items"]))
         call.rows(_TITLE, rows=[[one["items"][0].get("session"), one["title"]] for one in grown])
     hold(call, changed)

@@ -12,6 +12,7 @@ from memoradb.core.values import Value
 from .call import Call
 from .facts import Topic, settle_again
 from .fields import to_value
+from .rejection import KEYS, claims, retraction
 from .schema import CURRENT, MEDIUM, STALE_VECTORS, MemoryType
 from .storing import TIMES, Stored, check, key_of, store_items
 from .telling import Item
@@ -23,8 +24,14 @@ MATCH (m:Memory {id: $id})
 RETURN m {.*}, labels(m), [(m)-[:ABOUT]->(e:Entity) | e.name], [(m)-[:ABOUT]->(c:Concept) | c.name]"""
 _SET: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
 _UNLINK: Final = "MATCH (:Memory {{id: $id}})-[r:ABOUT]->(n:{}) WHERE NOT n.key IN $keys DELETE r"
-_HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.locked, m.subject, m.predicate, m.space"
-_FORGET: Final = "MATCH (m:Memory {id: $id}) SET m.status = $status"
+_HELD: Final = """\
+MATCH (m:Memory {id: $id}) RETURN m {.status, .locked, .ended_by, .content, .subject, .predicate, .object, .space}"""
+_HAND_OVER: Final = """\
+MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'ended'}), (next:Memory {id: $next})
+WHERE NOT coalesce(old.locked, false) AND next <> old
+SET old.ended_by = $next, old.valid_to =
+  CASE old.valid_to WHEN coalesce(m.valid_from, m.at) THEN coalesce(next.valid_from, next.at) ELSE old.valid_to END
+CREATE (next)-[:SUPERSEDES]->(old)"""
 _RESTORE: Final = """\
 MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'ended'})
 WHERE NOT coalesce(old.locked, false)
@@ -39,6 +46,10 @@ _ABSORB: Final = """\
 UNWIND $others AS other MATCH (m:Memory {id: $id}), (old:Memory {id: other})
 SET old.status = 'archived', old.ended_by = $id
 CREATE (m)-[:SUPERSEDES]->(old)"""
+_KEEP_WORDING: Final = """\
+MATCH (m:Memory {id: $id})
+CREATE (m)-[:FROM]->(:Episode {id: $episode, text: m.content, merged_as: $merged, speaker: m.speaker, space: m.space,
+  at: m.at, source: m.source, trust: m.trust})"""
 _CARRIED: Final = ("speaker", "role", "space", "importance", "confidence", "subject", "predicate", "object")
 """Properties that a replacement inherits from the old memory unless the caller overrides them."""
 _SETTINGS: Final = ("pinned", "locked", "review_by")
@@ -96,7 +107,10 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
     named = {name: given.pop(name) for name in known.names if name in given}
     type = given.pop("type", None)
     values = known.values | to_value(given)
-    check(cast("Item", values))
+    has_derived_end = "ended_by" in values and "valid_to" not in given
+    check(cast("Item", values | {"valid_to": None} if has_derived_end else values))
+    if values.get("status") == "retracted":
+        values |= claims(values)
     times = known.named_times()
     if times is not None:
         said = {"speaker", "space", *times, *(name for name in TIMES if name in given)}
@@ -149,7 +163,7 @@ def replace(call: Call, known: Known, given: dict[str, Any]) -> Stored:
         item["key"] = known.values["key"]
     if known.values.get("locked"):  # the caller has overridden the lock
         call.rows(_SET, id=known.id, values={"locked": None})
-    (stored,) = store_items(call, [cast("Item", item)], with_similar=False)
+    (stored,) = store_items(call, [cast("Item", item)], with_similar=False, deliberate=True)
     settings = {name: value for name in _SETTINGS if (value := given.get(name, known.values.get(name))) is not None}
     if settings:
         call.rows(_SET, id=stored.id, values=settings)
@@ -158,20 +172,32 @@ def replace(call: Call, known: Known, given: dict[str, Any]) -> Stored:
 
 def forget_one(call: Call, id: str, mode: str) -> tuple[str, list[str]]:
     """Retract or archive a memory. Return its status and the ids of memories that become current again."""
-    found = call.rows(_HELD, id=id)
-    if not found:
-        raise no_memory(id)
-    status, locked, *about = found[0]
-    check_lock(id, locked)
-    if status == "retracted" or status == mode:
-        return status, []
-    call.rows(_FORGET, id=id, status=mode)
-    if mode == "archived":
-        return mode, []
-    restored = call.rows(_RESTORE, id=id)
-    topics = {tuple(topic) for topic in (about, *(rest for _, *rest in restored)) if topic[0] is not None}
-    settled = settle_again(call, cast("Iterable[Topic]", sorted(topics, key=str)))
-    return mode, list(dict.fromkeys([*(old for old, *_ in restored), *settled]))
+    return forget_all(call, [id], mode)[id]
+
+
+def forget_all(call: Call, ids: Iterable[str], mode: str) -> dict[str, tuple[str, list[str]]]:
+    """Return ``forget_one`` for each id, settling each topic only after the last of its facts."""
+    outcomes: dict[str, tuple[str, list[str]]] = {}
+    last: dict[Any, str] = {}
+    for id in dict.fromkeys(ids):
+        found = call.rows(_HELD, id=id)
+        if not found:
+            raise no_memory(id)
+        ((memory,),) = found
+        check_lock(id, memory["locked"])
+        if memory["status"] in ("retracted", mode):
+            outcomes[id] = memory["status"], []
+            continue
+        call.rows(_SET, id=id, values=retraction(memory) if mode == "retracted" else {"status": mode})
+        if mode == "retracted" and memory["status"] == "ended":  # what it had replaced stays outdated
+            call.rows(_HAND_OVER, id=id, next=memory["ended_by"])
+        restored = call.rows(_RESTORE, id=id) if mode == "retracted" else []
+        outcomes[id] = mode, [old for old, *_ in restored]
+        topics = [(memory["subject"], memory["predicate"], memory["space"]), *(row[1:] for row in restored)]
+        last |= {topic: id for topic in topics if None not in topic[:2]}
+    for topic, id in last.items():
+        outcomes[id][1].extend(settle_again(call, [topic]))
+    return outcomes
 
 
 def revive_one(call: Call, known: Known) -> bool:
@@ -182,12 +208,13 @@ def revive_one(call: Call, known: Known) -> bool:
     values: dict[str, Value] = {"status": "active", "version": known.version + 1, "checked_at": call.now}
     if known.values["status"] == "ended" or "ended_by" in known.values:
         values |= {"ended_by": None, "valid_to": None}
-    call.rows(_SET, id=known.id, values=values)
+    call.rows(_SET, id=known.id, values=values | dict.fromkeys(KEYS))
     call.rows(_DETACH_SUCCESSORS, id=known.id)
     call.rows(_END_AGAIN, id=known.id, current=list(CURRENT))
     if known.topic is not None:
         settle_again(call, [known.topic])
-        if later := Known(call, known.id).values.get("ended_by"):
+        later = Known(call, known.id).values.get("ended_by")
+        if later and known.values["status"] == "ended":  # a forgotten fact returns to its place in the past
             raise ArgumentError(f"The later fact `{later}` ends memory `{known.id}`.", hint="Retract that first.")
     return True
 
@@ -210,6 +237,7 @@ def merge_into(call: Call, kept: Known, others: list[Known], content: str | None
         given["pinned"] = True
     if content not in (None, kept.values["content"]):
         given |= {"content": content, "trust": min(known.values.get("trust", MEDIUM) for known in memories)}
+        call.rows(_KEEP_WORDING, id=kept.id, episode=call.new_id(), merged=content)
     call.rows(_ABSORB, id=kept.id, others=[known.id for known in others])
     correct(call, kept, given)
     settle_again(call, [known.topic for known in others if known.topic])

@@ -24,12 +24,11 @@ from memoradb.core.pieces import checked
 
 from .call import Call
 from .changing import forget_one
-from .operations.transfer import KEY_PREFIX
+from .facts import GRAPH_PREFIX
 from .schema import CURRENT
 from .storing import store_items
 from .telling import Item
 
-_PREFIX: Final = f"{KEY_PREFIX}graph:"
 _MEMORIES: Final = """\
 MATCH (m:Memory) WHERE m.key STARTS WITH $prefix AND m.status IN $current AND m.space IS NULL
 RETURN m.id, m.key, m.content, m.object ORDER BY m.id"""
@@ -92,7 +91,7 @@ def relation_item(relation: Relation, number: int = 0) -> Item:
 
 
 def _key(*parts: str | int) -> str:
-    return _PREFIX + json.dumps(parts, ensure_ascii=False, separators=(",", ":"))
+    return GRAPH_PREFIX + json.dumps(parts, ensure_ascii=False, separators=(",", ":"))
 
 
 def _fact(key: str, subject: str, predicate: str, value: str) -> Item:
@@ -122,9 +121,9 @@ class Graph:
         self._entities: dict[Owner, _Held] = {}
         self._relations: dict[str, Relation] = {}
         self._new: list[Item] = []
-        for id, key, content, value in checked(call.rows(_MEMORIES, prefix=_PREFIX, current=list(CURRENT))):
+        for id, key, content, value in checked(call.rows(_MEMORIES, prefix=GRAPH_PREFIX, current=list(CURRENT))):
             try:
-                kind, name, type, number, end, _ = _KEY.decode(key.removeprefix(_PREFIX))
+                kind, name, type, number, end, _ = _KEY.decode(key.removeprefix(GRAPH_PREFIX))
             except DecodeError:  # callers of ``store`` may choose any key
                 continue
             self._keys.add(key)
@@ -213,7 +212,7 @@ class Graph:
     def write(self) -> None:
         """Store the added memories."""
         if self._new:
-            store_items(self._call, self._new, with_similar=False)
+            store_items(self._call, self._new, with_similar=False, deliberate=True)
 
     def _touching(self, names: set[str]) -> dict[str, Relation]:
         return {id: link for id, link in self._relations.items() if link.start in names or link.to in names}

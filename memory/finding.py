@@ -12,7 +12,7 @@ from memoradb.core.temporal import DateTime
 
 from .call import Call
 from .schema import CURRENT
-from .selection import check_period
+from .selection import IN_STATUSES, check_period
 
 if TYPE_CHECKING:
     from .recall.ranking import Hit
@@ -38,8 +38,8 @@ class Found(msgspec.Struct):
 
 
 _SHOWN: Final = ("at", "speaker", "status", "source", "trust")
-_PINNED: Final = """\
-MATCH (m:Memory) WHERE m.pinned AND m.status IN $statuses AND coalesce(m.space, '') = coalesce($space, '')
+_PINNED: Final = f"""\
+MATCH (m:Memory) WHERE m.pinned AND {IN_STATUSES} AND coalesce(m.space, '') = coalesce($space, '')
 RETURN id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"""
 
 
@@ -105,7 +105,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 at=at,
                 speaker=speaker,
                 session=sessions.get(hit.session),
-                status=status or "active",
+                status="ended" if hit.has_lapsed else status or "active",
                 source=source,
                 trust=trust or 3,
                 passage=hit.passage.offsets,

@@ -13,6 +13,7 @@ from memoradb.core.origin import Origin
 from memoradb.storage.view import Element, GraphView
 
 from .question_log import ITEMS_MAX, excerpt
+from .rejection import KEYS
 from .schema import BOOKKEEPING
 from .undoing import undone_by
 
@@ -104,7 +105,7 @@ def _digest(view: GraphView, commit: Commit) -> Digest:
             effects.append(_effect(key, value))
 
     for put in changes.properties:
-        if put.element is Element.NODE and put.key not in BOOKKEEPING and put.key != "last":
+        if put.element is Element.NODE and put.key not in BOOKKEEPING and put.key not in ("last", *KEYS):
             touch(put.ids, put.key, put.values)
     for label in changes.labels:
         touch(label.ids, "type")

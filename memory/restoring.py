@@ -15,6 +15,7 @@ from .adopting import DOCUMENT_INDEX
 from .call import Call
 from .facts import hold
 from .operations.transfer import IDENTITY, KEY_PREFIX, Imported, Links, Node
+from .rejection import Rejections
 from .schema import CURRENT, FORGOTTEN, make_schema
 
 _FIND: Final = """\
@@ -41,6 +42,7 @@ def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
     by_key: dict[str, list[Any]] = defaultdict(list)
     for key, memory in call.rows(_BY_KEY, keys=[node["properties"].get("key") for node in nodes]):
         by_key[key].append(memory)
+    rejections = Rejections(call, [node["properties"] for node in nodes])
     counts, ended, sessions = Imported(), dict[str, Any](), list[Any]()
     new: dict[tuple[str, ...], list[Any]] = defaultdict(list)
     for (label, value), node in named.items():
@@ -51,6 +53,8 @@ def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
         elif label == "Memory" and (same := ours or _duplicate(node, by_key[str(theirs.get("key"))])):
             counts.forgotten += same["status"] in FORGOTTEN
             counts.known += same["status"] not in FORGOTTEN
+        elif label == "Memory" and {*rejections.of(_as_told(theirs))} - {*node["same_key"]}:
+            counts.forgotten += 1
         elif ours is None:
             new[tuple(node["labels"])].append(theirs)
             counts.added += label == "Memory"
@@ -83,6 +87,12 @@ def restore_links(call: Call, all_links: Sequence[Links]) -> None:
                     new[type].append({"source": start["node"], "target": end["node"], "properties": properties})
     for type, rows in new.items():
         call.rows(_LINK, type=type, rows=rows)
+
+
+def _as_told(memory: dict[str, Any]) -> dict[str, Any]:
+    """Return a memory's properties without the dates of validity that were derived."""
+    derived = {"valid_from": memory.get("valid_from") == memory.get("at"), "valid_to": "ended_by" in memory}
+    return {name: value for name, value in memory.items() if not derived.get(name)}
 
 
 def _name(node: Node) -> tuple[str, Any]:

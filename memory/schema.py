@@ -125,6 +125,8 @@ SCHEMA: Final = {
     "memory_key": "CREATE INDEX memory_key IF NOT EXISTS FOR (m:Memory) ON (m.key)",
     "memory_at": "CREATE INDEX memory_at IF NOT EXISTS FOR (m:Memory) ON (m.at)",
     "memory_fact": "CREATE INDEX memory_fact IF NOT EXISTS FOR (m:Memory) ON (m.subject, m.predicate)",
+    "memory_retracted_text": "CREATE INDEX memory_retracted_text IF NOT EXISTS FOR (m:Memory) ON (m.retracted_text)",
+    "memory_retracted_fact": "CREATE INDEX memory_retracted_fact IF NOT EXISTS FOR (m:Memory) ON (m.retracted_fact)",
     "memory_session": "CREATE CONSTRAINT memory_session IF NOT EXISTS FOR (s:Session) REQUIRE s.id IS UNIQUE",
     "memory_entity": "CREATE CONSTRAINT memory_entity IF NOT EXISTS FOR (e:Entity) REQUIRE e.key IS UNIQUE",
     "memory_topic": "CREATE INDEX memory_topic IF NOT EXISTS FOR (c:Concept) ON (c.key)",

@@ -33,6 +33,11 @@ class Selection(TypedDict, total=False):
     ]
 
 
+_HAS_LAPSED: Final = f"m.valid_to <= datetime() AND m.status IN {list(CURRENT)}"
+IN_STATUSES: Final = f"""\
+(m.status IN $statuses AND (m.valid_to IS NULL OR NOT coalesce({_HAS_LAPSED}, false))
+  OR 'ended' IN $statuses AND {_HAS_LAPSED})"""
+"""The MemQL predicate on ``m`` for ``statuses``; see ``has_passed``."""
 _CONDITIONS: Final = {
     "speaker": "toLower(m.speaker) = toLower($speaker)",
     "session": "EXISTS { (m)-[:IN_SESSION]->(:Session {id: $session}) }",
@@ -95,6 +100,11 @@ def bound(time: DateTime) -> DateTime:
         return time
 
 
+def has_passed(end: object, now_ns: int) -> bool:
+    """Return whether a ``valid_to`` has been reached. A current memory then counts as ended, whatever its status."""
+    return isinstance(end, DateTime) and end.utc_ns() <= now_ns
+
+
 def conditions(selection: Selection) -> tuple[str, dict[str, Any]]:
     """Return a selection's WHERE condition on ``m``, and its parameters."""
     check_period(selection)
@@ -110,12 +120,14 @@ def conditions(selection: Selection) -> tuple[str, dict[str, Any]]:
     else:  # a space is visible only when requested by name
         parts.append("m.space IS NULL")
     parameters["statuses"] = [str(status) for status in given.get("statuses") or CURRENT]
-    return " AND ".join(["m.status IN $statuses", *parts]), parameters
+    return " AND ".join([IN_STATUSES, *parts]), parameters
 
 
 def shown(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembered]:
     """Run a statement that ends in ``SHOWN`` and yield its memories."""
     for *own, labels, session, about in call.rows(text, **parameters):
         values = {name: value for name, value in zip(_OWN, own, strict=True) if value is not None}
+        if values.get("status") in CURRENT and has_passed(values.get("valid_to"), call.context.now_ns):
+            values["status"] = "ended"
         type = labels[0].lower() if labels else "observation"
         yield Remembered(**values, type=type, session=session[0] if session else None, about=about)

@@ -21,10 +21,13 @@ from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value
 
 from .call import Call
-from .facts import Fact, Told, hold, predicate_name
+from .facts import Fact, Settled, Told, hold
 from .fields import to_value
 from .operation import Written
+from .predicates import predicate_name
+from .rejection import Rejections
 from .schema import CURRENT, MEDIUM, TRUST, make_schema
+from .selection import has_passed
 from .similar import SIMILAR_MAX, Similar, similar_to_each
 from .telling import Item
 from .texts import fold
@@ -32,10 +35,11 @@ from .writes import Node, Writes, check_lock, no_memory
 
 _KNOWN: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key})
-RETURN key, m.space, m.id, m.status, m.content, m.ended_by, m.locked"""
+RETURN key, m.space, m.id, m.status, m.content, m.ended_by, m.valid_to, m.locked"""
 _TRUST: Final = "MATCH (m:Memory {id: $id}) RETURN m.trust"
 _TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN m.content, m.source, m.trust"
 _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
+_REJECTED: Final = "retracted as wrong; if the user says that it is true, store again with this id in `supersedes`"
 TIMES: Final = ("at", "valid_from", "valid_to")
 _DAYS: Final = range(-719_162, 2_932_897)
 """The years 1 to 9999, which clients can represent, in days since 1970."""
@@ -47,7 +51,9 @@ class Stored(Written):
     """The result of storing one text."""
 
     id: Annotated[str, "The memory's id."]
-    status: Annotated[str, "created, reinforced (already known) or conflict (contradicts another fact)."]
+    status: Annotated[
+        str, "created, reinforced (already known), conflict (of facts) or rejected (retracted before)."
+    ]
     ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
     similar: Annotated[list[Similar], "Similar memories. If one is outdated, store again with `supersedes`."] = field(
         default_factory=list
@@ -55,8 +61,8 @@ class Stored(Written):
 
 
 @collection_deferred()  # the planned writes would survive young collections, and so bring on full ones
-def store_items(call: Call, items: Sequence[Item], *, with_similar: bool) -> list[Stored]:
-    """Store all items in the caller's transaction."""
+def store_items(call: Call, items: Sequence[Item], *, with_similar: bool, deliberate: bool = False) -> list[Stored]:
+    """Store all items in the caller's transaction, except retracted claims unless they are ``deliberate``."""
     for item in items:
         check(item)
     if reasons := dict.fromkeys(filter(None, (item.get("reason") for item in items))):
@@ -64,8 +70,9 @@ def store_items(call: Call, items: Sequence[Item], *, with_similar: bool) -> lis
     make_schema(call)
     folded = [fold(item["content"]) for item in checked(items)]
     keys = [item.get("key") or key_of(item, text) for item, text in zip(checked(items), folded, strict=True)]
-    storing = _Storing(call, keys)
+    storing = _Storing(call, keys, () if deliberate else items)
     all_stored = list(map(storing.store, checked(items), folded, keys))
+    storing.settle()
     if with_similar:  # search before writing: it is faster, and excludes the new memories
         _add_similar(call, items, all_stored)
     storing.write()
@@ -76,7 +83,7 @@ def _add_similar(call: Call, items: Sequence[Item], all_stored: Sequence[Stored]
     """Complete the lists of similar memories, searching each space for all its items together."""
     spaces: dict[str | None, list[tuple[str, Stored, set[str]]]] = {}
     for item, stored in zip(checked(items), all_stored, strict=True):
-        if stored.status != "reinforced":
+        if stored.status not in ("reinforced", "rejected"):
             known = {*stored.ended, *(similar.id for similar in stored.similar)}
             spaces.setdefault(item.get("space"), []).append((item["content"], stored, known))
     for space, new in spaces.items():
@@ -88,7 +95,7 @@ def _add_similar(call: Call, items: Sequence[Item], all_stored: Sequence[Stored]
 class _Storing:
     """Plans the writes of one call item by item, then applies them together."""
 
-    def __init__(self, call: Call, keys: list[str]) -> None:
+    def __init__(self, call: Call, keys: list[str], rejectable: Sequence[Item]) -> None:
         self._call = call
         self._existing: dict[tuple[str, str | None], list[list[Value]]] = {}
         """The stored memories that have one of ``keys``, by key and space."""
@@ -98,6 +105,10 @@ class _Storing:
                 self._locked.add(memory[0])
             if isinstance(space, str | None):
                 self._existing.setdefault((key, space), []).append(memory)
+        retracted = [id for same in self._existing.values() for id, status, *_ in same if status == "retracted"]
+        self._rejections = Rejections(call, rejectable, retracted if rejectable else ())
+        self._told: dict[str, Stored] = {}
+        """The result of each new fact, by id."""
         self._writes = Writes(call)
         self._facts = Told(call)
         self._new: dict[str, dict[str, Any]] = {}
@@ -106,6 +117,11 @@ class _Storing:
         """Id of the latest new memory for each key and space."""
         self._changed: dict[str, dict[str, Value]] = {}
         """Pending validity changes of existing memories, by id."""
+
+    def settle(self) -> None:
+        """Plan the ends and conflicts that were put off until all items were known."""
+        for settled in self._facts.finish():
+            self._apply(settled)
 
     def write(self) -> None:
         """Apply the planned writes."""
@@ -118,9 +134,12 @@ class _Storing:
         for id in superseded:
             self._check_exists(id)
         similar: list[Similar] = []
+        # The key of a dated fact has its dates, so repeating one that has ended does not begin it again.
+        is_history = item.get("subject") and item.get("valid_from") and not item.get("key") and not superseded
         for id, status, text in self._known(key, item.get("space")):
             is_same = fold(text) == folded
-            if is_same and id not in superseded and (status in CURRENT or status == "archived"):
+            is_known = status in CURRENT or status == "archived" or (status == "ended" and is_history)
+            if is_same and is_known and id not in superseded:
                 if id not in self._locked:
                     self._reinforce(id, status, item)
                 return Stored(id, "reinforced", self._supersede(id, superseded, item))
@@ -128,6 +147,11 @@ class _Storing:
                 superseded[id] = None
             elif is_same:
                 similar.append(self._similar(id, f"the same text, {status}"))
+        retracted = dict.fromkeys(self._rejections.of(item))
+        is_by_person = item.get("source") == "human_curation" and not self._call.is_by_model
+        if retracted and not is_by_person and superseded.keys().isdisjoint(retracted):
+            return Stored(max(retracted), "rejected", [], [self._similar(max(retracted), _REJECTED)])
+        superseded |= retracted
         stored = Stored(self._call.new_id(), "created", list(superseded), similar)
         self._create(stored, item, key)
         self._keys[key, item.get("space")] = stored.id
@@ -140,9 +164,10 @@ class _Storing:
             new = self._new[self._keys[key, space]]
             return [(new["id"], new["status"], new["content"])]
         found: list[tuple[str, str, str]] = []
-        for id, status, text, ended_by in self._existing.get((key, space), ()):
+        for id, status, text, ended_by, end in self._existing.get((key, space), ()):
             status = str(self._changed.get(id, {}).get("status", status))
-            found.append((id, "ended" if status == "archived" and ended_by else status, text))
+            is_over = status == "archived" or (status in CURRENT and has_passed(end, self._call.context.now_ns))
+            found.append((id, "ended" if ended_by and is_over else status, text))
         return found
 
     def _similar(self, id: str, why: str) -> Similar:
@@ -175,6 +200,7 @@ class _Storing:
                 continue
             check_lock(id, held.get("locked"))
             ended.append(id)
+            self._facts.superseded.add(id)
             self._writes.link("SUPERSEDES", ("Memory", by), ("Memory", id))
             if held["status"] in CURRENT:
                 since = item.get("valid_from") or item.get("at") or self._call.now
@@ -225,19 +251,29 @@ class _Storing:
         properties = self._new[stored.id]
         subject = self._writes.spelled(subject)
         predicate, value = predicate_name(item.get("predicate") or ""), item.get("object") or ""
-        start = properties["valid_from"] = properties["valid_from"] or properties["at"]
         properties |= {"subject": subject, "predicate": predicate, "object": value}
+        if not properties["valid_from"] and has_passed(properties["valid_to"], properties["at"].utc_ns()):
+            return  # it was over when it was said, so its start is unknown
+        start = properties["valid_from"] = properties["valid_from"] or properties["at"]
         fact = Fact(stored.id, value, start, properties["valid_to"], status=properties["status"])
+        self._told[stored.id] = stored
+        self._facts.superseded.update(stored.ended)
         topic = subject, predicate, item.get("space")
-        changed, contradicting = self._facts.tell(fact, topic, item.get("functional"), stored.ended)
-        for other in changed:
-            self._hold(other.id, other.holds)
-            if other.ended_by == stored.id:
-                stored.ended.append(other.id)
-        for other in contradicting:
-            stored.status = "conflict"
-            self._writes.link("CONTRADICTS", ("Memory", stored.id), ("Memory", other.id))
-            stored.similar.append(self._similar(other.id, f"{subject} {predicate} {other.object} at the same time"))
+        if settled := self._facts.tell(fact, topic, item.get("functional"), properties["key"]):
+            self._apply(settled)
+
+    def _apply(self, settled: Settled) -> None:
+        for fact in settled.changed:
+            self._hold(fact.id, fact.holds)
+            if fact.ended_by in settled.new:
+                self._told[fact.ended_by].ended.append(fact.id)
+        for id, others in settled.new.items():
+            stored, new = self._told[id], self._new[id]
+            for other in others:
+                stored.status = "conflict"
+                self._writes.link("CONTRADICTS", ("Memory", max(id, other.id)), ("Memory", min(id, other.id)))
+                why = f"{new['subject']} {new['predicate']} {other.object} at the same time"
+                stored.similar.append(self._similar(other.id, why))
 
     # --- trust, sessions and episodes
 

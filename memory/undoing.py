@@ -19,7 +19,9 @@ from memoradb.memql.past import Commit, Past
 from memoradb.storage.view import Element
 
 from .call import Call
-from .facts import Topic, is_functional, settle_again
+from .facts import Topic, settle_again
+from .predicates import Predicate
+from .rejection import retraction
 from .schema import BOOKKEEPING, FORGOTTEN, STALE_VECTORS, MemoryType
 from .writes import check_lock
 
@@ -186,7 +188,7 @@ class _Undoing:
     def _topic(self, memory: Mapping[str, Any]) -> Topic | None:
         """Return the memory's topic if it is a fact with a functional predicate, else None."""
         subject, predicate = memory.get("subject"), memory.get("predicate")
-        if subject is None or predicate is None or not is_functional(self._call, predicate):
+        if subject is None or predicate is None or not Predicate.read(self._call, predicate).is_functional:
             return None
         return subject, predicate, memory.get("space")
 
@@ -194,7 +196,7 @@ class _Undoing:
         topic = self._topic(mine.after)
         if topic is not None:
             self._topics[topic] = None
-        values: dict[str, Value] = {"status": "retracted"}
+        values: dict[str, Value] = retraction(mine.after)
         if mine.before:  # derived properties are restored too, and recomputed afterwards
             values = {name: mine.before.get(name) for name in _different(mine.before, mine.after)}
         if "content" in values:

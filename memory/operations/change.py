@@ -9,9 +9,9 @@ from msgspec import field
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..changing import Known, correct, forget_one, replace
+from ..changing import Known, correct, forget_all, replace
 from ..operation import Written, operation
-from ..schema import Forgetting, Grade, MemoryType, Mode, Role, Source
+from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
 from ..telling import Moment
 
 
@@ -43,6 +43,7 @@ class Updated(Written):
     status: Annotated[str, "corrected, created (replaced by a new memory) or conflict (contradicts another fact)."]
     version: Annotated[int, "The memory's new version."]
     ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
+    note: Annotated[str | None, "Present if the corrected memory is not recalled."] = None
 
 
 @operation(writes=True)
@@ -67,7 +68,9 @@ def update(
     known.check(expected, overrides_lock="locked" in given and not call.is_by_model)
     if mode == "correct":
         correct(call, known, given)
-        return Updated(id, "corrected", known.version + 1)
+        status = known.values.get("status")
+        note = f"It stays {status}, and is not recalled until it is revived." if status in FORGOTTEN else None
+        return Updated(id, "corrected", known.version + 1, note=note)
     stored = replace(call, known, given)
     return Updated(stored.id, stored.status, 1, stored.ended)
 
@@ -91,10 +94,10 @@ def forget(
 ) -> list[Forgotten]:
     """Retract or archive memories so that they are no longer recalled. If one fails, none is changed.
 
-    They stay in the store and its history. Retracting a memory restores the memories it had ended.
+    They stay in the store and its history. Retracting a memory restores those it had ended, and `store` rejects it.
     """
     status = "retracted" if mode == "retract" else "archived"
-    return [Forgotten(id, *forget_one(call, id, status)) for id in dict.fromkeys(ids)]
+    return [Forgotten(id, *outcome) for id, outcome in forget_all(call, ids, status).items()]
 
 
 class Undone(Written):

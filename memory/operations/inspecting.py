@@ -11,6 +11,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..operation import Limit, operation
+from ..rejection import KEYS
 from ..schema import BOOKKEEPING
 from ..similar import similar_to
 from ..writes import no_memory
@@ -20,6 +21,7 @@ _AROUND_MAX: Final = 20
 """Maximum topics, and linked memories, of one memory."""
 _CHANGE_MAX: Final = 3_000
 """Maximum characters of a text in a revision."""
+_HIDDEN: Final = BOOKKEEPING | {"key", *KEYS}
 _ONE: Final = f"""\
 MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}
 OPTIONAL MATCH (m)-[:IN_SESSION]->(s)
@@ -115,7 +117,7 @@ def history(call: Call, id: _Id, *, limit: Limit = 20) -> History:
     revisions: list[Revision] = []
     earlier_type = None
     for change, transaction, at, client, tool, reason, old, new, labels in rows:
-        before, after = ({k: v for k, v in one.items() if k not in BOOKKEEPING and k != "key"} for one in (old, new))
+        before, after = ({k: v for k, v in one.items() if k not in _HIDDEN} for one in (old, new))
         type = next((label.lower() for label in labels if label != "Memory"), None)
         if type != earlier_type:
             before["type"], after["type"], earlier_type = earlier_type, type, type

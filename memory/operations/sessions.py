@@ -12,7 +12,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..changing import forget_one
+from ..changing import forget_all
 from ..facts import settle_again
 from ..operation import Range, Skip, Written, operation
 from ..question_log import excerpt
@@ -112,9 +112,6 @@ def _weeks(call: Call, zone: str) -> dict[str, int]:
 _STORED: Final = """\
 MATCH (:Session {id: $session})<-[:IN_SESSION]-(m:Memory) WHERE m.status <> 'retracted'
 RETURN m.id, m.locked OR EXISTS { (m)-[:FROM]->(e:Episode) WHERE e.session <> $session } ORDER BY m.id DESC"""
-_RETRACT_ENDED: Final = """\
-MATCH (m:Memory {id: $id}) WHERE m.ended_by IS NOT NULL SET m.status = 'retracted'
-RETURN m.subject, m.predicate, m.space"""
 _REPEATED: Final = "MATCH (e:Episode {session: $session})<-[r:FROM]-(m:Memory)"
 _REOPEN: Final = f"""\
 {_REPEATED} WHERE m.ended_by IS NULL
@@ -144,13 +141,8 @@ def undoSession(
     Its memories are retracted, those that it superseded are restored, and its repetitions no longer count as sources.
     """
     stored = call.rows(_STORED, session=session)
-    retracted, restored, topics = [id for id, stays in stored if not stays], list[str](), list[Any]()
-    for id in retracted:
-        # If a memory has a successor, its predecessors stay outdated.
-        if ended := call.rows(_RETRACT_ENDED, id=id):
-            topics += ended
-        else:
-            restored += forget_one(call, id, "retracted")[1]
+    retracted, topics = [id for id, stays in stored if not stays], list[Any]()
+    restored = [id for _, ids in forget_all(call, retracted, "retracted").values() for id in ids]
     for id, locked, *topic in call.rows(_REOPEN, session=session):
         check_lock(id, locked and call.is_by_model)
         restored.append(id)

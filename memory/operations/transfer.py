@@ -38,7 +38,9 @@ class Node(TypedDict):
 
     labels: Annotated[list[str], "Its labels."]
     properties: Annotated[dict[str, Any], "Its properties."]
-    same_key: Annotated[list[str], "Ids of the exported memories with its key, if there are several."]
+    same_key: Annotated[
+        list[str], "Ids of the exported memories with its key, and of retracted ones with its claim."
+    ]
 
 
 class Links(TypedDict):

@@ -10,9 +10,10 @@ import numpy as np
 from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, IntArray, Kind, TypedColumn
+from memoradb.core.temporal import DateTime, at_instant
 from memoradb.storage.view import Element
 
-from ..schema import MEDIUM
+from ..schema import CURRENT, MEDIUM
 from .sessions import sessions_of
 from .space import Space
 from .times import on_side
@@ -56,6 +57,14 @@ def are_memories(space: Space, rows: IntArray) -> BoolArray:
     """Return a mask of the passages for which ``Space.passage`` is not None."""
     pairs = zip(space.property(rows, "id").values(), space.property(rows, "content").values(), strict=True)
     return np.array([type(id) is str and type(content) is str for id, content in pairs])
+
+
+def have_lapsed(space: Space, now: DateTime, rows: IntArray) -> BoolArray:
+    """Return a mask of the passages whose status is current although their ``valid_to`` has been reached."""
+    ends = space.property(rows, "valid_to")
+    if (nulls := ends.nulls()) is not None and nulls.all():
+        return ~nulls
+    return on_side(ends, at_instant(now.utc_ns() + 1, 0), before=True) & space.have_status(rows, CURRENT)
 
 
 def _levels(column: Column) -> IntArray:

@@ -33,6 +33,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
@@ -41,7 +42,7 @@ from memoradb.storage.text.scoring import Scorer
 
 from ..schema import CURRENT
 from .candidates import candidates
-from .filters import Filter, are_memories, filters_of
+from .filters import Filter, are_memories, filters_of, have_lapsed
 from .meaning import Meaning
 from .patterns import STANDING_TERMS, is_standing, names_time
 from .question import Question, understand
@@ -88,6 +89,8 @@ class Hit(Struct, frozen=True):
     parts: dict[str, float]
     """The weighted contribution of each component to the score."""
     why: str
+    has_lapsed: bool = False
+    """Whether its ``valid_to`` has been reached while its status is current."""
 
 
 class Recalled(Struct, frozen=True):
@@ -104,12 +107,17 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
 
     Apart from ``space`` and ``statuses``, the selection does not affect scores.
     """
-    space = Space(call, selection.get("space"), selection.get("statuses") or CURRENT)
+    statuses = {*(selection.get("statuses") or CURRENT)}
+    searched = {*statuses, *CURRENT} if "ended" in statuses else statuses
+    space = Space(call, selection.get("space"), searched)
     if lap:
         lap("SearchPassages", 0)  # building a temporary index counts as searching
     if k < 1 or not space.corpus.size:
         return Recalled(0.0, [])
-    return Ranking(call, space, question, lap).best(k, list(filters_of(space, selection)))
+    filters = list(filters_of(space, selection))
+    if searched != statuses:
+        filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call.now, rows))
+    return Ranking(call, space, question, lap).best(k, filters, with_lapsed="ended" in statuses)
 
 
 class Ranking:
@@ -123,7 +131,7 @@ class Ranking:
         lap: Lap | None = None,
         narrow: Callable[[Question], Question] | None = None,
     ) -> None:
-        self._lap = lap
+        self._lap, self._have_lapsed = lap, partial(have_lapsed, space, call.now)
         self.rows: dict[int, int] = {}
         """The index row of each hit's passage, by slot."""
         self._space, self._calendar = space, Calendar(space)
@@ -142,12 +150,17 @@ class Ranking:
         postings = space.corpus.postings([*asked.words, *signs])
         self.terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
 
-    def best(self, k: int, filters: list[Filter]) -> Recalled:
-        """Return the best ``k`` memories that pass the filters."""
+    def best(self, k: int, filters: list[Filter], *, with_lapsed: bool = False) -> Recalled:
+        """Return the best ``k`` memories that pass the filters. Lapsed ones are rare, so they cost a second search."""
         k = min(k, self._space.corpus.size)
         found = self._best(k, filters) or self._best(k, [*filters, partial(are_memories, self._space)])
         assert found is not None
-        return found
+        lapsed = self._have_lapsed(np.array([self.rows[hit.slot] for hit in found.hits], np.int64)).tolist()
+        if not any(lapsed):
+            return found
+        if with_lapsed:
+            return Recalled(found.fit, [replace(h, has_lapsed=x) for h, x in zip(found.hits, lapsed, strict=True)])
+        return self.best(k, [*filters, lambda rows: ~self._have_lapsed(rows)])
 
     def _best(self, k: int, filters: list[Filter]) -> Recalled | None:
         """Rank the passages that pass the filters. Return None if a node among the best is not a memory."""

@@ -69,6 +69,11 @@ class Space:
         """Return a mask of the groups of a speaker, ignoring case."""
         return self.groups(lambda name, _: name is not None and name.casefold() == speaker.casefold())
 
+    def have_status(self, rows: IntArray, statuses: Collection[str]) -> BoolArray:
+        """Return a mask of the passages with one of these statuses."""
+        groups = [group for group in self.voices if (self.version.groups.values[group][1] or "active") in statuses]
+        return self.corpus.group_mask(groups).take(self.group_of(rows))
+
     def group_of(self, rows: IntArray) -> IntArray:
         """Return the group of each passage."""
         return self.version.columns["group"].take(rows)

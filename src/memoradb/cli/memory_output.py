@@ -71,6 +71,9 @@ def _show_recalled(memories: Sequence[Found]) -> None:
 
 
 def _show_stored(stored: Stored) -> None:
+    if stored.status == "rejected":
+        say(f"{stored.id}  rejected: it was retracted. If it is true, store again with --supersedes {stored.id}.")
+        return
     note = {"reinforced": ": it was already known", "conflict": ": it contradicts another fact"}
     say(f"{stored.id}  {stored.status}{note.get(stored.status, '')}")
     if stored.ended:

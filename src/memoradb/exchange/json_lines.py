@@ -13,6 +13,7 @@ from msgspec import convert
 from memoradb.bulk.typed_json import dumps, from_json, to_json
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import IDENTITY, Links, Node
+from memoradb.memory.rejection import claims
 
 from .report import Remarks
 
@@ -22,6 +23,9 @@ PAGE_NODES: Final = 500
 """Number of nodes that one statement reads."""
 
 _NAMES: Final = "MATCH (n:{}) RETURN id(n), n.{} ORDER BY id(n)"
+_RETRACTED: Final = """\
+MATCH (m:Memory {status: 'retracted'}) UNWIND [m.retracted_text, m.retracted_fact] AS claim
+WITH claim, m WHERE claim IS NOT NULL RETURN claim, collect(m.id)"""
 _SHARED_KEYS: Final = """\
 MATCH (m:Memory) WHERE m.key IS NOT NULL WITH m.key AS key, collect(m.id) AS ids WHERE size(ids) > 1 RETURN ids"""
 _NODES: Final = "UNWIND $ids AS id MATCH (n) WHERE id(n) = id RETURN labels(n), properties(n) ORDER BY id"
@@ -52,11 +56,15 @@ def _lines(snapshot: HasMemory, names: dict[int, tuple[str, Any]], skipped: Rema
 
     yield HEADER
     shared = {id: ids for (ids,) in snapshot.execute(_SHARED_KEYS).rows for id in ids}
+    retracted = {row[0]: row[1] for row in snapshot.execute(_RETRACTED).rows}
     for labels, properties in paged(_NODES):
         if "embedder" in properties or "next_embedder" in properties:
             properties = {name: value for name, value in properties.items() if name not in _COMPUTED}
         line = {"memoradb": "node", "labels": sorted(labels), "properties": _tagged(properties)}
         same_key = "Memory" in labels and shared.get(properties.get("id"))
+        if retracted and "Memory" in labels:  # or the import would reject what was told again on purpose
+            alike = {id for claim in claims(properties).values() for id in retracted.get(claim, ())}
+            same_key = sorted({*(same_key or ()), *alike})
         yield line | {"same_key": same_key} if same_key else line
     for node, version, found in paged(_LINKS):
         links = [[type, *names[end], _tagged(properties)] for type, end, properties in found if end in names]

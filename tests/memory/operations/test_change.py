@@ -85,7 +85,7 @@ def test_a_retracted_memory_is_no_longer_told_and_what_it_ended_holds_again(db: 
     assert (forgotten.status, forgotten.restored) == ("retracted", [old])
     assert [memory.content for memory in db.memory.recent()] == ["The office is in Rome"]
     again = db.memory.store("The office is in Oslo")
-    assert (again.status, again.similar[0].why) == ("created", "the same text, retracted")
+    assert (again.status, again.similar[0].id) == ("rejected", again.id)
 
 
 def test_an_archived_memory_comes_back_when_it_is_told_again(db: memoradb.Database):

@@ -196,7 +196,7 @@ def lives_in(db: memoradb.Database, place: str, since: str, **more: Any) -> Any:
 
 def test_a_fact_ends_another_only_where_its_predicate_is_declared_functional():
     with a_store() as db:
-        paris = lives_in(db, "Paris", "2020-01-01")
+        paris = lives_in(db, "Paris", "2020-01-01", functional=False)
         assert lives_in(db, "Rome", "2022-01-01").ended == []
         oslo = lives_in(db, "Oslo", "2024-01-01", functional=True)
         assert len(oslo.ended) == 1

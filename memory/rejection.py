@@ -1,0 +1,86 @@
+"""Recognise a new text or fact as one that was retracted, so that it is not learned again.
+
+Neither the time at which it is said nor its key counts, since hooks and imports give each occurrence its own. A text of
+another speaker is another claim, as is anything with other explicit dates of validity.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from hashlib import blake2b
+from typing import Any, Final, TypeAlias
+
+from memoradb.core.pieces import checked
+from memoradb.core.temporal import DateTime
+from memoradb.core.values import Value
+
+from .call import Call
+from .predicates import predicate_name, spellings
+from .texts import fold
+
+KEYS: Final = ("retracted_text", "retracted_fact")
+"""The indexed properties of a retracted memory that hold its ``claims``."""
+
+_SHOWN: Final = "{.id, .content, .speaker, .space, .subject, .predicate, .object, .valid_from, .valid_to}"
+_RETRACTED: Final = {
+    key: f"""\
+UNWIND $values AS value MATCH (m:Memory {{{key}: value}}) WHERE m.status = 'retracted'
+RETURN m {_SHOWN}, [(m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' | n {_SHOWN}]"""
+    for key in (*KEYS, "id")
+}
+
+_Memory: TypeAlias = Mapping[str, Any]
+"""The properties of a stored memory, or the inputs for a new one."""
+
+
+def claims(memory: _Memory) -> dict[str, str]:
+    """Return hashes of a memory's normalised text and, if it has one, triple, under the names in ``KEYS``."""
+    said = [fold(text := str(memory.get("content"))) or text]
+    subject, predicate, value = (str(memory.get(name) or "") for name in ("subject", "predicate", "object"))
+    if subject:
+        said.append(f"{fold(subject) or subject}\n{spellings(predicate_name(predicate))[0]}\n{fold(value) or value}")
+    hashes = (blake2b(text.encode(errors="replace"), digest_size=12).hexdigest() for text in said)
+    return dict(zip(KEYS, hashes, strict=False))
+
+
+def retraction(memory: _Memory) -> dict[str, Value]:
+    """Return the properties that retract a memory."""
+    return {"status": "retracted", **claims(memory)}
+
+
+class Rejections:
+    """The retracted memories that some new ones repeat. ``ids`` names further candidates, which may lack ``KEYS``."""
+
+    def __init__(self, call: Call, new: Sequence[_Memory], ids: Collection[Value] = ()) -> None:
+        self._retracted: dict[str, list[_Memory]] = defaultdict(list)
+        wanted: dict[str, set[Value]] = defaultdict(set, {"id": {*ids}} if ids else {})
+        if KEYS[0] in call.context.view.property_keys():
+            for memory in checked(new):
+                for key, claim in claims(memory).items():
+                    wanted[key].add(claim)
+        for key, values in wanted.items():
+            for old, successors in checked(call.rows(_RETRACTED[key], values=sorted(values, key=str))):
+                own = {*claims(old).values()}
+                if all(own.isdisjoint(claims(other).values()) for other in successors):  # else told again on purpose
+                    for claim in own:
+                        self._retracted[claim].append(old)
+
+    def of(self, new: _Memory) -> Iterator[str]:
+        """Yield the ids of the retracted memories that say the same as one of the new ones."""
+        for key, claim in claims(new).items() if self._retracted else ():
+            for old in self._retracted.get(claim, ()):
+                is_same = key == "retracted_fact" or _is_same_statement(new, old)
+                if is_same and old["space"] == new.get("space") and _is_same_period(new, old):
+                    yield old["id"]
+
+
+def _is_same_statement(new: _Memory, old: _Memory) -> bool:
+    """Return whether equal texts mean the same: not from two speakers, nor with two triples to decide it."""
+    speakers = {str(one["speaker"]).lower() for one in (new, old) if one.get("speaker")} - {"user", "assistant"}
+    return len(speakers) < 2 and not (new.get("subject") and old["subject"])
+
+
+def _is_same_period(new: _Memory, old: _Memory) -> bool:
+    times = ((new.get(name), old[name]) for name in ("valid_from", "valid_to"))
+    return all(isinstance(b, DateTime) and a.utc_ns() == b.utc_ns() for a, b in times if isinstance(a, DateTime))
