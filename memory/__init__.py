@@ -10,6 +10,8 @@ Start with ``operations/``, which declares the public operations, and ``schema``
 - Imports: ``adopting`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
 - Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
   ``prompts`` prepares what hooks search for.
+- Provenance: ``sources`` records it, ``derivation`` walks it and caps trust, ``staleness`` finds what rests on changed
+  sources, and ``explaining`` builds the answers.
 - Audit: ``question_log`` records what clients asked and were given; ``journal`` reads their changes from the log.
 - ``entities`` maps the graph of MCP's reference memory server to memories.
 - ``recall/`` holds the ranking, which ``stages`` describes for EXPLAIN; ``embed/`` computes vectors.

@@ -14,6 +14,7 @@ from .facts import Topic, settle_again
 from .fields import to_value
 from .rejection import KEYS, claims, retraction
 from .schema import CURRENT, MEDIUM, STALE_VECTORS, MemoryType
+from .sources import inherit_links, revision_of
 from .storing import TIMES, Stored, check, key_of, store_items
 from .telling import Item
 from .texts import fold
@@ -117,6 +118,10 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
         values["key"] = key_of(cast("Item", {name: values.get(name) for name in said}), fold(values["content"]))
     if values["content"] != known.values["content"]:
         values |= STALE_VECTORS
+    if given.keys() & {"content", "object"} and (revision := revision_of(values)) != revision_of(known.values):
+        values["revision"] = revision
+    if "trust" in given:
+        values["own_trust"] = None
     if call.is_by_model:
         values["reviewed"] = False
     if "valid_to" in given:
@@ -124,6 +129,10 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
     values |= {"version": known.version + 1, "checked_at": call.now}
     changed = {name: value for name, value in values.items() if value != known.values.get(name)}
     call.rows(_SET, id=known.id, values=changed)
+    if "trust" in given:
+        from .derivation import settle_trust, slots_of  # loads NumPy
+
+        settle_trust(call, slots_of(call, [known.id]))
     if type is not None:
         call.rows(_type_statement((*known.types, "Memory"), type.capitalize()), id=known.id)
     if named:
@@ -240,4 +249,5 @@ def merge_into(call: Call, kept: Known, others: list[Known], content: str | None
         call.rows(_KEEP_WORDING, id=kept.id, episode=call.new_id(), merged=content)
     call.rows(_ABSORB, id=kept.id, others=[known.id for known in others])
     correct(call, kept, given)
+    inherit_links(call, kept.id, [known.id for known in others])
     settle_again(call, [known.topic for known in others if known.topic])

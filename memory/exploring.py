@@ -26,13 +26,16 @@ RETURN DISTINCT id(r), type(r), id(startNode(r)), id(endNode(r))
 ORDER BY id(r) DESC LIMIT $limit"""
 _THINGS: Final = """\
 UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
-RETURN id(n), labels(n), n.id, coalesce(n.content, n.text, n.name, n.id), n.status, n.source, n.trust"""
+RETURN id(n), labels(n), n.id, coalesce(n.content, n.text, n.name, n.task, n.thought, n.tool, n.id),
+  n.status, n.source, n.trust"""
 
 
 class Thing(msgspec.Struct):
     """One end of a connection."""
 
-    kind: Annotated[str, "memory, entity, concept, session or episode (a repetition of a memory)."]
+    kind: Annotated[
+        str, "memory, entity, concept, session, episode (a raw text or repetition), trace, step or toolcall."
+    ]
     text: Annotated[str, "The node's text or name."]
     id: Annotated[str | None, "The id, for a memory or episode."] = None
     status: Annotated[str | None, "The status, for a memory."] = None

@@ -110,8 +110,11 @@ def _digest(view: GraphView, commit: Commit) -> Digest:
     for label in changes.labels:
         touch(label.ids, "type")
     for links in changes.new_relationships:
-        if links.type == "FROM" or not texts:
-            touch(links.sources, "repeated" if links.type == "FROM" else "relationships")
+        if links.type == "FROM":
+            ends = view.slots_of_ids(Element.NODE, links.targets).tolist()
+            touch(links.sources[[end < 0 or not view.item(Element.NODE, end, "raw") for end in ends]], "repeated")
+        elif not texts:
+            touch(links.sources, "relationships")
     if len(changes.delete_nodes):
         effects.append("deleted")
     is_operation = (origin.tool or "").startswith("memory.") and (changes.size or changes.notes)

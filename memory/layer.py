@@ -122,9 +122,9 @@ def _joined(given: Mapping[str, Value], options: Mapping[str, Value] | None) -> 
 
 
 def _argument_type(parameter: Parameter) -> str:
-    """Return the signature type of an argument: nullable if optional, ``ANY`` for a string or list of strings."""
+    """Return the signature type of an argument: nullable if optional, ``ANY`` if a string may stand for it."""
     name = memql_type(parameter.type).rstrip("?")
     (kind, *_) = get_args(parameter.type)
-    if name == "LIST" and get_origin(kind) is not list and str in get_args(kind):
+    if name in ("LIST", "DATETIME") and get_origin(kind) is not list and str in get_args(kind):
         name = "ANY"
     return name if parameter.is_required else f"{name}?"

@@ -12,6 +12,7 @@ from .operations.change import forget, undo, update
 from .operations.curate import lock, merge, pin, revive
 from .operations.inspecting import history, inspect
 from .operations.listing import browse
+from .operations.provenance import impact, markChecked, recipients, stale, why
 from .operations.questions import askAgain, questions, recordQuestions
 from .operations.recall import context, recall, similar
 from .operations.review import decide, keepAll, review
@@ -66,6 +67,11 @@ class Memory:
     decide = decide
     keepAll = keepAll
     topics = topics
+    why = why
+    impact = impact
+    stale = stale
+    markChecked = markChecked
+    recipients = recipients
 
     def __init__(self, execute: Callable[[str, Mapping[str, Any]], Result]) -> None:
         self._execute = execute

@@ -13,10 +13,11 @@ from memoradb.core.errors import ArgumentError
 
 from .adopting import DOCUMENT_INDEX
 from .call import Call
+from .derivation import settle_trust, slots_of
 from .facts import hold
 from .operations.transfer import IDENTITY, KEY_PREFIX, Imported, Links, Node
 from .rejection import Rejections
-from .schema import CURRENT, FORGOTTEN, make_schema
+from .schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 
 _FIND: Final = """\
 MATCH (n:{0}) WHERE n.{1} IN $values
@@ -87,6 +88,8 @@ def restore_links(call: Call, all_links: Sequence[Links]) -> None:
                     new[type].append({"source": start["node"], "target": end["node"], "properties": properties})
     for type, rows in new.items():
         call.rows(_LINK, type=type, rows=rows)
+    if new.keys() & RESTS_ON:  # this store may trust a source less than the exported one did
+        settle_trust(call, slots_of(call, (one["start"][1] for one in all_links)))
 
 
 def _as_told(memory: dict[str, Any]) -> dict[str, Any]:

@@ -39,6 +39,11 @@ class Grade(Level):
 MEDIUM: Final = Grade(3)
 
 
+def level_of(stored: object) -> int:
+    """Return a stored level, or medium for anything else that plain MemQL may have written."""
+    return stored if type(stored) is int and 1 <= stored <= 5 else int(MEDIUM)
+
+
 class Source(Choice):
     """Where a memory comes from."""
 
@@ -104,6 +109,9 @@ class Relation(Choice):
         "user_pattern",
     )
 
+
+RESTS_ON: Final = ("BASED_ON", "DERIVES_FROM")
+"""The relationship types from a memory to its sources."""
 
 TEXT_INDEX: Final = "memory_text"
 TEXT_OPTIONS: Final[dict[str, Any]] = {

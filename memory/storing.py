@@ -26,9 +26,10 @@ from .fields import to_value
 from .operation import Written
 from .predicates import predicate_name
 from .rejection import Rejections
-from .schema import CURRENT, MEDIUM, TRUST, make_schema
+from .schema import CURRENT, MEDIUM, RESTS_ON, make_schema
 from .selection import has_passed
 from .similar import SIMILAR_MAX, Similar, similar_to_each
+from .sources import accept_sources, basis_of, record_origin
 from .telling import Item
 from .texts import fold
 from .writes import Node, Writes, check_lock, no_memory
@@ -36,7 +37,6 @@ from .writes import Node, Writes, check_lock, no_memory
 _KNOWN: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key})
 RETURN key, m.space, m.id, m.status, m.content, m.ended_by, m.valid_to, m.locked"""
-_TRUST: Final = "MATCH (m:Memory {id: $id}) RETURN m.trust"
 _TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN m.content, m.source, m.trust"
 _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
 _REJECTED: Final = "retracted as wrong; if the user says that it is true, store again with this id in `supersedes`"
@@ -51,9 +51,7 @@ class Stored(Written):
     """The result of storing one text."""
 
     id: Annotated[str, "The memory's id."]
-    status: Annotated[
-        str, "created, reinforced (already known), conflict (of facts) or rejected (retracted before)."
-    ]
+    status: Annotated[str, "created, reinforced (already known), conflict (of facts) or rejected (retracted before)."]
     ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
     similar: Annotated[list[Similar], "Similar memories. If one is outdated, store again with `supersedes`."] = field(
         default_factory=list
@@ -117,6 +115,8 @@ class _Storing:
         """Id of the latest new memory for each key and space."""
         self._changed: dict[str, dict[str, Value]] = {}
         """Pending validity changes of existing memories, by id."""
+        self._gained: dict[str, list[str]] = {}
+        """Further sources of the memories that were repeated, by id."""
 
     def settle(self) -> None:
         """Plan the ends and conflicts that were put off until all items were known."""
@@ -127,6 +127,8 @@ class _Storing:
         """Apply the planned writes."""
         hold(self._call, self._changed)
         self._writes.write()
+        if self._gained:
+            accept_sources(self._call, self._gained)
 
     def store(self, item: Item, folded: str, key: str) -> Stored:
         """Plan the writes for one item, given its normalised text and its key, and return its result."""
@@ -223,7 +225,7 @@ class _Storing:
             "importance": int(item.get("importance") or MEDIUM),
             "confidence": int(item.get("confidence") or MEDIUM),
             "source": to_value(item.get("source")),
-            "trust": self._trust(item),
+            **basis_of(self._call, item),
             "client": self._call.client,
             "valid_from": item.get("valid_from"),
             "valid_to": item.get("valid_to"),
@@ -235,6 +237,7 @@ class _Storing:
         self._place(node, item.get("session"))
         for type, target in self._links(item):
             self._writes.link(type, node, target)
+        record_origin(self._call, self._writes, node, item, properties["trust"])
 
     def _links(self, item: Item) -> Iterator[tuple[str, Node]]:
         """Yield the type and target of each relationship that an item names."""
@@ -242,6 +245,9 @@ class _Storing:
             yield "ABOUT", self._writes.named("Entity", name)
         for name in item.get("concepts") or ():
             yield "ABOUT", self._writes.named("Concept", name)
+        for id in item.get("based_on") or ():
+            self._check_exists(id)
+            yield "BASED_ON", ("Memory", id)
         for link in item.get("relates") or ():
             self._check_exists(link["id"])
             yield link["relation"].upper(), ("Memory", link["id"])
@@ -275,14 +281,7 @@ class _Storing:
                 why = f"{new['subject']} {new['predicate']} {other.object} at the same time"
                 stored.similar.append(self._similar(other.id, why))
 
-    # --- trust, sessions and episodes
-
-    def _trust(self, item: Item) -> int:
-        """Return the given trust or the source's default, capped by that of the memories the item derives from."""
-        trust = int(item.get("trust") or TRUST.get(item.get("source") or "", MEDIUM))
-        origins = [link["id"] for link in item.get("relates") or () if link["relation"] == "derives_from"]
-        known = [value for id in origins for (value,) in self._call.rows(_TRUST, id=id) if value is not None]
-        return min(trust, *known) if known else trust
+    # --- sessions and episodes
 
     def _place(self, node: Node, name: str | None) -> None:
         """Append a memory to its session, creating the session if necessary."""
@@ -305,6 +304,8 @@ class _Storing:
         if status == "archived":  # repeating a memory reactivates it
             ((_, valid_to, *_),) = self._call.rows(_HELD, id=id)
             self._hold(id, {"status": "active", "valid_to": valid_to, "ended_by": None})
+        trust = basis_of(self._call, item)["trust"]
+        record_origin(self._call, self._writes, ("Memory", id), item, trust)
         episode = self._writes.create(
             "Episode",
             {
@@ -314,7 +315,7 @@ class _Storing:
                 "session": item.get("session"),
                 "at": item.get("at") or self._call.now,
                 "source": to_value(item.get("source")),
-                "trust": self._trust(item),
+                "trust": trust,
             },
         )
         self._writes.link("FROM", ("Memory", id), episode)
@@ -323,6 +324,8 @@ class _Storing:
             for type, target in links:
                 if (type, target) not in there:
                     self._writes.link(type, ("Memory", id), target)
+                    if type in RESTS_ON:
+                        self._gained.setdefault(id, []).append(target[1])
 
 
 def check(item: Item) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Annotated, TypeAlias, TypedDict
+from typing import Annotated, Any, TypeAlias, TypedDict
 
 from memoradb.core.temporal import DateTime
 
@@ -18,6 +18,16 @@ class Link(TypedDict):
 
     relation: Annotated[Relation | str, "How the new memory relates to the other one."]
     id: Annotated[str, "The other memory's id."]
+
+
+class Step(TypedDict, total=False):
+    """A step on the way to a memory."""
+
+    thought: Annotated[str | None, "The reasoning."]
+    tool: Annotated[str | None, "The tool that was called."]
+    arguments: Annotated[dict[str, Any] | None, "Its arguments."]
+    result: Annotated[str | None, "What it returned."]
+    ok: Annotated[bool | None, "Whether it succeeded."]
 
 
 class Options(TypedDict, total=False):
@@ -36,6 +46,10 @@ class Options(TypedDict, total=False):
     trust: Annotated[Grade | int | str | None, "Reliability of the source; the default depends on `source`."]
     space: Annotated[str | None, "A namespace, such as a project. Searches must name it to find the memory."]
     supersedes: Annotated[list[str] | str | None, "Ids of outdated memories that this one replaces."]
+    based_on: Annotated[list[str] | str | None, "Ids of the memories that this decision or conclusion rests on."]
+    episode: Annotated[str | None, "The raw text that it was taken from."]
+    task: Annotated[str | None, "The task during which it was learned or decided."]
+    steps: Annotated[list[Step] | list[dict[str, Any]] | None, "The steps and tool calls that led to it."]
     relates: Annotated[list[Link] | list[dict[str, str]] | None, "Relations to other memories."]
     subject: Annotated[str | None, "The subject of a fact, such as Ada. Requires `predicate` and `object`."]
     predicate: Annotated[str | None, "The predicate of a fact, such as lives_in."]

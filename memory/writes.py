@@ -23,10 +23,14 @@ PROPERTIES: Final = {
     "Session": ("id",),
     "Entity": ("key", "name"),
     "Concept": ("key", "name"),
-    "Episode": ("id", "text", "speaker", "session", "at", "source", "trust"),
+    "Trace": ("id", "task", "at"),
+    "Step": ("id", "number", "thought"),
+    "ToolCall": ("id", "tool", "arguments", "result", "ok"),
+    "Episode": ("id", "text", "raw", "speaker", "session", "at", "source", "trust"),
     "Memory": (
         *("id", "key", "content", "speaker", "role", "space", "at", "status", "confidence", "importance", "source"),
         *("trust", "subject", "predicate", "object", "valid_from", "valid_to", "ended_by", "client"),
+        *("own_trust", "checked"),
     ),
 }
 """The properties of new nodes, by label. Labels are created in this order."""
@@ -37,6 +41,8 @@ _FIND: Final = {
     for label, keys in PROPERTIES.items()
 } | {"Concept": "MATCH (n:Concept {key: $key}) WHERE NOT n:Memory RETURN id(n)"}
 _PLANNED: Final = -1
+_ENDS_MAX: Final = 12
+"""Relationships that are created together with a node. Each adds a MATCH, so further ones are created in a batch."""
 
 _Shape: TypeAlias = tuple[tuple[str, bool], ...]
 """The (type, is outgoing) pairs of the relationships created together with a node."""
@@ -105,7 +111,7 @@ class Writes:
         for link in list(self._links):
             relation, source, target = link
             for node, other, is_out in ((source, target, True), (target, source, False)):
-                if node in nodes and self._ids[other] != _PLANNED:
+                if node in nodes and self._ids[other] != _PLANNED and len(ends[node]) < _ENDS_MAX:
                     ends[node].append((relation, is_out, other))
                     del self._links[link]
         groups: dict[_Shape, list[Node]] = defaultdict(list)

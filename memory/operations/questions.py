@@ -16,10 +16,14 @@ from ..operation import Limit, Written, operation
 from ..question_log import ITEMS_MAX, OFF, Asked, QuestionLog, excerpt
 from .browse import concepts, explore, recent
 from .entities import readEntities
+from .provenance import impact, stale, why
 from .recall import context, recall, similar
 from .remind import remind, reminder_for
 
-REPEATABLE: Final = {op.name: op for op in (recall, context, similar, remind, recent, concepts, explore, readEntities)}
+REPEATABLE: Final = {
+    op.name: op
+    for op in (recall, context, similar, remind, recent, concepts, explore, readEntities, why, impact, stale)
+}
 _WORDING: Final = ("question", "task", "to", "prompt", "names", "start", "query", "uri")
 """The inputs that hold the question itself."""
 _PRESENT: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN m.id, m.content, m.status"

@@ -16,6 +16,9 @@ IDENTITY: Final = {
     "Memory": "id",
     "Session": "id",
     "Episode": "id",
+    "Trace": "id",
+    "Step": "id",
+    "ToolCall": "id",
     "Entity": "key",
     "Concept": "key",
     "Predicate": "name",
@@ -38,9 +41,7 @@ class Node(TypedDict):
 
     labels: Annotated[list[str], "Its labels."]
     properties: Annotated[dict[str, Any], "Its properties."]
-    same_key: Annotated[
-        list[str], "Ids of the exported memories with its key, and of retracted ones with its claim."
-    ]
+    same_key: Annotated[list[str], "Ids of the exported memories with its key, and of retracted ones with its claim."]
 
 
 class Links(TypedDict):

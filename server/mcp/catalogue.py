@@ -134,7 +134,8 @@ _CORE: Final[Mapping[str, _Named]] = {
         "Store a memory",
         "Call this when you learn something useful for later conversations: a preference, a decision and its reason, a "
         "fact, how something is done. Store one thing at a time, in a sentence that can be understood alone. Call "
-        "recall_memories first: it is up to you to list outdated memories in `supersedes`.",
+        "recall_memories first: it is up to you to list outdated memories in `supersedes`. Give a decision the "
+        "`type` decision and `based_on`.",
     ),
     "similar": _Named(
         "recall_similar", "Recall similar memories", "Call this to find duplicates or variants of a text or memory."
@@ -163,11 +164,15 @@ _CORE: Final[Mapping[str, _Named]] = {
         "Call this when the user wants something forgotten, or a memory proves to be false.",
         destroys=True,
     ),
+    "why": _Named("explain_memory", "Explain a memory", "Call this when asked why you believe or decided something."),
+    "stale": _Named("list_stale_decisions", "List stale decisions", "Call this after a correction."),
 }
 _MORE: Final[Mapping[str, _Named]] = {
     "storeAll": _Named("store_memories", "Store many memories", "Call this to store several memories at once."),
     "context": _Named("build_context", "Build a context", "Call this to get the background for a task in one reply."),
     "statistics": _Named("memory_statistics", "Memory statistics", "Call this to see how much is remembered."),
+    "impact": _Named("memory_impact", "What rests on a memory", "Call this before you change a memory."),
+    "recipients": _Named("memory_recipients", "Who was given a memory", "Call this to see who was misinformed."),
     "undo": _Named("undo_change", "Undo a change", "Call this to revert an earlier call's changes."),
 }
 

@@ -133,6 +133,28 @@ RETURN total""",
     "topics": """\
 CALL memory.topics({limit: 1})
 YIELD topics, total""",
+    "why": """\
+CALL memory.store('The shop closes at six') YIELD id AS shop
+CALL memory.store('Leave at five', {type: 'decision', based_on: shop}) YIELD id
+CALL memory.why(id) YIELD content, distance
+RETURN distance, content""",
+    "impact": """\
+MATCH (m:Memory {content: 'The shop closes at six'})
+CALL memory.impact(m.id) YIELD type, content
+RETURN type, content""",
+    "stale": """\
+MATCH (m:Memory {content: 'The shop closes at six'})
+CALL memory.update(m.id, 'The shop closes at seven') YIELD id
+CALL memory.stale() YIELD content, because
+RETURN content, because[0].problem AS problem""",
+    "markChecked": """\
+CALL memory.stale() YIELD id
+CALL memory.markChecked(id, 'Five is still early enough.') YIELD ids
+RETURN size(ids) AS checked""",
+    "recipients": """\
+MATCH (m:Memory {content: 'Leave at five'})
+CALL memory.recipients(m.id) YIELD client, times
+RETURN client, times""",
 }
 """One example per operation, in declaration order."""
 

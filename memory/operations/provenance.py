@@ -1,0 +1,154 @@
+"""``why``, ``impact``, ``stale``, ``markChecked`` and ``recipients``: where a memory comes from, and where it went.
+
+``explaining`` is imported lazily, because it loads NumPy.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from msgspec import Struct
+
+from memoradb.core.temporal import DateTime, at_instant
+
+from ..call import Call
+from ..operation import Limit, Skip, operation
+from ..schema import MemoryType
+from ..telling import Moment
+from .curate import Marked, Reason
+
+_Id = Annotated[str, "The memory's id."]
+_Space = Annotated[str | None, "The memory's space, if it has one."]
+
+
+class Linked(Struct):
+    """A memory on a path of derivation."""
+
+    id: _Id
+    content: Annotated[str, "The start of its text."]
+    type: Annotated[str, "The type of memory."]
+    status: Annotated[str, "Its status."]
+    source: Annotated[str | None, "The source of the information."]
+    trust: Annotated[int, "The least trust of it and its sources, from 1 to 5."]
+    distance: Annotated[int, "Number of links from the given memory."]
+    via: Annotated[str | None, "Id of the previous memory on the shortest path."]
+
+
+class Episode(Struct):
+    """The raw text behind a memory, or a repetition of it."""
+
+    text: str
+    raw: bool
+    at: DateTime | None
+    speaker: str | None
+    source: str | None
+
+
+class Step(Struct):
+    """A step of a trace, with its tool call."""
+
+    task: str | None
+    thought: str | None
+    tool: str | None
+    arguments: str | None
+    result: str | None
+    ok: bool | None
+
+
+class Explained(Linked):
+    """A row of ``why``."""
+
+    at: Annotated[DateTime | None, "When it was said."] = None
+    client: Annotated[str | None, "Who stored it."] = None
+    problem: Annotated[str | None, "ended, expired, retracted, or corrected since it was relied on."] = None
+    ended_by: Annotated[str | None, "Id of the memory that replaced it."] = None
+    stale: Annotated[bool, "Whether it rests on an unchecked problem."] = False
+    episodes: Annotated[list[Episode], "Its raw texts, then repetitions; up to `limit`."] = []
+    steps: Annotated[list[Step], "The steps and tool calls that led to it; the last `limit`."] = []
+
+
+@operation()
+def why(call: Call, id: _Id, *, space: _Space = None, limit: Limit = 50) -> list[Explained]:
+    """List a memory, then all that it rests on, nearest first, each with its raw text and tool calls."""
+    from ..explaining import explain, slot_in
+
+    return call.giving(explain(call, slot_in(call, id, space), limit))
+
+
+@operation()
+def impact(call: Call, id: _Id, *, space: _Space = None, limit: Limit = 50) -> list[Linked]:
+    """List the decisions and conclusions that rest on a memory, directly or not, nearest first."""
+    from ..explaining import dependants, slot_in
+
+    return call.giving(dependants(call, slot_in(call, id, space), limit))
+
+
+class Changed(Struct):
+    """A source that no longer holds as it did."""
+
+    id: str
+    content: str
+    problem: Annotated[str, "ended, expired, retracted or corrected."]
+    ended_by: str | None
+    source: str | None
+    trust: int
+
+
+class Stale(Struct):
+    """A row of ``stale``."""
+
+    id: _Id
+    content: Annotated[str, "The start of its text."]
+    at: Annotated[DateTime | None, "When it was said."]
+    source: Annotated[str | None, "The source of the information."]
+    trust: Annotated[int, "Reliability of the source, from 1 to 5."]
+    because: Annotated[list[Changed], "Up to five sources that changed, with their present texts."]
+
+
+@operation()
+def stale(
+    call: Call,
+    since: Annotated[Moment | None, "Ignore sources that ended or changed before this time."] = None,
+    *,
+    types: Annotated[list[MemoryType] | list[str] | str | None, "The types to list; by default decision."] = None,
+    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
+    all_spaces: Annotated[bool, "Search all spaces instead."] = False,
+    limit: Limit = 20,
+    skip: Skip = 0,
+) -> list[Stale]:
+    """List current decisions that rest on something ended, expired, retracted or corrected, newest first."""
+    from ..explaining import stale_memories
+
+    assert since is None or isinstance(since, DateTime)
+    found = stale_memories(call, types or ["decision"], ... if all_spaces else space, since, skip + limit)[skip:]
+    call.given = list({one.id: one.content for memory in found for one in (memory, *memory.because)}.items())
+    return found
+
+
+@operation(writes=True)
+def markChecked(call: Call, ids: Annotated[list[str] | str, "Ids of the memories."], reason: Reason = None) -> Marked:
+    """Record that stale memories still hold. They become stale again when a source changes once more."""
+    from ..explaining import mark_checked
+
+    return Marked(mark_checked(call, list(ids)))
+
+
+class Recipient(Struct):
+    """A client that was given a memory."""
+
+    client: Annotated[str, "The client's name."]
+    times: Annotated[int, "Number of recorded answers that included the memory."]
+    first: Annotated[DateTime, "The time of the first one."]
+    last: Annotated[DateTime, "The time of the last one."]
+
+
+@operation(rows="clients")
+def recipients(call: Call, id: _Id, *, space: _Space = None) -> list[Recipient]:
+    """List the clients that were given a memory, latest first, without their questions."""
+    from ..explaining import slot_in
+
+    slot_in(call, id, space)
+    times: dict[str, list[int]] = {}
+    for asked in call.layer.question_log.newest(memory=id):
+        times.setdefault(asked.client, []).append(asked.time_us * 1_000)
+    return [Recipient(name, len(ns), at_instant(min(ns), 0), at_instant(max(ns), 0)) for name, ns in times.items()]
