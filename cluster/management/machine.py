@@ -22,9 +22,9 @@ from .status import Condition, Report, Status
 if TYPE_CHECKING:
     from ..voter import Voter
 
-REPORT_TICKS: Final = 50
+REPORT_TICKS: Final = 100
 """Ticks between a member's reports."""
-SILENCE_TICKS: Final = 200
+SILENCE_TICKS: Final = 250
 """Ticks without a report after which a member counts as unreachable."""
 RETRY_TICKS: Final = 5
 """Ticks between repetitions of a command."""

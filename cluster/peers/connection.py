@@ -23,8 +23,8 @@ from .stream import Stream
 if TYPE_CHECKING:
     from .network import Network
 
-SILENCE_SECONDS: Final = 4.0
-"""Silence after which a connection counts as dead. Pings go out once a second."""
+SILENCE_SECONDS: Final = 5.0
+"""Silence after which a connection counts as dead. It spans two pings."""
 
 _TCP_OPTIONS: Final = {
     "TCP_NODELAY": 1,
@@ -55,7 +55,7 @@ class Timing(Struct, frozen=True):
 
 
 class Ping(Struct, frozen=True, tag=3):
-    """Sent by the dialler and echoed by the other end, each with its own timing."""
+    """The dialler's timing. The other end sends it back."""
 
     sent_at: float
     timing: Timing
@@ -82,6 +82,10 @@ class Connection(Stream):
         """Send a control message ahead of any backlog."""
         self.outbox.put(CONTROL, msgspec.msgpack.encode(control), True)
         self.flush()
+
+    def ping(self) -> None:
+        """Send this member's timing, and measure the round trip."""
+        self.tell(Ping(time.monotonic(), self._network.timing))
 
     def check_time(self) -> None:
         """Close the connection if the other end has taken too long."""
@@ -111,9 +115,10 @@ class Connection(Stream):
             network.owner.receive(message)
         elif isinstance(message, Ping) and self.hello is not None:
             if self.is_dialled:
-                self.round_trip, self.timing = time.monotonic() - message.sent_at, message.timing
+                self.round_trip = time.monotonic() - message.sent_at
             elif self.outbox.size < FRAME_BYTES:
-                self.tell(Ping(message.sent_at, network.timing))
+                self.timing = message.timing
+                self.tell(message)
         elif isinstance(message, Hello) and self.hello is None:
             network.greeted(self, message)
         elif isinstance(message, Refusal) and self.is_dialled:

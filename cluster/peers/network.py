@@ -10,7 +10,6 @@ import logging
 import os
 import socket
 import threading
-import time
 from collections.abc import Iterable
 from functools import partial
 from typing import Final, Protocol
@@ -24,7 +23,7 @@ from memoradb.core.errors import AuthenticationError, ConfigurationError, Remote
 
 from ..roster import Roster
 from .addresses import HANDSHAKE_SECONDS, PREAMBLE_BYTES, Endpoint, Purpose, listen_at, resolve, socket_from
-from .connection import Connection, Hello, Ping, Refusal, Timing
+from .connection import Connection, Hello, Refusal, Timing
 from .frames import MESSAGE
 from .loop import Loop
 from .tls import Credentials, explain
@@ -35,8 +34,12 @@ STRANGERS_MAX: Final = 64
 """Maximum accepted connections that have not yet proved who they are. The oldest gives way to a new one."""
 REDIAL_SECONDS: Final = 0.2
 """Pause after a failed connection, unless the member calls first."""
-PING_SECONDS: Final = 1.0
-"""Interval of pings, and the pause after a refusal."""
+REFUSED_SECONDS: Final = 1.0
+"""Pause after a failure that is unlikely to pass, such as a refusal."""
+PING_SECONDS: Final = 2.0
+"""Interval of pings."""
+RETIMED_SECONDS: Final = 0.05
+"""Change of timing that the others are told at once."""
 COMPLAINTS_A_MINUTE: Final = 32
 """Maximum different warnings logged in a minute."""
 
@@ -103,7 +106,6 @@ class Network:
         self.number = credentials.member
         self.due = 0.0
         self.timing = Timing()
-        """What pings tell the others."""
         self.refusal = ""
         """Why the cluster has refused this process for good."""
         self._roster = Roster()
@@ -166,8 +168,17 @@ class Network:
 
     def timings(self) -> dict[int, Timing]:
         """Return the timing of each connected member, with the round trip added to its delay."""
-        senders = [peer.sender for peer in self._peers.values() if peer.sender]
-        return {s.number: Timing(s.timing.delay + s.round_trip, s.timing.patience) for s in senders}
+        return {
+            number: Timing(peer.incoming.timing.delay + peer.sender.round_trip, peer.incoming.timing.patience)
+            for number, peer in self._peers.items()
+            if peer.sender and peer.incoming
+        }
+
+    def announce(self, timing: Timing) -> None:
+        """Tell the others this member's timing: with the next ping, or at once if it has changed much."""
+        if max(abs(timing.delay - self.timing.delay), abs(timing.patience - self.timing.patience)) > RETIMED_SECONDS:
+            self._ping_at = self.due = 0.0
+        self.timing = timing
 
     def tend(self) -> None:
         """Enforce time limits, send pings and dial the members that have no connection."""
@@ -189,7 +200,7 @@ class Network:
                 self._dial(peer)
                 self.due = min(self.due, now + REDIAL_SECONDS / 2)
             elif pings:
-                peer.sender.tell(Ping(time.monotonic(), self.timing))
+                peer.sender.ping()
 
     def stop_listening(self) -> None:
         """Free the port for this member's next process."""
@@ -247,7 +258,7 @@ class Network:
     def _failed(self, peer: _Peer, error: Exception) -> None:
         if not peer.untried:
             is_path = isinstance(error, (ConnectionError, TimeoutError))
-            peer.dial_at = self.loop.now + (REDIAL_SECONDS if is_path else PING_SECONDS)
+            peer.dial_at = self.loop.now + (REDIAL_SECONDS if is_path else REFUSED_SECONDS)
         peer.problem = explain(error)
         self._complain(f"Cannot reach member {peer.number} at {peer.address}: {peer.problem}.")
 
@@ -305,7 +316,8 @@ class Network:
         connection.hello = hello
         peer = self._peers.setdefault(number, _Peer(number))  # the roster here may be older than the caller's
         if connection.is_dialled:
-            peer.problem, peer.untried = "", []
+            peer.problem, peer.untried, peer.dial_at = "", [], self.loop.now + REDIAL_SECONDS
+            connection.ping()
             self.owner.unreachable(number)  # what was sent meanwhile is lost
             return
         del self._strangers[connection.socket]
@@ -333,7 +345,7 @@ class Network:
         if peer.rival[0] != hello.incarnation:
             peer.rival = hello.incarnation, self.loop.now
         # After a power failure the old connection looks open. Only later traffic proves that both processes live.
-        if first.heard_at > peer.rival[1] + PING_SECONDS:
+        if first.heard_at > peer.rival[1] + REFUSED_SECONDS:
             return Refusal(twin, True)
         return Refusal(f"Another process, at {first.hello.address}, is still connected as member {number}.", False)
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Mapping, Sequence
-from statistics import median_high
 from typing import Final
 
 from ..peers.connection import Timing
@@ -57,5 +56,5 @@ class Pace:
             delay = max(delay, ELECTION_SECONDS_IDLE)
             if all(peer.patience >= ELECTION_SECONDS_IDLE for peer in peers.values()):
                 self.heartbeat = ELECTION_SECONDS_IDLE / 3
-        others = median_high([peers.get(member, Timing()).delay for member in awaited] or [0.0])
+        others = sorted([peers.get(member, Timing()).delay for member in awaited] or [0.0])[len(awaited) // 2]
         self.timing = Timing(delay, min(max(ELECTION_SECONDS_MIN, delay, others), ELECTION_SECONDS_MAX))

@@ -122,10 +122,10 @@ class VoterProcess:
         if voter.membership is not self._membership:
             self._membership = voter.membership
             network.configure(voter.roster, voter.core.progress)
+        if loop.now >= self._report_at:  # not worth a wake-up of its own
+            self._report()
         if loop.now >= network.due:
             network.tend()
-            if loop.now >= self._report_at:
-                self._report()
         ready = loop.wait(min(network.due, (self._ticks + voter.ticks_left) * TICK_SECONDS))
         self._pace.lateness = max(self._pace.lateness, loop.late)
         if ticks := int(loop.now / TICK_SECONDS) - self._ticks:
@@ -141,10 +141,10 @@ class VoterProcess:
     def _report(self) -> None:
         """Adapt the election timeout to this member and those that it waits for, and send the vitals."""
         core, pace, network = self._voter.core, self._pace, self._network
-        self._report_at = self._loop.now + 1
+        self._report_at = self._loop.now // 1 + 1
         awaited = core.configuration.voters if core.leader in (0, core.id) else (core.leader,)
         pace.advance(network.timings(), awaited, core.log.last_index if self._voter.leads else 0)
-        network.timing = pace.timing
+        network.announce(pace.timing)
         self._set_timers(pace.heartbeat)
         vitals = Vitals(
             pid=os.getpid(),
