@@ -7,7 +7,6 @@ import os
 import secrets
 import socket
 import ssl
-import sys
 import threading
 import time
 from collections.abc import Callable, Generator
@@ -74,8 +73,6 @@ def open_member(
         ConfigurationError: the port or the certificate cannot be used.
         MemoraDBError: see ``memoradb.open``.
     """
-    if sys.platform == "win32":
-        raise ConfigurationError("A cluster's members cannot run on Windows.", hint="Use WSL or a container.")
     if settings.get("durability") == "relaxed":
         raise ConfigurationError("A cluster's member cannot have relaxed durability: Raft needs every write synced.")
     with ExitStack() as stack:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, TypeVar
 
-from memoradb.core.errors import DatabaseLocked
+from memoradb.core.errors import ConfigurationError, DatabaseLocked
 from memoradb.storage.disk.vfs import Lock, RealVfs
 from memoradb.storage.opening.directory import Seat, open_directory
 
@@ -28,6 +29,8 @@ def lock_log(path: str) -> Lock:
 
 def lock_directory(path: str, uuid: str = "", seat: Seat | None = None, note: str = "") -> tuple[str, Lock]:
     """Like ``open_directory``, but accept a member. A missing database is created only if ``uuid`` is given."""
+    if sys.platform == "win32":
+        raise ConfigurationError("A cluster's members cannot run on Windows.", hint="Use WSL or a container.")
     return _patiently(
         lambda: open_directory(RealVfs(), path, bool(uuid), lambda: uuid, note=note, as_member=True, seat=seat),
         DIRECTORY_SECONDS,

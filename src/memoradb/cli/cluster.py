@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shlex
 import sys
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 import click
@@ -267,7 +268,7 @@ def _call(name: str, data: str | None, url: str | None, token: str | None, membe
             raise click.ClickException(printable(f"{url or data} is not a member of a cluster.")) from None
 
 
-def _table(rows: list[dict[str, Any]], columns: list[str]) -> list[str]:
+def _table(rows: list[dict[str, Any]], columns: Sequence[str]) -> list[str]:
     cells = [columns, *(["-" if row[name] is None else str(row[name]) for name in columns] for row in rows)]
     widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
     return ["  ".join(map(str.ljust, line, widths)).rstrip() for line in cells]
