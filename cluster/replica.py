@@ -108,7 +108,8 @@ class Replica:
         self._grant: words.Lead | None = None
         self._unsent: list[Entry] = []
         """Proposals that wait for the previous batch to commit."""
-        self._is_gathering = False
+        self._gathers_after = _FAR
+        """The index after which proposals wait for more; see ``gather``."""
         self._commits = Waiters()
         self._readers = Waiters()
         self._asked: list[Future[int]] = []
@@ -293,13 +294,13 @@ class Replica:
             self._unsent = []
 
     def _propose_if_due(self) -> None:
-        if self._unsent and self._unsent[0].index == self.committed + 1 and not self._is_gathering:
+        if self._unsent and self._unsent[0].index == self.committed + 1 <= self._gathers_after:
             self._propose()
 
     def gather(self, is_on: bool) -> None:
-        """Hold proposals back while more are about to follow, or stop doing so."""
+        """Hold new proposals back while more are about to follow, or stop doing so."""
         with self._lock:
-            self._is_gathering = is_on
+            self._gathers_after = self._log.tail.index if is_on else _FAR
             self._propose_if_due()
         self._flush()
 

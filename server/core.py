@@ -67,8 +67,6 @@ class SessionCore:
         """The statement log of each running server that keeps one."""
         self.short: set[str] = set()
         """The statements that may run on an event loop."""
-        self.writes: dict[str, bool] = {}
-        """In a cluster, the statements known to need the leader, and whether each may run on an event loop."""
         self.forwarded_position = 0
         """The leader's position after the latest forwarded request. Reads wait for it."""
         self._noting = threading.Lock()
@@ -105,23 +103,13 @@ class SessionCore:
             query not in self.short
             and summary.query_type == "r"
             and summary.as_of is None  # a historical snapshot may have to be rebuilt first
-            and _is_restartable(query)
+            and len(query) <= SHORT_TEXT_MAX
+            # SHOW TRANSACTIONS and LOAD CSV depend on what the client may do.
+            and not any(word in query.upper() for word in ("CALL", "TRANSACTION", "CSV"))
         ):
             if len(self.short) >= SHORT_MAX:
                 self.short.clear()
             self.short.add(query)
-
-    def classify_write(self, query: str, is_short: bool = False) -> None:
-        """Remember that a statement needs the leader, and whether it may run on an event loop."""
-        if len(self.writes) >= SHORT_MAX:
-            self.writes.clear()
-        if len(query) <= SHORT_TEXT_MAX:
-            self.writes[query] = is_short and _is_restartable(query)
-
-
-def _is_restartable(query: str) -> bool:
-    # SHOW TRANSACTIONS and LOAD CSV depend on what the client may do.
-    return len(query) <= SHORT_TEXT_MAX and not any(word in query.upper() for word in ("CALL", "TRANSACTION", "CSV"))
 
 
 _cores: Final[WeakValueDictionary[int, SessionCore]] = WeakValueDictionary()

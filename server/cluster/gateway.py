@@ -14,8 +14,10 @@ from memoradb.core.errors import ConnectionLost, NotLeader
 
 from ..core import SessionCore
 from ..scheduler import Task
+from .group_commit import GroupCommit
 from .link import Link
 from .member import Member
+from .texts import WriteTexts
 
 REVIEW_SECONDS: Final = 0.02
 """Interval at which waits look for timeouts and cancellations, and refused requests are tried again."""
@@ -53,10 +55,12 @@ class Gateway:
     def __init__(self, core: SessionCore) -> None:
         self.core = core
         self.member: Member = core.database.member
+        self.texts = WriteTexts()
+        self.group = GroupCommit(self.member)
         self._waits: dict[asyncio.Future[bool], tuple[Callable[[], object], float]] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._timer: asyncio.TimerHandle | None = None
-        self._is_woken = self._is_gathering = False
+        self._is_woken = False
         self._asked = self._confirmed = -math.inf
         """When the latest read barrier began, and when the latest successful one did."""
         self.detours: set[object] = set()
@@ -100,14 +104,6 @@ class Gateway:
         for done, (condition, end) in self._waits.items():
             if not done.done() and ((is_met := bool(condition())) or now >= end):
                 done.set_result(is_met)
-
-    def gather(self, is_on: bool = True) -> None:
-        """Make the writes of this turn of the loop share one proposal, which costs far more than a write."""
-        if is_on != self._is_gathering:
-            self._is_gathering = is_on
-            self.member.gather(is_on)
-            if is_on:
-                asyncio.get_running_loop().call_soon(self.gather, False)
 
     @contextmanager
     def detour(self) -> Generator[None]:
@@ -195,5 +191,6 @@ class Gateway:
 
     def close(self) -> None:
         """Close the links. Call this on the loop."""
+        self.group.close()
         for link in self._links.values():
             link.close()

@@ -64,7 +64,7 @@ class Member(Protocol):
         ...
 
     def gather(self, is_on: bool) -> None:
-        """Hold proposals back while more are about to follow, or stop doing so."""
+        """Hold new proposals back while more are about to follow, or stop doing so."""
         ...
 
     def address_of(self, number: int) -> str:

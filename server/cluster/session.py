@@ -149,7 +149,7 @@ class MemberSession(Session):
     ) -> T:
         task, read_only = task or self.task(), read_only or self.read_only
         if transaction is None:
-            is_local = read_only or as_of is not None or not (self._is_forwarded or query in self._core.writes)
+            is_local = read_only or as_of is not None or not (self._is_forwarded or query in self._gateway.texts)
             if is_local and not _MANAGES.match(query):  # an operator needs these most when there is no leader
                 await self._freshen(task)
         else:
@@ -161,11 +161,11 @@ class MemberSession(Session):
             except NotLeader:
                 if read_only or as_of is not None or transaction is not None:
                     raise
-                self._core.classify_write(query)
         self._admit(transaction is not None)
         started = self._engine.clock.monotonic_ns()
         try:
             if transaction is None:
+                self._gateway.texts.add(query)
                 result = await self._write(query, parameters, task, self._identified(origin, query))
             else:
                 run = Run(0, query, read_only=read_only, origin=self._claimed(origin), as_of=to_wire(as_of))

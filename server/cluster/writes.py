@@ -7,7 +7,6 @@ runs there, which saves two handoffs between threads.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import nullcontext
 from functools import partial
 from time import thread_time_ns
 from typing import Any, Final, cast
@@ -40,9 +39,6 @@ from .gateway import CANCEL_SECONDS, Gateway, Hold
 OUTDATED: Final = "OutdatedRequest"
 """The ``detail`` of the refusal of a request whose ``after`` is older than the table of requests."""
 
-SHORT_NS: Final = 1_000_000
-"""Processor time below which a write runs on the loop next time."""
-
 QUORUM_SECONDS: Final = 60.0
 """Maximum wait for a majority while this member leads. A leader without one steps down much sooner."""
 
@@ -51,13 +47,17 @@ class _Budget(Cancellation):
     """Limits a write on the loop by processor time, so that a busy machine does not send it to a worker."""
 
     def __init__(self, clock: Clock) -> None:
-        super().__init__(clock, clock.monotonic_ns() + 10 * LOOP_BUDGET_NS)  # in case it waits for something
-        self._end_ns = thread_time_ns() + LOOP_BUDGET_NS
+        self._began_ns, self._end_ns = clock.monotonic_ns(), 0
+        super().__init__(clock, self._began_ns + 10 * LOOP_BUDGET_NS)  # in case it waits for something
 
     def check(self) -> None:
-        if thread_time_ns() > self._end_ns:
-            self.end_by(0)
-        super().check()
+        if (
+            self._clock.monotonic_ns() > self._began_ns + LOOP_BUDGET_NS // 2
+        ):  # reading the processor time is a system call
+            self._end_ns = self._end_ns or thread_time_ns() + LOOP_BUDGET_NS // 2
+            if thread_time_ns() > self._end_ns:
+                self.end_by(0)
+            super().check()
 
 
 class Write:
@@ -124,31 +124,27 @@ class Write:
         return self._requests.find(self._origin.request or "") is not None
 
     async def _execute(self, query: str, parameters: Mapping[str, Any] | None, options: Options) -> StatementResult:
-        gateway, lock = self._gateway, self._storage.writer_lock
-        core, engine = gateway.core, gateway.core.database.query_engine
-        is_short = core.writes.get(query)
-        if is_short and gateway.detours:
-            # Workers that queue for the writer lock would keep it from the loop for as long as writes keep coming.
-            await gateway.until(lambda: not gateway.detours)
-            self._task.check_stopped()
-        if is_short and lock.try_acquire():
-            budget = _Budget(engine.clock)
-            try:
-                gateway.gather()
-                return engine.execute(query, parameters, options=structs.replace(options, cancellation=budget))
-            except DeadlineExceeded:
-                pass  # it had no effect, and starts again in a worker
-            finally:
-                lock.release()
-
-        def execute() -> StatementResult:
-            began = thread_time_ns()
-            result = engine.execute(query, parameters, options=options)
-            core.classify_write(query, "w" in result.summary.query_type and thread_time_ns() - began < SHORT_NS)
-            return result
-
-        with gateway.detour() if is_short else nullcontext():
-            return await self._in_worker(self._task, execute)
+        gateway, lock, task = self._gateway, self._storage.writer_lock, self._task
+        engine = gateway.core.database.query_engine
+        execute = partial(engine.execute, query, parameters, options=options)
+        if not gateway.texts.is_short(query):
+            return await self._in_worker(task, execute)
+        while not lock.try_acquire():
+            # Only one short write waits in a worker. A queue there would keep the lock from the loop for good.
+            if not gateway.detours:
+                with gateway.detour():
+                    return await self._in_worker(task, execute)
+            await gateway.until(lambda: not gateway.detours or task.is_stopped)
+            task.check_stopped()
+        try:
+            gateway.group.join(self._store.position)
+            return execute(options=structs.replace(options, cancellation=_Budget(engine.clock)))
+        except DeadlineExceeded:
+            pass  # it had no effect, and starts again in a worker
+        finally:
+            lock.release()
+        gateway.texts.overran(query)
+        return await self._in_worker(task, execute)
 
     async def _committed(self, position: int) -> None:
         """Wait until what this member applied up to ``position`` is committed, or raise ``OutcomeUnknown``."""

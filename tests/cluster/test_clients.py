@@ -59,6 +59,8 @@ def test_a_follower_serves_writes_like_a_single_node(cluster: LocalCluster, prot
             client.execute(f"CREATE (:{label})", read_only=True)
         with pytest.raises(errors.ParameterMissing, match=r"\^\^"):
             client.execute("CREATE ({a: $a})")
+        with pytest.raises(errors.ConfigurationError, match="may not choose"):
+            client.execute("CALL memory.reembed('none')")
         with pytest.raises(errors.DeadlineExceeded):
             client.execute(ENDLESS, timeout_ms=50)
         client.transaction(lambda tx: tx.execute(f"MATCH (n:{label}) WITH n SKIP 1 DELETE n"))
@@ -77,6 +79,17 @@ def test_a_follower_reads_what_it_forwarded_under_the_name_of_its_client(cluster
     assert "bees" in str(post(follower, "/api/v1/memory/recall", {"question": "bees"}))
     commit = follower.request("GET", f"changes?after={position}")[1]["commits"][-1]
     assert (commit["principal"], commit["tool"]) == ("ada", "memory.store")
+
+
+def test_short_and_long_writes_of_many_clients_all_commit(cluster: LocalCluster) -> None:
+    def write(number: int) -> None:
+        with connect(cluster.members[number % 3]) as client:
+            for _ in range(10):
+                client.execute("CREATE (:Many)" if number % 4 else "CALL () { CREATE (:Many) }")
+
+    with ThreadPoolExecutor(16) as pool:
+        list(pool.map(write, range(16)))
+    assert count(cluster.leader(), "(:Many)") == 160
 
 
 def test_hanging_up_on_a_follower_stops_the_statement_on_the_leader(cluster: LocalCluster) -> None:
@@ -168,6 +181,7 @@ def test_local_processes_join_a_follower_and_never_take_it_over(cluster: LocalCl
     with memoradb.open(follower.data) as database:
         assert "Bo sails." in str(database.memory.recall("sails"))
         database.transaction(lambda tx: tx.execute("CREATE (:Joined)"))
+        database.execute("CALL memory.reembed('none')")
         follower.kill()
         with pytest.raises(errors.ForeignDirectory, match="member"):
             memoradb.open(follower.data)

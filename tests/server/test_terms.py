@@ -1,5 +1,6 @@
 """Read levels under every protocol, and members that are cut off. ``tests/cluster/test_clients.py`` has real ones."""
 
+import asyncio
 import json
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -14,6 +15,7 @@ from memoradb.server.app import running
 from memoradb.server.attempts import COMMITTED, Attempts
 from memoradb.server.client import WireClient
 from memoradb.server.cluster import gateway
+from memoradb.server.cluster.group_commit import GroupCommit
 from memoradb.server.config import ServerConfig
 from memoradb.server.terms import Terms, to_headers
 from memoradb.server.wire.messages import Run
@@ -31,10 +33,11 @@ class Member:
     leading: int = 1
     age_ns: int = 10**9
     committed: int = 10**6
+    is_gathering: bool = False
     on_forwarding: Any = None
 
     def gather(self, is_on: bool) -> None:
-        pass
+        self.is_gathering = is_on
 
     def watch(self, callback: object) -> None:
         pass
@@ -181,6 +184,22 @@ def test_a_client_that_slept_longer_than_requests_are_remembered_still_writes(me
         assert client.execute("CREATE ()").summary.position == table.floor + 1
     forgotten = to_headers(Terms(key="old", after=1, repeated=True, hold_ms=1))
     assert member.request("POST", "/query", {"query": "CREATE ()"}, forgotten).json()["error"] == "OutcomeUnknown"
+
+
+def test_a_group_waits_for_as_many_writes_as_the_last_one_had() -> None:
+    async def scenario() -> None:
+        member: Any = Member()
+        group = GroupCommit(member)
+        for writes, waits in ((1, False), (3, False), (2, True), (1, False), (1, True)):
+            for _ in range(writes):
+                group.join(0)
+            await asyncio.sleep(0)
+            assert member.is_gathering == waits
+        async with asyncio.timeout(60):
+            while member.is_gathering:
+                await asyncio.sleep(0)
+
+    asyncio.run(scenario())
 
 
 def test_after_a_lost_answer_only_a_recorded_error_denies_an_effect() -> None:
