@@ -30,6 +30,10 @@ from report import ROUNDS, Row, alternate, publish
 
 import memoradb
 from memoradb.cluster.local import LocalCluster, LocalMember, wait_for
+from memoradb.cluster.management.messages import Command
+from memoradb.cluster.member import open_member
+from memoradb.core.errors import ConsensusError
+from memoradb.memql.options import Options
 
 SPIN: Final = """
 from time import monotonic, process_time
@@ -67,6 +71,24 @@ def execute(member: LocalMember, text: str, **parameters: Any) -> None:
 
 def own_status(member: LocalMember) -> dict[str, Any]:
     return next((row for row in member.status()["members"] if row["member"] == member.number), {})
+
+
+def fill_log(writer: LocalMember, other: LocalMember, entries: int) -> None:
+    """Commit many entries, several times faster than clients could: ``writer`` runs in this process meanwhile."""
+    writer.stop()
+    member, options = open_member(str(writer.data)), Options(commit="submit")
+    with member.database as database:
+        first = database.storage.position
+        for count in (entries // 2, entries):  # a leader sends its log back to the checkpoint before the last
+            while database.storage.position < first + count:
+                try:
+                    for n in range(1_000):
+                        database.execute(WRITE, {"n": n}, options=options if n < 999 else None)
+                except ConsensusError:
+                    member.operator.run(Command("transfer", member.number))
+            database.checkpoint()
+            execute(other, "CALL db.checkpoint()")
+    writer.start()
 
 
 class Benchmark:
@@ -210,11 +232,7 @@ class Benchmark:
         away, entries, old = cluster.followers()[0], self.scaled(1_000_000), cluster.root / "old"
         away.stop()
         shutil.copytree(away.data, old)
-        others = [member for member in cluster.members if member is not away]
-        for _ in range(2):  # a leader replicates from its log back to the checkpoint before the last
-            flood(cluster.leader(), 256, entries // 2)
-            for member in others:
-                execute(member, "CALL db.checkpoint()")
+        fill_log(cluster.leader(), cluster.followers()[0], entries)
         rounds = []
         for _ in range(self.rounds):
             execute(cluster.leader(), "CALL cluster.transfer($to)", to=cluster.followers()[0].number)
