@@ -5,7 +5,8 @@ Walks are breadth-first over slots and visit a memory once, so they take cycles,
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Iterable, Iterator
 from heapq import heappop, heappush
 from typing import Any, Final
 
@@ -57,16 +58,23 @@ def walk(call: Call, start: IntArray, direction: Direction) -> tuple[IntArray, I
     return np.concatenate(reached), np.concatenate(near), np.concatenate(far)
 
 
-def spread(sets: dict[int, int], dependants: Mapping[int, list[int]], ignored: Mapping[int, int]) -> None:
+def grouped(keys: IntArray, values: IntArray) -> Callable[[int], list[int]]:
+    """Return a function that lists the values paired with a key, without building a list for every key."""
+    order = keys.argsort()
+    ordered, paired = keys.take(order).data, values.take(order).data
+    return lambda key: paired[bisect_left(ordered, key) : bisect_right(ordered, key)].tolist()
+
+
+def spread(sets: dict[int, int], dependants: Callable[[int], list[int]], ignored: Callable[[int], int]) -> None:
     """Add each memory's bit set to those of its direct and indirect dependants, except the bits that one ignores."""
     # Sources are usually older than their dependants, so in slot order most memories are visited once.
     queue, waiting = sorted(sets), set(sets)
     while queue:
         waiting.remove(source := heappop(queue))
-        for slot in dependants.get(source, ()):
+        for slot in dependants(source):
             spend(16)
             old = sets.get(slot, 0)
-            if (new := old | sets[source] & ~ignored.get(slot, 0)) != old:
+            if (new := old | sets[source] & ~ignored(slot)) != old:
                 sets[slot] = new
                 if slot not in waiting:
                     waiting.add(slot)
@@ -77,13 +85,10 @@ def settle_trust(call: Call, slots: IntArray) -> None:
     """Recompute ``trust`` for memories and their dependants. If capped, ``own_trust`` keeps the given level."""
     affected, *_ = walk(call, slots, DEPENDANTS)
     links = call.context.view.expand(affected, RESTS_ON, SOURCES)
-    dependants: dict[int, list[int]] = {}
-    for source, slot in zip(links.node.tolist(), affected.take(links.source_position).tolist(), strict=True):
-        dependants.setdefault(source, []).append(slot)
     memories = list(read(call, affected, "id", "trust", "own_trust"))
     levels = {slot: 1 << level_of(trust) for slot, trust in read(call, links.node, "trust")}
     levels |= {slot: 1 << level_of(own or trust) for slot, _, trust, own in memories}
-    spread(levels, dependants, {})
+    spread(levels, grouped(links.node, affected.take(links.source_position)), lambda _: 0)
     rows: list[dict[str, Any]] = []
     for slot, id, trust, own in memories:
         least = (levels[slot] & -levels[slot]).bit_length() - 1

@@ -57,7 +57,7 @@ def explain(call: Call, start: int, limit: int) -> list[Explained]:
         row = found[slot]
         row.at, row.client, row.ended_by = _if(DateTime, at), _if(str, client), _if(str, successor)
         row.problem = lapse_of(call, row.status, end, successor) or problems.get(slot)
-        row.stale = slot in staleness
+        row.stale = slot in staleness.stale
     links = view.expand(slots, ("FROM",), Direction.OUT)
     episodes = read(call, links.node, "raw", "text", "at", "speaker", "source")
     placed = zip(links.source_position.tolist(), episodes, strict=True)
@@ -111,12 +111,11 @@ def stale_memories(
     view, found = call.context.view, list[Stale]()
     typed = BitMap().union(*(view.nodes_with_label(type.capitalize()) for type in types))
     left: IntArray = np.array((typed & view.nodes_with_label("Memory")).to_array(), np.int64)[::-1]
-    left = left[view.degrees(left, RESTS_ON, SOURCES) > 0]
-    size = 4 * count
+    size = 4 * count if since is None else len(left)
     while len(left) and len(found) < count:  # in growing batches, since the newest often suffice
-        batch, left, size = left[:size], left[size:], size * 32
+        batch, left, size = np.sort(left[:size]), left[size:], size * 32
         staleness = Staleness(call, batch, since)
-        slots = np.array([slot for slot in batch.tolist() if slot in staleness], np.int64)
+        slots = np.array(sorted(staleness.stale.keys() & batch.tolist(), reverse=True), np.int64)
         for slot, own, status, end, at in read(call, slots, "space", "status", "valid_to", "at"):
             if space not in (..., own) or status in FORGOTTEN or lapse_of(call, status, end, None):
                 continue
@@ -142,7 +141,7 @@ def mark_checked(call: Call, ids: list[str]) -> list[str]:
     staleness = Staleness(call, slots)
     for id, slot in known.items():
         add_marks(call, id, (cause.mark for cause in staleness.causes(slot)))
-    return [id for id, slot in known.items() if slot in staleness]
+    return [id for id, slot in known.items() if slot in staleness.stale]
 
 
 def _shown(call: Call, slot: int) -> tuple[str, str, str | None, int]:

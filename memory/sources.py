@@ -36,8 +36,9 @@ class Mark(NamedTuple):
 
 def marks_in(checked: Any) -> dict[str, Mark]:
     """Parse a memory's ``checked`` into marks by source id."""
-    parts = (str(text).rsplit(" ", 2) for text in (checked if isinstance(checked, list) else ()))
-    return {fields[0]: Mark(*fields) for fields in parts if len(fields) == 3}
+    if not isinstance(checked, list):
+        return {}
+    return {fields[0]: Mark(*fields) for text in checked if len(fields := str(text).rsplit(" ", 2)) == 3}
 
 
 def add_marks(call: Call, id: str, marks: Iterable[Mark]) -> None:

@@ -7,8 +7,10 @@ along with all that rests on it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import cache
+from operator import eq
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -19,7 +21,7 @@ from memoradb.core.temporal import DateTime
 from memoradb.storage.view import Element
 
 from .call import Call
-from .derivation import SOURCES, read, spread, walk
+from .derivation import SOURCES, grouped, read, spread, walk
 from .sources import Mark, marks_in
 
 
@@ -50,25 +52,20 @@ class Staleness:
     def __init__(self, call: Call, slots: IntArray, since: DateTime | None = None) -> None:
         self._call = call
         self._causes: list[Cause] = []
-        self._sets: dict[int, int] = {}
-        """The positions in ``_causes`` for each stale memory, as a bit set."""
+        self.stale: dict[int, int] = {}
+        """The slots of the stale memories, each with its positions in ``_causes`` as a bit set."""
         reached, near, far = walk(call, slots, SOURCES)
-        successors: list[Any] = []
-        keys = "id", "status", "valid_to", "ended_by", "revision"
-        for slot, id, status, end, successor, revision in read(call, self._changed(reached), *keys):
-            if since is None or self._is_since(slot, status, end, revision, since):
-                mark = Mark(str(id), lapse_of(call, status, end, successor), str(revision or ""))
-                self._causes.append(Cause(slot, mark))
-                successors.append(successor)
-        if self._causes:
-            self._trace(successors, near, far)
-
-    def __contains__(self, slot: int) -> bool:
-        return slot in self._sets
+        changed = self._changed(reached)
+        if since is not None:
+            changed = self._since(changed, since.utc_ns())
+        if len(changed):
+            here, there = (call.context.view.property(Element.NODE, ends, "space").values() for ends in (near, far))
+            within = slice(None) if here == there else np.array(list(map(eq, here, there)))
+            self._trace(changed, grouped(far[within], near[within]))
 
     def causes(self, slot: int) -> Iterator[Cause]:
         """Yield the sources that make a memory stale."""
-        bits = self._sets.get(slot, 0)
+        bits = self.stale.get(slot, 0)
         while bits:
             yield self._causes[(bits & -bits).bit_length() - 1]
             bits &= bits - 1
@@ -86,39 +83,42 @@ class Staleness:
             is_plain &= False if (nulls := column.nulls()) is None else nulls
         return slots[~is_plain]
 
-    def _is_since(self, slot: int, status: Any, end: Any, revision: Any, since: DateTime) -> bool:
-        """Return whether a source ended, or was retracted or corrected, after a time. Without its history, it was."""
+    def _since(self, slots: IntArray, since_ns: int) -> IntArray:
+        """Keep the memories that ended, or were retracted or corrected, since a time or beyond the history's reach."""
         context, node = self._call.context, Element.NODE
-        if status != "retracted" and isinstance(end, DateTime) and end.utc_ns() <= context.now_ns:
-            return end.utc_ns() >= since.utc_ns()
-        assert context.past is not None, "memories are in a database"
-        with suppress(HistoryUnavailable):
-            history = context.past.history
-            then = history.at(min(history.position_at(since.utc_ns() // 1_000 - 1), context.position))
-            old = then.slot_of_id(node, int(context.view.ids(node, np.array([slot]))[0]))
-            return old < 0 or (then.item(node, old, "status"), then.item(node, old, "revision")) != (status, revision)
-        return True
+        now_ns, kept, undated = context.now_ns, list[int](), list[int]()
+        for slot, status, end in read(self._call, slots, "status", "valid_to"):
+            if status == "retracted" or type(end) is not DateTime or (end_ns := end.utc_ns()) > now_ns:
+                undated.append(slot)
+            elif end_ns >= since_ns:
+                kept.append(slot)
+        if undated and context.past is not None:
+            with suppress(HistoryUnavailable):
+                history, slots = context.past.history, np.array(undated)
+                then = history.at(min(history.position_at(since_ns // 1_000 - 1), context.position))
+                earlier = then.slots_of_ids(node, context.view.ids(node, slots)).tolist()
+                undated = [
+                    slot
+                    for (slot, *now), old in zip(read(self._call, slots, "status", "revision"), earlier, strict=True)
+                    if old < 0 or now != [then.item(node, old, "status"), then.item(node, old, "revision")]
+                ]
+        return np.array(kept + undated, np.int64)
 
-    def _trace(self, successors: list[Any], near: IntArray, far: IntArray) -> None:
-        """Assign the causes to their direct dependants, then pass them on along the links from ``far`` to ``near``."""
-        call, view = self._call, self._call.context.view
-        matters = np.zeros(view.nodes_top, np.bool_)
-        matters[[cause.slot for cause in self._causes]] = matters[near] = True
-        near, far = near[matters.take(far)], far[matters.take(far)]
-        dependants: dict[int, list[int]] = {}
-        for (slot, space), (source, other) in zip(read(call, near, "space"), read(call, far, "space"), strict=True):
-            if space == other:
-                dependants.setdefault(source, []).append(slot)
-        checked = {slot: marks_in(marks) for slot, marks in read(call, np.unique(near), "checked") if marks}
-        for place, ((source, mark), successor) in enumerate(zip(self._causes, successors, strict=True)):
-            for slot in dependants.get(source, ()):
-                _, lapse, revision = checked.get(slot, {}).get(mark.id, ("", "", ""))
-                if mark.lapse == "ended" and successor == view.item(Element.NODE, slot, "id"):
-                    lapse = "ended"  # a memory may rest on the one that it replaces
-                if mark.revision != revision or mark.lapse not in ("", lapse):
-                    self._sets[slot] = self._sets.get(slot, 0) | 1 << place
-        places = {cause.mark: place for place, cause in enumerate(self._causes)}
-        ignored = {
-            slot: sum(1 << places[mark] for mark in marks.values() if mark in places) for slot, marks in checked.items()
-        }
-        spread(self._sets, dependants, ignored)
+    def _trace(self, changed: IntArray, dependants: Callable[[int], list[int]]) -> None:
+        """Assign each changed source to the direct dependants that have not accepted it, then pass it on."""
+        item, places = self._call.context.view.item, dict[Mark, int]()
+        marks = cache(lambda slot: marks_in(item(Element.NODE, slot, "checked")))
+        keys = "id", "status", "valid_to", "ended_by", "revision"
+        for source, id, status, end, successor, revision in read(self._call, changed, *keys):
+            self._call.context.check()
+            mark = Mark(str(id), lapse_of(self._call, status, end, successor), str(revision or ""))
+            place = places[mark] = len(self._causes)
+            self._causes.append(Cause(source, mark))
+            for slot in dependants(source):
+                _, known_lapse, known_revision = marks(slot).get(mark.id, ("", "", ""))
+                if mark.lapse == "ended" and successor == item(Element.NODE, slot, "id"):
+                    known_lapse = "ended"  # a memory may rest on the one that it replaces
+                if mark.revision != known_revision or mark.lapse not in ("", known_lapse):
+                    self.stale[slot] = self.stale.get(slot, 0) | 1 << place
+        accepted = cache(lambda slot: sum(1 << places[mark] for mark in marks(slot).values() if mark in places))
+        spread(self.stale, dependants, accepted)

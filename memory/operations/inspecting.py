@@ -21,7 +21,7 @@ _AROUND_MAX: Final = 20
 """Maximum topics, and linked memories, of one memory."""
 _CHANGE_MAX: Final = 3_000
 """Maximum characters of a text in a revision."""
-_HIDDEN: Final = BOOKKEEPING | {"key", *KEYS}
+_HIDDEN: Final = BOOKKEEPING | {"key", "revision", "own_trust", *KEYS}
 _ONE: Final = f"""\
 MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}
 OPTIONAL MATCH (m)-[:IN_SESSION]->(s)

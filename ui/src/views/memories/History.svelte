@@ -28,7 +28,7 @@
     active: 'put it into use',
   };
   /** Properties whose changes are told in words, or as a difference. */
-  const TOLD = ['content', 'status', 'ended_by', 'pinned', 'locked', 'reviewed', 'reviewed_earlier'];
+  const TOLD = ['content', 'status', 'ended_by', 'checked', 'pinned', 'locked', 'reviewed', 'reviewed_earlier'];
 
   let { id, fingerprint }: { id: string; fingerprint: string } = $props();
   let limit = $state(10);
@@ -48,6 +48,7 @@
   function deed({ change, tool, before = {}, after = {} }: Revision): string {
     if (change === 'created') return 'stored it';
     if (tool === 'memory.merge') return 'merged it with another';
+    if (tool === 'memory.markChecked') return 'checked it against its sources';
     const flags = ['pinned', 'locked'].filter((flag) => !before[flag] !== !after[flag]);
     const deeds = [
       tool?.startsWith('memory.undo') && 'undid a change',

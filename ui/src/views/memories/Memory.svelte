@@ -8,6 +8,7 @@
   import { address, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { exact, moment } from '../../lib/words';
+  import Provenance from '../provenance/Provenance.svelte';
   import Conversation from './Conversation.svelte';
   import { drafts } from './drafts.svelte';
   import Editor from './Editor.svelte';
@@ -157,6 +158,7 @@
       {/if}
 
       {#if found}
+        <Provenance {id} space={memory.space} isCurrent={isCurrent(memory)} />
         <h2>Where it comes from</h2>
         <Conversation {found} />
         <h2>Who was given it</h2>

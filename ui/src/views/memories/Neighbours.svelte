@@ -9,6 +9,7 @@
     contradicts: ['Says something else'],
     supports: ['Supported by this memory', 'Supports this memory'],
     derives_from: ['This memory was concluded from it', 'Concluded from this memory'],
+    based_on: ['This memory rests on it', 'Rests on this memory'],
     caused_by: ['The cause', 'A consequence'],
   };
 

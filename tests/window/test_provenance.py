@@ -1,0 +1,62 @@
+"""An assistant acts on something wrong through MCP, and a person traces and corrects it in the window."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+from playwright.sync_api import expect
+
+from memoradb.server.app import running
+from memoradb.server.config import ServerConfig
+from memoradb.server.window_key import ensure_key
+from tests.ports import free_port
+from tests.server.mcp.test_app import call, talk
+
+FERRY, TABLE = "The last ferry leaves at 21:40.", "Book a table for 19:30."
+
+
+async def learns_and_acts(client):
+    episode = "<b>Summer 2019</b>: last departure 21:40"
+    ferry = await call(client, "store_memory", content=FERRY, source="external_tool", episode=episode)
+    await call(client, "recall_memories", question="When is the last ferry?")
+    time = await call(client, "store_memory", content="There is time for dinner.", based_on=[ferry["id"]])
+    steps = [{"thought": "Two hours are enough.", "tool": "reserve", "arguments": {"at": "19:30"}, "result": "Done"}]
+    decision = {"type": "decision", "based_on": [time["id"]], "task": "Plan Saturday", "steps": steps}
+    table = await call(client, "store_memory", content=TABLE, **decision)
+    assert await call(client, "list_stale_decisions") == {"memories": []}
+    return ferry["id"], table["id"]
+
+
+async def sees_the_correction(client):
+    assert "20:10" in (await call(client, "recall_memories", question="last ferry?"))["memories"][0]["content"]
+    (table,) = (await call(client, "list_stale_decisions"))["memories"]
+    path = (await call(client, "explain_memory", id=table["id"]))["memories"]
+    assert [row.get("problem") for row in path] == [None, None, "corrected"]
+
+
+def test_a_wrong_decision_is_traced_to_its_source_and_becomes_stale(db, context, axe):
+    import mcp.client  # noqa: F401 - before the server's thread imports it
+
+    config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=free_port(), grace_seconds=0)
+    address = f"http://127.0.0.1:{config.mcp_port}/mcp"
+    with running(db, config), ThreadPoolExecutor(1) as assistant, context.new_page() as page:
+        ferry, table = assistant.submit(talk, address, learns_and_acts).result()
+        assert [(one.client, one.times) for one in db.memory.recipients(ferry)] == [("an assistant", 1)]
+        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.storage.path)}#/memories/{table}")
+        sources = page.get_by_role("list", name="What it rests on")
+        expect(sources).to_contain_text("<b>Summer 2019</b>")
+        sources.get_by_role("link", name=FERRY).click()
+        expect(page.get_by_role("list", name="What rests on it")).to_contain_text(TABLE)
+        page.keyboard.press("e")
+        page.locator("textarea").fill(FERRY.replace("21:40", "20:10"))
+        page.keyboard.press("Control+Enter")
+        expect(page.locator("textarea")).to_have_count(0)
+        assistant.submit(talk, address, sees_the_correction).result()
+
+        page.get_by_role("link", name="Stale").click()
+        expect(page.get_by_role("article")).to_contain_text("Corrected since")
+        axe(page)
+        page.get_by_role("button", name="It still holds").click()
+        expect(page.get_by_role("heading", name="No decision is stale")).to_be_visible()
+        page.get_by_role("button", name="Undo").click()
+        page.get_by_role("link", name="See why").click()
+        expect(page.get_by_role("article")).to_contain_text("A source has changed")
+        axe(page)

@@ -1,0 +1,68 @@
+<!-- @component The decisions that rest on something that no longer holds. -->
+<script lang="ts">
+  import { call } from '../../lib/api';
+  import { change } from '../../lib/changes.svelte';
+  import { load } from '../../lib/load.svelte';
+  import { address } from '../../lib/route.svelte';
+  import { moment } from '../../lib/words';
+  import Path from './Path.svelte';
+  import { markChecked, type Answer } from './provenance';
+
+  let limit = $state(20);
+  const stale = load(() => call<Answer>('stale', { all_spaces: true, limit: limit + 1 }));
+  const decisions = $derived(stale.value?.memories ?? []);
+  const retract = (id: string) => change('forget', { ids: [id], reason: 'Its source has changed' }, 'Marked wrong.');
+</script>
+
+{#if stale.error?.status}<p class="error" role="alert">{stale.error.message}</p>{/if}
+{#if decisions.length}
+  <header class="top">
+    <h1>Stale decisions</h1>
+    <p class="lead">Each rests on something that has changed. Assistants are still given them.</p>
+  </header>
+  <div class="decisions">
+    {#each decisions.slice(0, limit) as { id, content, at, because = [] } (id)}
+      <article>
+        <h2 class="said"><bdi>{content}</bdi></h2>
+        <small>Decided {moment(at)}, resting on</small>
+        <Path memories={because} />
+        <p>
+          <a class="button" href={address('memories', id)}>See why</a>
+          <button onclick={() => markChecked(id)}>It still holds</button>
+          <button onclick={() => retract(id)}>It is wrong</button>
+        </p>
+      </article>
+    {/each}
+    {#if decisions.length > limit}<button onclick={() => (limit *= 4)}>Earlier decisions</button>{/if}
+  </div>
+{:else if stale.value}
+  <div class="empty">
+    <h1>No decision is stale</h1>
+    <p>A decision appears here when a memory that it rests on is corrected, replaced or marked wrong, or expires.</p>
+  </div>
+{/if}
+
+<style>
+  .decisions {
+    max-width: 780px;
+    padding: 18px 24px 96px;
+  }
+  article {
+    padding: 18px 0;
+    border-top: 1px solid var(--line);
+  }
+  h2 {
+    font-size: 19px;
+  }
+  article p {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 6px;
+    margin-top: 12px;
+  }
+  @media (max-width: 720px) {
+    .decisions {
+      padding-inline: 16px;
+    }
+  }
+</style>
