@@ -1,4 +1,13 @@
-"""One database on several machines. Each member is two processes: a voter and an engine."""
+"""One database on several machines. Each member is two processes: a voter and an engine.
+
+Start with ``words``, the messages between the two. docs/architecture/consensus.md gives their rules.
+
+- ``voter`` is Raft and the log as a state machine; ``voting/`` has its parts, and ``jobs`` its disk work.
+- ``replica`` is the engine's state machine, with ``log_mirror`` and ``waiters``.
+- ``member`` runs both; ``processes/`` drives them, and ``peers/`` is the network between voters.
+- ``roster`` lists the members, ``founding`` begins their log, and ``management/`` carries out operators' commands.
+- ``local`` starts a cluster on one machine, for tests, benchmarks and ``demo``.
+"""
 
 if __name__ != "memoradb.cluster":
     raise ImportError("cluster/ is the package memoradb.cluster: write `import memoradb.cluster`")

@@ -16,7 +16,7 @@ from memoradb.consensus.raft.ready import Role
 from ..words import Apply, Load, Ping, Word
 from .old_entries import BATCH_ENTRIES
 
-GATHER_TICKS: Final = 2
+GATHER_TICKS: Final = 5
 """Time between a follower's batches while nobody waits for them. Large batches are much cheaper to apply."""
 PING_TICKS: Final = 10
 """Time between pings while entries flow."""

@@ -17,7 +17,7 @@ from memoradb.consensus.raft.membership import Change
 from memoradb.consensus.raft.messages import AppendEntries, InstallSnapshot, ReadRequest, RequestVote
 from memoradb.consensus.transfer import Ask, Piece
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import NotLeader, OutcomeUnknown, ProposalDropped
+from memoradb.core.errors import DiskFull, NotLeader, OutcomeUnknown, ProposalDropped
 from memoradb.storage.disk.holds import held_files
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
@@ -399,6 +399,28 @@ def test_a_member_with_a_full_disk_hands_over_and_heals() -> None:
     assert outcome.result(0)
     assert not group[1].replica.status.trouble
     assert values(group[1]) == list(range(41))
+
+
+def test_a_leader_hands_over_when_only_the_reserve_is_free(group: Replicas, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(group.disks[1], "free_bytes", lambda _: 1_000)
+    group.wait(REST_TICKS + 10)
+    assert group.leaders() in ([2], [3])
+
+
+def test_a_checkpoint_is_installed_once_there_is_room(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Attempts that fail do not use up more space."""
+
+    def full(*_: object) -> None:
+        raise DiskFull("No room.")
+
+    group = left_behind()
+    group.cut = set()
+    with monkeypatch.context() as patch:
+        patch.setattr("memoradb.storage.opening.replicated.write_manifest", full)
+        group.wait(3 * REST_TICKS)
+    assert group[3].voter.log.segments == 2
+    group.wait(2 * REST_TICKS)
+    assert len(group.states()) == 1
 
 
 def test_an_old_copy_of_a_directory_does_not_vote_until_it_has_caught_up(group: Replicas) -> None:
