@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 _UNKNOWN: Final = Origin()
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
 """Base-32 alphabet of ids, in byte order and without letters that resemble digits."""
+_TO_BASE_32: Final = str.maketrans(_DIGITS, "0123456789abcdefghijklmnopqrstuv")
 _PAIRS: Final = [first + second for first in _DIGITS for second in _DIGITS]
 
 
@@ -74,6 +75,13 @@ class Call:
     def new_id(self) -> str:
         """Return a new id that sorts after the earlier ones."""
         return self.layer.ids.next(self.context.now_ns, self.context.random)
+
+
+def time_of_id(id: str) -> DateTime | None:
+    """Return the millisecond at which ``Ids`` generated an id, or None for an id of another form."""
+    if len(id) != 16 or id.strip(_DIGITS) or id[0] != "0":
+        return None
+    return at_instant((int(id.translate(_TO_BASE_32), 32) >> 32) * 1_000_000, 0)
 
 
 class Ids:

@@ -6,10 +6,11 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from .operation import Operation
-from .operations.activity import activity, undoSince
+from .operations.activity import activity, undoSince, undoSpan
 from .operations.browse import concepts, explore, recent, statistics
 from .operations.change import forget, undo, update
-from .operations.curate import lock, merge, pin, revive
+from .operations.curate import lock, merge, pin, revive, split
+from .operations.facts import declare, facts
 from .operations.inspecting import history, inspect
 from .operations.listing import browse
 from .operations.provenance import impact, markChecked, recipients, stale, why
@@ -49,6 +50,7 @@ class Memory:
     concepts = concepts
     explore = explore
     statistics = statistics
+    facts = facts
     merge = merge
     pin = pin
     lock = lock
@@ -63,6 +65,9 @@ class Memory:
     timeline = timeline
     undoSession = undoSession
     undoSince = undoSince
+    undoSpan = undoSpan
+    split = split
+    declare = declare
     review = review
     decide = decide
     keepAll = keepAll

@@ -1,10 +1,11 @@
-"""``activity`` and ``undoSince``: the audit trail, which merges the log with the record of questions."""
+"""``activity``, ``undoSince`` and ``undoSpan``: the audit trail, which merges the log with the record of questions."""
 
 from __future__ import annotations
 
 import re
 from heapq import merge
 from itertools import takewhile
+from math import inf
 from typing import TYPE_CHECKING, Annotated, Final
 
 from msgspec import Struct
@@ -16,6 +17,8 @@ from ..call import Call
 from ..fields import Choice
 from ..operation import Range, Written, operation
 from ..question_log import Asked
+from ..selection import check_period
+from ..telling import Moment
 from .questions import Client, Mentioned, Question, log_of, mentioned, question_of
 
 if TYPE_CHECKING:
@@ -122,7 +125,7 @@ def _change_of(call: Call, digest: Digest) -> Change:
 
 
 class UndoneSince(Written):
-    """The result of ``undoSince``."""
+    """The result of ``undoSince`` and ``undoSpan``."""
 
     undone: Annotated[list[int], "Numbers of the reverted transactions, newest first."]
     ids: Annotated[list[str], "Ids of the affected memories."]
@@ -138,15 +141,47 @@ def undoSince(
 
     If another client's change depends on one of them, nothing is reverted.
     """
-    from ..undoing import undo_transactions  # imported lazily: reading the log loads NumPy
-
     journal = call.layer.journal
     since = list(takewhile(lambda digest: digest.transaction >= number, journal.newest(call, call.context.position)))
     if not since or since[-1].transaction != number:
         raise ArgumentError(f"There is no transaction {number} in the history.")
-    own = {d.transaction: d for d in since if d.total and d.origin.principal == since[-1].origin.principal}
-    # An undo and the changes that it reverted cancel out.
-    numbers = [n for n, d in own.items() if not journal.is_undone(n) and not (d.undoes and own.keys() >= {*d.undoes})]
+    own = [digest for digest in since if digest.origin.principal == since[-1].origin.principal]
+    return _undo_all(call, own, f"That client has no change left to take back since transaction {number}.")
+
+
+@operation(writes=True)
+def undoSpan(
+    call: Call,
+    since: Annotated[Moment, "Revert the changes committed at this time or later."],
+    until: Annotated[Moment | None, "Only those committed before this time."] = None,
+    *,
+    client: Annotated[str | None, "Only the changes of this client."] = None,
+    reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
+) -> UndoneSince:
+    """Revert all changes to memories in a span of time, in one transaction.
+
+    If another change, a decision or a derived memory depends on one of them, nothing is reverted.
+    """
+    assert isinstance(since, DateTime) and isinstance(until, DateTime | None) and call.context.past is not None
+    check_period({"since": since, "until": until})
+    start_us, end_us = since.utc_ns() // 1_000, until.utc_ns() / 1_000 if until else inf
+    call.context.past.history.position_at(start_us - 1)  # raises unless the whole span is retained
+    later = takewhile(lambda digest: digest.time_us >= start_us, call.layer.journal.newest(call, call.context.position))
+    chosen = [digest for digest in later if digest.time_us < end_us and client in (None, digest.origin.principal)]
+    return _undo_all(call, chosen, "There is no change left to take back in that span.")
+
+
+def _undo_all(call: Call, digests: list[Digest], if_none: str) -> UndoneSince:
+    """Revert those of the transactions, given newest first, whose changes to memories are still in effect."""
+    from ..undoing import undo_transactions  # imported lazily: reading the log loads NumPy
+
+    own = {d.transaction: d for d in digests if d.total or d.undoes or d.origin.tool == "memory.declare"}
+    numbers, redone = list[int](), set[int]()
+    for number, digest in own.items():
+        cancels_out = digest.undoes and own.keys() >= {*digest.undoes}
+        if number in redone or not (cancels_out or call.layer.journal.is_undone(number)):
+            numbers.append(number)
+            redone.update(digest.undoes)
     if not numbers:
-        raise ArgumentError(f"That client has no change left to take back since transaction {number}.")
+        raise ArgumentError(if_none)
     return UndoneSince(numbers, undo_transactions(call, numbers))

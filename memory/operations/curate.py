@@ -1,4 +1,4 @@
-"""``merge``, ``pin``, ``lock`` and ``revive``: changes that people make. Models get no tools for them."""
+"""``merge``, ``split``, ``pin``, ``lock`` and ``revive``: changes that people make. Models get no tools for them."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from ..call import Call
 from ..changing import Known, merge_into, revive_one, set_flag
 from ..facts import settle_again
 from ..operation import Written, operation
+from ..splitting import split_off, wordings_of
 
 _Ids = Annotated[list[str] | str, "Ids of the memories."]
 Reason = Annotated[str | None, "The reason for the change, recorded in the history."]
@@ -44,6 +45,35 @@ def merge(
         raise ArgumentError("Memories of different spaces cannot be merged.")
     merge_into(call, memories[0], memories[1:], content)
     return Merged(ids[0], ids[1:])
+
+
+class Split(Written):
+    """The result of ``split``."""
+
+    ids: Annotated[list[str], "Ids of the memories that now stand alone."]
+
+
+@operation(writes=True)
+def split(
+    call: Call,
+    id: Annotated[str, "The memory's id."],
+    parts: Annotated[list[str] | str | None, "Ids of `wordings` from `inspect`; by default all."] = None,
+    *,
+    expected: Annotated[int | None, "Fail unless the memory is current at this version."] = None,
+    reason: Reason = None,
+) -> Split:
+    """Separate what was merged into a memory or counted as a repetition of it.
+
+    Merged memories return with their ids, and a merged text reverts to the original. Repetitions become new memories.
+    """
+    known, wordings = Known(call, id), {wording.id: wording for wording in wordings_of(call, id)}
+    known.check(expected, overrides_lock=False)
+    chosen = dict.fromkeys(wordings if parts is None else parts)
+    if unknown := chosen.keys() - wordings.keys():
+        raise ArgumentError(f"`{min(unknown)}` is not a wording of memory `{id}`.", hint="`inspect` lists them.")
+    if not chosen:
+        raise ArgumentError(f"There is nothing to split off memory `{id}`: no merged memory and no repetition.")
+    return Split(split_off(call, known, [wordings[part] for part in chosen]))
 
 
 def read_current(call: Call, ids: list[str], expected: list[int] | None) -> list[Known]:

@@ -14,6 +14,7 @@ from ..operation import Limit, operation
 from ..rejection import KEYS
 from ..schema import BOOKKEEPING
 from ..similar import similar_to
+from ..splitting import Wording, wordings_of
 from ..writes import no_memory
 from .listing import EXCERPT, IS_MEMORY, LISTED, Listed, listed, with_values
 
@@ -68,6 +69,7 @@ class Inspected(Struct):
     conversation: Annotated[list[Listed], "The memory, and up to three before and after it."]
     neighbours: Annotated[list[Neighbour], "The 20 memories linked to it last, then similar ones."]
     memql: Annotated[str, "The statement that reads the memory."]
+    wordings: Annotated[list[Wording], "The last 20 texts that were merged into it or repeated it."] = []
 
 
 @operation()
@@ -84,7 +86,8 @@ def inspect(call: Call, id: _Id) -> Inspected:
     similar = [other.id for other in similar_to(call, text, memory.space, 5) if other.id not in shown]
     neighbours += [Neighbour(listed(row)) for row in call.rows(_SIMILAR, ids=similar)]
     memql = with_values(_ONE, {"id": id})
-    return Inspected(memory, text, session, title, about, details, conversation, neighbours, memql)
+    wordings = wordings_of(call, id)[-_AROUND_MAX:]
+    return Inspected(memory, text, session, title, about, details, conversation, neighbours, memql, wordings)
 
 
 class Revision(Struct):

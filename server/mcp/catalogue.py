@@ -153,6 +153,9 @@ _CORE: Final[Mapping[str, _Named]] = {
         "List recent memories",
         "Call this to pick up an earlier conversation, or to see what was said in a given period.",
     ),
+    "facts": _Named(
+        "recall_facts", "Recall facts in time", "Call this for what was true, or what you believed, on a given date."
+    ),
     "update": _Named(
         "update_memory",
         "Correct a memory",

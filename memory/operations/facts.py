@@ -1,0 +1,127 @@
+"""``facts`` and ``declare``: what is true now, was true then, or was believed then."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+from msgspec import Struct
+
+from memoradb.core.errors import ArgumentError, HistoryUnavailable
+from memoradb.core.temporal import DateTime, at_instant
+
+from ..call import Call, time_of_id
+from ..facts import settle_again, topics_of
+from ..fields import Choice
+from ..operation import Limit, Skip, Written, operation
+from ..predicates import Predicate, predicate_name, spellings
+from ..schema import CURRENT, make_schema
+from ..selection import bound, has_passed
+from ..telling import Moment
+from ..texts import fold
+from .curate import Reason
+
+_BELIEVED: Final = [*CURRENT, "ended"]
+_OF_SUBJECT: Final = "MATCH (e:Entity {key: $subject})<-[:ABOUT]-(m:Memory) WHERE m.subject = e.name"
+_OF_ALL: Final = "MATCH (m:Memory) WHERE m.subject IS NOT NULL"
+_IS_OVER: Final = """\
+(m.valid_to IS NOT NULL AND (m.valid_to < $after OR m.status = 'ended'
+  AND EXISTS { (m)<-[:SUPERSEDES]-(n) WHERE n.id = m.ended_by AND coalesce(n.valid_from, n.at) < $after }))"""
+"""A superseded fact keeps an explicit end, which may be later than its successor's start."""
+_WHICH: Final = {
+    "holding": (f"(m.valid_from IS NULL OR m.valid_from < $after) AND NOT {_IS_OVER}", "m.valid_from"),
+    "ended": (_IS_OVER, "m.valid_to"),
+    "all": ("true", "coalesce(m.valid_from, m.valid_to)"),
+}
+"""The condition and the sort key of each ``Which``."""
+_SHOWN: Final = """\
+RETURN m.id, m.content, m.subject, m.predicate, m.object, m.valid_from, m.valid_to, m.ended_by, m.status, m.source,
+  m.trust"""
+
+
+class Which(Choice):
+    """The facts to list, relative to a time."""
+
+    NAMES = tuple(_WHICH)
+
+
+class DatedFact(Struct):
+    """A fact with its times."""
+
+    id: Annotated[str, "The memory's id."]
+    fact: Annotated[str, "Its text."]
+    subject: Annotated[str, "Its subject."]
+    predicate: Annotated[str | None, "Its predicate."]
+    object: Annotated[str | None, "Its value."]
+    valid_from: Annotated[DateTime | None, "When it became true."]
+    valid_to: Annotated[DateTime | None, "When it stopped being true."]
+    ended_by: Annotated[str | None, "Id of the memory that ends it."]
+    status: Annotated[str, "active, proposed, conflict or ended."]
+    source: Annotated[str | None, "The source of the information."]
+    trust: Annotated[int | None, "Reliability of the source, from 1 to 5."]
+    known_from: Annotated[DateTime | None, "When it was stored."] = None
+
+
+@operation(rows="facts")
+def facts(
+    call: Call,
+    subject: Annotated[str | None, "A name, such as Ada. If omitted, all subjects."] = None,
+    *,
+    predicate: Annotated[str | None, "Only this predicate, such as lives_in."] = None,
+    at: Annotated[Moment | None, "When the facts were true; by default `believed`, or now."] = None,
+    believed: Annotated[Moment | None, "Answer from what was stored at this time, ignoring later corrections."] = None,
+    which: Annotated[Which | str, "The facts `holding` at that time, `ended` by then, or `all`."] = "holding",
+    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
+    limit: Limit = 100,
+    skip: Skip = 0,
+) -> list[DatedFact]:
+    """List the facts that are true now, were true at a time, or were believed at a time, latest first."""
+    now = believed or call.now
+    at = at or now
+    assert isinstance(now, DateTime) and isinstance(at, DateTime)
+    condition, order = _WHICH[which]
+    lines = [
+        ("AS OF $believed " if believed else "") + (_OF_ALL if subject is None else _OF_SUBJECT),
+        f"  AND m.status IN {_BELIEVED} AND m.space {'IS NULL' if space is None else '= $space'}"
+        + ("" if predicate is None else " AND m.predicate IN $predicates"),
+        f"  AND {condition}",
+        f"WITH m ORDER BY {order} DESC, id(m) DESC SKIP $skip LIMIT $limit",
+        _SHOWN,
+    ]
+    given: dict[str, Any] = {"believed": believed, "space": space, "skip": skip, "limit": limit}
+    given["subject"] = subject and (fold(subject) or subject)
+    given["predicates"] = list(spellings(predicate_name(predicate or "")))
+    try:
+        rows = call.rows("\n".join(lines), **given, after=bound(at_instant(at.utc_ns() + 1, 0)))
+    except HistoryUnavailable as error:
+        if error.horizon or now.utc_ns() > call.context.now_ns:
+            raise
+        rows = []  # nothing was believed before the first transaction
+    found = [DatedFact(*row) for row in rows]
+    for one in found:
+        one.known_from = time_of_id(one.id)
+        one.status = "ended" if has_passed(one.valid_to, now.utc_ns()) else one.status
+    call.given = [(one.id, one.fact) for one in found]
+    return found
+
+
+class Declared(Written):
+    """The result of ``declare``."""
+
+    names: Annotated[list[str], "The spellings that the declaration applies to."]
+    restored: Annotated[list[str], "Ids of the facts that are current again."]
+
+
+@operation(writes=True)
+def declare(
+    call: Call,
+    predicate: Annotated[str, "A predicate, such as works_at."],
+    *,
+    functional: Annotated[bool, "Whether a new value ends the subject's old one."] = True,
+    reason: Reason = None,
+) -> Declared:
+    """Declare whether a predicate has one value at a time, and apply that to its facts in all spaces."""
+    if not (name := predicate_name(predicate)):
+        raise ArgumentError(f"A predicate has letters or digits; {predicate!r} has none.")
+    make_schema(call)
+    Predicate.read(call, name).declare(call, functional)
+    return Declared(list(spellings(name)), settle_again(call, topics_of(call, name)))
