@@ -2,27 +2,28 @@
 
 Modified memories get their previous values back. Created memories are retracted, not deleted. The undo fails if a later
 transaction changed the same properties and was not itself undone. This check uses the write history, not a comparison
-of values.
+of values. It also fails if a later decision, derivation or repetition rests on what it would take away.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Set
 from typing import Any, Final
 
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.pieces import checked
 from memoradb.core.values import Value
-from memoradb.memql.changes import Change, States, changes_of
-from memoradb.memql.past import Commit, Past
+from memoradb.memql.changes import changes_of
+from memoradb.memql.past import Commit
 from memoradb.storage.view import Element
 
 from .call import Call
-from .facts import Topic, settle_again
-from .predicates import Predicate
+from .facts import Topic, settle_again, topics_of
+from .log_tail import LogTail
 from .rejection import retraction
-from .schema import BOOKKEEPING, FORGOTTEN, STALE_VECTORS, MemoryType
+from .schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, STALE_VECTORS, MemoryType, Relation
 from .writes import check_lock
 
 NOTE: Final = "memory.undoes"
@@ -30,26 +31,34 @@ NOTE: Final = "memory.undoes"
 TYPE: Final = "type"
 """Pseudo-property that represents a memory's type label."""
 
-_DERIVED: Final = frozenset(("valid_to", "ended_by"))
-"""Properties that ``facts.settle`` derives for functional predicates, as it does most statuses."""
+_VALIDITY: Final = frozenset(("status", "valid_to", "ended_by"))
+"""The properties of a fact that ``facts.settle`` may derive. They are compared and restored together."""
+_CLAIM: Final = frozenset(("content", "object", "valid_from"))
+"""The properties that other memories rest on."""
+_SETTINGS: Final = ("Predicate",)
+"""Labels of other nodes that are reverted, unless the transaction also stored memories."""
 _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
 """Properties that a review sets. They do not keep an earlier change from being undone."""
-_LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES")
+_LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", *RESTS_ON, *map(str.upper, Relation.NAMES))
 """Relationship types that operations add to or remove from existing memories."""
 
 _SET: Final = """\
-MATCH (m:Memory) WHERE id(m) = $id
-SET m += $values, m.version = coalesce(m.version, 1) + 1
-RETURN m.id"""
+UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row.node
+SET m += row.values, m.version = coalesce(m.version, 1) + 1"""
+_SET_OTHER: Final = "MATCH (n) WHERE id(n) = $node SET n += $values"
 _MEMORY: Final = "MATCH (m:Memory) WHERE id(m) = $id"
 _LOCKS: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN m.id, m.locked"
-_LINKED: Final = "MATCH ()-[r]->() WHERE id(r) = $id RETURN id(r)"
-_UNLINK: Final = "MATCH ()-[r]->() WHERE id(r) = $id DELETE r"
-_LINK: Final = "MATCH (a) WHERE id(a) = $start MATCH (b) WHERE id(b) = $end CREATE (a)-[:{}]->(b)"
-_RESTING: Final = """\
-MATCH (m:Memory) WHERE id(m) = $id
-MATCH (m)<-[:DERIVES_FROM|BASED_ON]-(other:Memory) WHERE NOT other.status IN ['retracted', 'archived']
-RETURN id(other), other.id"""
+_LINKED: Final = "MATCH (a)-[r:{}]->(b) WHERE id(a) = $start AND id(b) = $end"
+_UNLINK: Final = f"{_LINKED} WITH r ORDER BY id(r) DESC LIMIT 1 DELETE r RETURN true"
+_LINK: Final = "MATCH (a) WHERE id(a) = $start MATCH (b) WHERE id(b) = $end CREATE (a)-[r:{}]->(b) SET r = $values"
+_SUPERSEDED: Final = f"{_MEMORY} MATCH (m)<-[:SUPERSEDES]-(n) RETURN n.id"
+_RESTING: Final = f"""\
+UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
+MATCH (m)<-[r:{"|".join(RESTS_ON)}]-(other:Memory) WHERE NOT other.status IN {list(FORGOTTEN)}
+RETURN node, id(r), id(other), other {{.id, .content}}"""
+_REPEATED: Final = """\
+UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
+MATCH (m)-[:FROM]->(e:Episode) WHERE e.raw IS NULL RETURN node, id(e)"""
 
 
 def undo_transactions(call: Call, numbers: list[int]) -> list[str]:
@@ -61,13 +70,15 @@ def undo_transactions(call: Call, numbers: list[int]) -> list[str]:
     """
     past = call.context.past
     assert past is not None, "memories are in a database"
-    ids: list[str] = []
-    for number in numbers:
-        position = past.history.position_of_transaction(number)
-        commit = past.history.commit_at(position) if position <= call.context.position else None
-        if commit is None or commit.transaction != number:
-            raise ArgumentError(f"There is no transaction {number}.")
-        ids += _Undoing(call, past, commit, numbers).run()
+    tail = call.layer.log_tails.pop(past.uuid, None) or LogTail(past.history, call.context.position)
+    tail.cover(numbers[-1], call.context.position)
+    ids, topics, together = list[str](), list[Topic](), frozenset(numbers)
+    try:
+        for number in numbers:
+            ids += _Undoing(call, tail, tail.commit(number), together, topics).run()
+    finally:
+        call.layer.log_tails[past.uuid] = tail
+    settle_again(call, topics)
     call.context.writer.put_note(NOTE, numbers[0] if len(numbers) == 1 else [*numbers])
     return list(dict.fromkeys(ids))
 
@@ -82,132 +93,187 @@ class _Version(Struct):
     """One transaction's change to a memory."""
 
     transaction: int
-    before: dict[str, Value]
-    after: dict[str, Value]
-    changed: set[str]
+    before: dict[str, Any]
+    after: dict[str, Any]
     tool: str
-    undoes: list[int]
 
 
 class _Undoing:
-    """Reverts one transaction."""
+    """Reverts one of the transactions ``together``, and adds to the ``topics`` that need settling."""
 
-    def __init__(self, call: Call, past: Past, commit: Commit, together: list[int]) -> None:
-        self._together = together
-        self._call = call
-        self._past = past
-        self._number = commit.transaction
-        self._before = commit.position - 1
-        changes = changes_of(commit.changeset, past.uuid)
-        self._states = States(past.history.at(self._before))
-        self._nodes = {id_of(c.element): c for c in changes if c.kind == "node" and self._is_memory(c)}
-        new = {change.element for change in changes if change.change == "created"}
-        # Only relationships of existing memories are reverted. New memories keep theirs when retracted.
-        links = [change for change in changes if change.kind == "relationship" and change.start not in new]
-        self._gained = [id_of(c.element) for c in links if c.change == "created" and c.type in _LINKS]
-        self._lost = [state for c in links if c.change == "deleted" and (state := self._states.before(c)) is not None]
-        starts = (link.start for link in (*links, *self._lost) if link.type in _LINKS)
-        self._touched = [*self._nodes, *(id_of(start) for start in starts if start)]
-        self._topics: dict[Topic, None] = {}
+    def __init__(self, call: Call, tail: LogTail, commit: Commit, together: Set[int], topics: list[Topic]) -> None:
+        self._call, self._tail, self._together, self._topics = call, tail, together, topics
+        self._number, self._position = commit.transaction, commit.position
+        changes = changes_of(commit.changeset, "")
+        nodes = [change for change in changes if change.kind == "node"]
+        self._new = {id_of(change.element) for change in nodes if change.change == "created"}
+        labels = {node: self._labels(node) for node in checked([id_of(change.element) for change in nodes])}
+        self._nodes = [node for node in labels if "Memory" in labels[node]]
+        is_store = not self._new.isdisjoint(self._nodes)
+        self._settings = [] if is_store else [node for node in labels if {*labels[node]} & {*_SETTINGS}]
+        links = [change for change in changes if change.kind == "relationship"]
+        gained = ((c.type, id_of(c.start), id_of(c.end)) for c in links if c.start and c.end)
+        deleted = (self._first(Element.RELATIONSHIP, id_of(c.element)) for c in links if c.change == "deleted")
+        self._gained = [link for link in gained if self._is_reverted(*link[:2])]
+        self._lost = [link for link in deleted if self._is_reverted(link.type, link.source)]
 
-    def _is_memory(self, change: Change) -> bool:
-        before = self._states.before(change)
-        return "Memory" in (change.labels if before is None else before.labels)
+    def _labels(self, node: int) -> tuple[str, ...]:
+        view = self._call.context.view
+        slot = view.slot_of_id(Element.NODE, node)
+        return view.node_labels(slot) if slot >= 0 and view.node_is_live(slot) else ()
+
+    def _first(self, element: Element, id: int) -> Any:
+        """Return an element's creation, or a state before the transaction; None if it is not committed."""
+        return next(self._tail.versions(element, id, self._position - 1), None)
+
+    def _is_reverted(self, type: str | None, start: int) -> bool:
+        """Return whether a relationship is one of an existing memory. New memories keep theirs when retracted."""
+        return type in _LINKS and start not in self._new and "Memory" in self._labels(start)
 
     def run(self) -> list[str]:
-        """Check that every change can be reverted, then revert them."""
-        if self._call.is_by_model:
-            for id, locked in self._call.rows(_LOCKS, nodes=self._touched):
-                check_lock(id, locked)
-        mine = {node: self._mine(node) for node in self._nodes}
-        gained = [link for link in self._gained if self._call.rows(_LINKED, id=link)]
-        lost = [link for link in self._lost if link.type in _LINKS and link.start and link.end]
-        if not mine and not gained and not lost:
+        """Revert the changes, or raise ``ArgumentError`` so that the statement is rolled back."""
+        call = self._call
+        touched = [*self._nodes, *(start for _, start, _ in self._gained), *(link.source for link in self._lost)]
+        if not touched and not self._settings:
+            if len(self._together) > 1:
+                return []
             raise ArgumentError(f"Transaction {self._number} changed no memory, or was taken back already.")
-        found = [self._put_back(node, version) for node, version in mine.items()]
-        for link in gained:
-            self._call.rows(_UNLINK, id=link)
-        for link in lost:
-            self._call.rows(_LINK.format(link.type), start=id_of(str(link.start)), end=id_of(str(link.end)))
-        settle_again(self._call, self._topics)
-        return [id for id in found if id is not None]
+        if call.is_by_model:
+            for id, locked in call.rows(_LOCKS, nodes=touched):
+                check_lock(id, locked)
+        mine = {node: self._mine(node) for node in checked(self._nodes)}
+        self._check_nothing_rests_on(mine)
+        rows = [{"node": node, "values": self._old_values(node, version)} for node, version in mine.items()]
+        self._put_back_links()
+        call.rows(_SET, rows=rows)
+        for node in self._settings:
+            self._put_back_setting(node, self._mine(node))
+        return [version.after["id"] for version in mine.values() if "id" in version.after]
 
-    # --- memories
+    # --- checks
 
     def _mine(self, node: int) -> _Version:
-        """Return the transaction's change to a memory, or raise ``ArgumentError`` if it cannot be reverted."""
-        versions = self._versions(node)
-        mine = next(version for version in versions if version.transaction == self._number)
-        is_new = not mine.before
+        """Return the transaction's change to a node, or raise ``ArgumentError`` if a later one is in the way."""
+        mine, *others = self._versions(node)
         undone: dict[int, int] = {}
-        for later in reversed(versions[versions.index(mine) + 1 :]):
+        for later in reversed(others):
             if later.transaction in undone or later.transaction in self._together:
                 continue
-            if later.undoes:
-                undone |= dict.fromkeys(later.undoes, later.transaction)
-            elif later.tool in ("memory.decide", "memory.keepAll") and later.changed <= _REVIEWED:
-                continue
-            elif is_new or (later.changed & mine.changed) - _REVIEWED:
+            if undoes := undone_by(self._tail.commit(later.transaction)):
+                undone |= dict.fromkeys(undoes, later.transaction)
+            elif self._stands_on(node, later, mine):
                 raise ArgumentError(
                     f"{_quoted(mine.after)} was changed again by transaction {later.transaction} ({later.tool}).",
                     hint=f"Undo {later.transaction} first.",
                 )
         if self._number in undone:
             raise ArgumentError(f"Transaction {self._number} was taken back already, by {undone[self._number]}.")
-        if is_new:
-            for other, id in self._call.rows(_RESTING, id=node):
-                if other not in self._nodes:
-                    raise ArgumentError(f"Memory `{id}` rests on {_quoted(mine.after)}.", hint="Forget that first.")
         return mine
 
-    def _versions(self, node: int) -> list[_Version]:
-        """Return a memory's changes from the transaction on. Derived properties do not count as changed."""
-        history, context = self._past.history, self._call.context
-        found: list[_Version] = []
+    def _stands_on(self, node: int, later: _Version, mine: _Version) -> bool:
+        if not mine.before:
+            is_updated = later.before.get("version") != later.after.get("version")
+            return is_updated or bool(_different(later.before, later.after) - _REVIEWED)
+        changed = self._meant(node, later) - _REVIEWED
+        return bool(changed and changed & self._meant(node, mine))
+
+    def _versions(self, node: int) -> Iterator[_Version]:
+        """Yield a node's changes from the transaction on."""
         before: dict[str, Value] = {}
-        for version in history.element_history(Element.NODE, node, context.position, context.check, self._before):
+        for version in self._tail.versions(Element.NODE, node, self._position - 1):
             after = dict(version.properties)
             after[TYPE] = next((label for label in version.labels if label.lower() in MemoryType.NAMES), None)
-            if version.kind != "kept":
-                changed = self._meant(before, after)
-                commit = history.commit_at(version.position)
+            if version.position >= self._position:
                 tool = version.origin.tool if version.origin is not None and version.origin.tool else "a statement"
-                found.append(_Version(version.transaction, before, after, changed, tool, undone_by(commit)))
+                yield _Version(version.transaction, before, after, tool)
             before = after
-        return found
 
-    def _meant(self, before: Mapping[str, Value], after: Mapping[str, Value]) -> set[str]:
+    def _meant(self, node: int, version: _Version) -> set[str]:
         """Return the names of the properties that were changed explicitly rather than derived."""
+        before, after = version.before, version.after
         changed = _different(before, after)
-        if self._topic(after) is not None:
-            changed -= _DERIVED
-            if not {before.get("status"), after.get("status")} & set(FORGOTTEN):
-                changed.discard("status")
-        return changed
+        if "predicate" not in after or not changed & _VALIDITY:
+            return changed
+        statuses, enders = ({before.get(name), after.get(name)} for name in ("status", "ended_by"))
+        is_explicit = (
+            ("status" in changed and not (statuses <= {"active", "conflict", "ended"} or _is_overtaken(before, after)))
+            or _own_end(before) != _own_end(after)
+            or before.get("version") != after.get("version")
+            or ("ended_by" in changed and any(id in enders for (id,) in self._call.rows(_SUPERSEDED, id=node)))
+        )
+        return changed | _VALIDITY if is_explicit else changed - _VALIDITY
 
-    def _topic(self, memory: Mapping[str, Any]) -> Topic | None:
-        """Return the memory's topic if it is a fact with a functional predicate, else None."""
-        subject, predicate = memory.get("subject"), memory.get("predicate")
-        if subject is None or predicate is None or not Predicate.read(self._call, predicate).is_functional:
-            return None
-        return subject, predicate, memory.get("space")
+    def _check_nothing_rests_on(self, mine: Mapping[int, _Version]) -> None:
+        nodes = [node for node, version in mine.items() if _adds_claim(version)]
+        for node, link, other, memory in self._call.rows(_RESTING, nodes=nodes) if nodes else ():
+            made = self._first(Element.RELATIONSHIP, link)
+            if other not in self._new and (made is None or made.position > self._position):
+                raise ArgumentError(
+                    f"Memory `{memory['id']}` rests on {_quoted(mine[node].after)}. It says {_quoted(memory)}.",
+                    hint="Forget that first.",
+                )
+        nodes = [node for node in nodes if node in self._new]
+        for node, episode in self._call.rows(_REPEATED, nodes=nodes) if nodes else ():
+            if episode not in self._new and (made := self._first(Element.NODE, episode)):
+                raise ArgumentError(
+                    f"{_quoted(mine[node].after)} was repeated by transaction {made.transaction}.",
+                    hint=f"Undo {made.transaction} first.",
+                )
 
-    def _put_back(self, node: int, mine: _Version) -> str | None:
-        topic = self._topic(mine.after)
-        if topic is not None:
-            self._topics[topic] = None
-        values: dict[str, Value] = retraction(mine.after)
-        if mine.before:  # derived properties are restored too, and recomputed afterwards
-            values = {name: mine.before.get(name) for name in _different(mine.before, mine.after)}
-        if "content" in values:
-            values |= STALE_VECTORS
-        if TYPE in values:
-            parts = [f"REMOVE m:{mine.after[TYPE]}"] if mine.after[TYPE] else []
-            parts += [f"SET m:{values[TYPE]}"] if values[TYPE] else []
+    # --- writes
+
+    def _old_values(self, node: int, mine: _Version) -> dict[str, Value]:
+        """Restore a memory's type, and return the properties to set."""
+        before, after, view = mine.before, mine.after, self._call.context.view
+        if "subject" in after and "predicate" in after:
+            self._topics.append((after["subject"], after["predicate"], after.get("space")))
+        if not before:
+            return retraction(after)
+        names, slot = self._meant(node, mine), view.slot_of_id(Element.NODE, node)
+        if all(view.item(Element.NODE, slot, name) == after.get(name) for name in _VALIDITY):
+            names |= _different(before, after)  # settling alone would not make a fact a proposal again
+        values = {name: before.get(name) for name in sorted(names - {TYPE})}
+        if TYPE in names:
+            parts = [f"REMOVE m:{after[TYPE]}"] if after[TYPE] else []
+            parts += [f"SET m:{before[TYPE]}"] if before[TYPE] else []
             self._call.rows(" ".join((_MEMORY, *parts)), id=node)
-            del values[TYPE]
-        rows = self._call.rows(_SET, id=node, values=values)
-        return rows[0][0] if rows else None
+        return values | STALE_VECTORS if "content" in values else values
+
+    def _put_back_links(self) -> None:
+        """Find relationships by their ends, since one that an undo restored has a new id."""
+        rows = self._call.rows
+        is_intact = all(rows(_UNLINK.format(type), start=start, end=end) for type, start, end in self._gained)
+        for link in self._lost:
+            ends = {"start": link.source, "end": link.target}
+            is_intact &= link.type == "SUPERSEDES" or not rows(f"{_LINKED.format(link.type)} RETURN true", **ends)
+            rows(_LINK.format(link.type), **ends, values=dict(link.properties))
+        if not is_intact:
+            raise ArgumentError(
+                f"The topics or sources of transaction {self._number} were changed again, or taken back already.",
+                hint="Undo the later change first.",
+            )
+
+    def _put_back_setting(self, node: int, mine: _Version) -> None:
+        values = {name: mine.before.get(name) for name in sorted(_different(mine.before, mine.after) - {"name"})}
+        self._call.rows(_SET_OTHER, node=node, values=values)
+        if "functional" in values:
+            self._topics += topics_of(self._call, mine.after["name"])
+
+
+def _adds_claim(version: _Version) -> bool:
+    """Return whether a change made a memory current, or changed what it says."""
+    before, after = version.before, version.after
+    is_newly_current = after.get("status") in CURRENT and before.get("status") not in CURRENT
+    return is_newly_current or bool(_different(before, after) & _CLAIM)
+
+
+def _is_overtaken(before: Mapping[str, Value], after: Mapping[str, Value]) -> bool:
+    """Return whether another fact ended or contradicted a proposal."""
+    return before.get("status") == "proposed" and after.get("status") in ("ended", "conflict")
+
+
+def _own_end(fact: Mapping[str, Value]) -> Value:
+    return None if "ended_by" in fact else fact.get("valid_to")
 
 
 def id_of(element: str) -> int:
@@ -221,5 +287,5 @@ def _different(before: Mapping[str, Value], after: Mapping[str, Value]) -> set[s
 
 
 def _quoted(memory: Mapping[str, Value]) -> str:
-    text = str(memory.get("content"))
+    text = str(memory.get("content", memory.get("name")))
     return f'"{text}"' if len(text) <= 80 else f'"{text[:79]}…"'
