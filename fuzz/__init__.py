@@ -5,7 +5,7 @@ passes each case to the checks in ``oracles/``. ``shrink`` minimises a failing c
 (``regressions/`` holds past ones), and ``coverage`` counts the language features that were exercised.
 
 ``histories/`` checks recorded client histories for linearizability and serializability. ``simulator/`` runs a Raft
-cluster deterministically in one process and injects faults.
+cluster deterministically in one process and injects faults; ``processes/`` injects them into real members.
 """
 
 if __name__ != "memoradb.fuzz":

@@ -109,7 +109,9 @@ class EngineProcess:
         self._when(self.replica.hashes(), check)
 
     def rest(self) -> None:
-        """Write a checkpoint now and then. They are slow, so they come less often than the memory host's."""
+        """Now and then, read (clients mostly ask the leader) or checkpoint (less often as the graph grows)."""
+        if self.replica.status.leader and not self._node.chance(3):
+            self.read(0, lambda _: None)
         if self.replica.committed - self._checkpointed >= self._scenario.compact + self._checkpointed // 4:
             self.checkpoint()
 

@@ -106,12 +106,6 @@ def outage(cluster: Cluster, host: StorageHost, level: float) -> None:
 
 
 @_kind
-def checkpoint(cluster: Cluster, host: StorageHost, level: float) -> None:
-    """Ask the engine for a checkpoint, whatever its voter is doing."""
-    host.in_engine(EngineProcess.checkpoint)
-
-
-@_kind
 def comparison(cluster: Cluster, host: StorageHost, level: float) -> None:
     """Compare the state hashes, which puts an entry into the log that no engine proposed."""
     _busy(cluster, host)

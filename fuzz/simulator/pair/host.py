@@ -213,6 +213,8 @@ class StorageHost:
             self.kill_voter()
         if log.durable > appended:
             self.remembered = committed
+        if job.lane is Lane.FILES and self._choice.random() < 0.1:
+            self.in_engine(EngineProcess.checkpoint)  # while the voter works on checkpoint files
 
     def reply(self) -> None:
         self._cluster.ledger.follow(self.node.schedule.now)
