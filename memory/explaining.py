@@ -44,7 +44,8 @@ def slot_in(call: Call, id: str, space: str | None) -> int:
 
 def dependants(call: Call, slot: int, limit: int) -> list[Linked]:
     """Return the nearest memories that rest on one."""
-    return [Linked(*fields) for _, fields in islice(_nearest(call, slot, DEPENDANTS), 1, min(limit, 2**62) + 1)]
+    others = islice(_nearest(call, slot, DEPENDANTS), 1, None)
+    return [Linked(*fields) for _, fields in islice(others, limit)]
 
 
 def explain(call: Call, start: int, limit: int) -> list[Explained]:

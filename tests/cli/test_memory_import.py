@@ -165,6 +165,9 @@ def test_an_export_is_lossless_even_if_it_first_arrives_cut(db, monkeypatch):
         db.memory.store(city, subject="Ada", predicate="lives_in", object=city, functional=True, space="s")
     for type in ("concept", "skill"):
         db.memory.forget(db.memory.store("Twice\r\n\u2028\0", type=type).id)
+    source = db.memory.store("Rain", episode="It rains", trust=1).id
+    db.memory.update(source, "Snow")
+    db.memory.store("Stay", type="decision", based_on=source, task="Plan", steps=[{"tool": "look", "ok": True}])
     db.execute(
         "MATCH (m {content: 'Paris'}) SET m:`My own`, m.span = duration('P1D'), m.embedding = [0.1, 2.0] "
         "CREATE (m)-[:`my link` {day: date('2020-01-01')}]->(m), (m)-[:`my link`]->(m)"

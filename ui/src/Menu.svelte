@@ -88,6 +88,7 @@
   @media (max-width: 720px) {
     nav {
       width: auto;
+      min-width: 0;
       padding: 4px 4px max(4px, env(safe-area-inset-bottom));
       border-top: 1px solid var(--line);
     }
@@ -97,7 +98,8 @@
     ul {
       display: grid;
       grid-auto-flow: column;
-      grid-auto-columns: 1fr;
+      grid-auto-columns: minmax(56px, 1fr);
+      overflow-x: auto;
     }
   }
 </style>

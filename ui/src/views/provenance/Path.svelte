@@ -1,7 +1,7 @@
 <!-- @component The memories reached from `via`, each followed by those reached from it. -->
 <script lang="ts">
   import { address, route } from '../../lib/route.svelte';
-  import { sourceWords, STATES } from '../memories/memory';
+  import { sourceWords, STATES, TRUST } from '../memories/memory';
   import Trust from '../memories/Trust.svelte';
   import Evidence from './Evidence.svelte';
   import Path from './Path.svelte';
@@ -24,7 +24,11 @@
       <small>
         <span>
           <Trust level={memory.trust} />
-          {memory.type === 'decision' ? 'Decision' : sourceWords(memory.source)[0]}
+          {memory.type === 'decision'
+            ? 'Decision'
+            : memory.source
+              ? sourceWords(memory.source)[0]
+              : TRUST[memory.trust]}
         </span>
         {#if memory.problem}<span class="tag waiting">{PROBLEMS[memory.problem]}</span>
         {:else if memory.status && STATES[memory.status]}<span class="tag">{STATES[memory.status]}</span>{/if}
