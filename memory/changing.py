@@ -50,7 +50,7 @@ CREATE (m)-[:SUPERSEDES]->(old)"""
 _KEEP_WORDING: Final = """\
 MATCH (m:Memory {id: $id})
 CREATE (m)-[:FROM]->(:Episode {id: $episode, text: m.content, merged_as: $merged, speaker: m.speaker, space: m.space,
-  at: m.at, source: m.source, trust: m.trust})"""
+  at: m.at, source: m.source, trust: coalesce(m.own_trust, m.trust)})"""
 _CARRIED: Final = ("speaker", "role", "space", "importance", "confidence", "subject", "predicate", "object")
 """Properties that a replacement inherits from the old memory unless the caller overrides them."""
 _SETTINGS: Final = ("pinned", "locked", "review_by")

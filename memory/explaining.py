@@ -83,7 +83,7 @@ def _nearest(call: Call, start: int, direction: Direction) -> Iterator[tuple[int
             type = next((label.lower() for label in labels if label != "Memory"), "observation")
             status = str(view.item(_NODE, slot, "status") or "active")
             yield slot, (id, content, type, status, source, trust, distance, via)
-            for other in paced(view.neighbours(slot, RESTS_ON, direction)):
+            for other in paced(list(view.neighbours(slot, RESTS_ON, direction))):
                 if other not in seen:
                     seen.add(other)
                     queue.append((other, distance + 1, id))

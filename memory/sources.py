@@ -19,9 +19,10 @@ from .writes import Node, Writes
 _SOURCES: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id, m.space, m.trust, m.revision"
 _MEMORY: Final = "MATCH (m:Memory {id: $id})"
 _INHERIT: Final = """\
-UNWIND $others AS other MATCH (m:Memory {{id: $id}}), (:Memory {{id: other}}){0}(n:Memory)
-WHERE n <> m AND NOT n.id IN $others AND NOT EXISTS {{ (m){0}(n) }}
-WITH DISTINCT m, n CREATE (m){0}(n) RETURN n.id"""
+UNWIND $others AS other MATCH (m:Memory {{id: $id}}), (:Memory {{id: other}}){0}[:{1}]{2}(n:Memory)
+WHERE n <> m AND NOT n.id IN $others
+CREATE (m){0}[:{1} {{inherited_from: other}}]{2}(n) RETURN DISTINCT n.id"""
+_DISINHERIT: Final = f"{_MEMORY}-[r]-(n:Memory) WHERE r.inherited_from IN $others DELETE r RETURN n.id"
 
 
 class Mark(NamedTuple):
@@ -108,16 +109,28 @@ def accept_sources(call: Call, gained: Mapping[str, list[str]]) -> None:
 
 def inherit_links(call: Call, id: str, others: list[str]) -> None:
     """Give a memory the sources and dependants of those that were merged into it."""
+    from memoradb.storage.view import Direction
+
     from .derivation import settle_trust, slots_of  # loads NumPy
 
+    if not call.context.view.degrees(slots_of(call, others), RESTS_ON, Direction.BOTH).any():
+        return
     for type in RESTS_ON:
-        gained = {source for (source,) in call.rows(_INHERIT.format(f"-[:{type}]->"), id=id, others=others)}
+        gained = {source for (source,) in call.rows(_INHERIT.format("-", type, "->"), id=id, others=others)}
         for other in others if gained else ():
             marks = marks_in(call.rows(f"{_MEMORY} RETURN m.checked", id=other)[0][0])
             add_marks(call, id, (mark for mark in marks.values() if mark.id in gained))
-        for (dependant,) in call.rows(_INHERIT.format(f"<-[:{type}]-"), id=id, others=others):
+        for (dependant,) in call.rows(_INHERIT.format("<-", type, "-"), id=id, others=others):
             add_marks(call, dependant, _revisions(call, [id]))
     settle_trust(call, slots_of(call, [id]))
+
+
+def drop_inherited_links(call: Call, id: str, others: list[str]) -> None:
+    """Reverse ``inherit_links`` for memories that are split off again."""
+    from .derivation import settle_trust, slots_of  # loads NumPy
+
+    if ends := [end for (end,) in call.rows(_DISINHERIT, id=id, others=others)]:
+        settle_trust(call, slots_of(call, [id, *ends]))
 
 
 def _revisions(call: Call, ids: list[str]) -> list[Mark]:

@@ -11,6 +11,7 @@ from memoradb.core.temporal import DateTime
 from .call import Call
 from .changing import Known, correct
 from .facts import settle_again
+from .sources import drop_inherited_links
 from .storing import store_items
 from .telling import Item
 from .writes import check_lock
@@ -50,6 +51,7 @@ def split_off(call: Call, known: Known, parts: list[Wording]) -> list[str]:
     for other in merged:
         check_lock(other.id, other.values.get("locked"))
         call.rows(_RELEASE, id=known.id, part=other.id)
+    drop_inherited_links(call, known.id, [other.id for other in merged])
     shared = {name: known.values.get(name) for name in ("space", "role", "importance", "confidence")} | known.names
     shared["type"] = known.types[0].lower() if known.types else None
     reverted: dict[str, Any] = {"content": known.values["content"]}

@@ -20,6 +20,7 @@ from memoradb.memql.past import Commit
 from memoradb.storage.view import Element
 
 from .call import Call
+from .derivation import settle_trust, slots_of
 from .facts import Topic, settle_again, topics_of
 from .log_tail import LogTail
 from .rejection import retraction
@@ -39,7 +40,7 @@ _SETTINGS: Final = ("Predicate",)
 """Labels of other nodes that are reverted, unless the transaction also stored memories."""
 _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
 """Properties that a review sets. They do not keep an earlier change from being undone."""
-_LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", *RESTS_ON, *map(str.upper, Relation.NAMES))
+_LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", "DECIDED", *RESTS_ON, *map(str.upper, Relation.NAMES))
 """Relationship types that operations add to or remove from existing memories."""
 
 _SET: Final = """\
@@ -114,8 +115,8 @@ class _Undoing:
         links = [change for change in changes if change.kind == "relationship"]
         gained = ((c.type, id_of(c.start), id_of(c.end)) for c in links if c.start and c.end)
         deleted = (self._first(Element.RELATIONSHIP, id_of(c.element)) for c in links if c.change == "deleted")
-        self._gained = [link for link in gained if self._is_reverted(*link[:2])]
-        self._lost = [link for link in deleted if self._is_reverted(link.type, link.source)]
+        self._gained = [link for link in gained if self._is_reverted(*link)]
+        self._lost = [link for link in deleted if self._is_reverted(link.type, link.source, link.target)]
 
     def _labels(self, node: int) -> tuple[str, ...]:
         view = self._call.context.view
@@ -126,9 +127,10 @@ class _Undoing:
         """Return an element's creation, or a state before the transaction; None if it is not committed."""
         return next(self._tail.versions(element, id, self._position - 1), None)
 
-    def _is_reverted(self, type: str | None, start: int) -> bool:
+    def _is_reverted(self, type: str | None, start: int, end: int) -> bool:
         """Return whether a relationship is one of an existing memory. New memories keep theirs when retracted."""
-        return type in _LINKS and start not in self._new and "Memory" in self._labels(start)
+        owner = end if type == "DECIDED" else start
+        return type in _LINKS and owner not in self._new and "Memory" in self._labels(owner)
 
     def run(self) -> list[str]:
         """Revert the changes, or raise ``ArgumentError`` so that the statement is rolled back."""
@@ -146,6 +148,8 @@ class _Undoing:
         rows = [{"node": node, "values": self._old_values(node, version)} for node, version in mine.items()]
         self._put_back_links()
         call.rows(_SET, rows=rows)
+        if self._gained or self._lost or any("trust" in row["values"] for row in rows):
+            settle_trust(call, slots_of(call, (id for id, *_ in call.rows(_LOCKS, nodes=touched))))
         for node in self._settings:
             self._put_back_setting(node, self._mine(node))
         return [version.after["id"] for version in mine.values() if "id" in version.after]
@@ -182,6 +186,8 @@ class _Undoing:
         before: dict[str, Value] = {}
         for version in self._tail.versions(Element.NODE, node, self._position - 1):
             after = dict(version.properties)
+            if "own_trust" in after:  # the cap by its sources is derived
+                after["trust"] = after.pop("own_trust")
             after[TYPE] = next((label for label in version.labels if label.lower() in MemoryType.NAMES), None)
             if version.position >= self._position:
                 tool = version.origin.tool if version.origin is not None and version.origin.tool else "a statement"
@@ -233,6 +239,8 @@ class _Undoing:
         if all(view.item(Element.NODE, slot, name) == after.get(name) for name in _VALIDITY):
             names |= _different(before, after)  # settling alone would not make a fact a proposal again
         values = {name: before.get(name) for name in sorted(names - {TYPE})}
+        if "trust" in values:
+            values["own_trust"] = None
         if TYPE in names:
             parts = [f"REMOVE m:{after[TYPE]}"] if after[TYPE] else []
             parts += [f"SET m:{before[TYPE]}"] if before[TYPE] else []

@@ -82,6 +82,17 @@ def test_only_changes_of_meaning_after_the_decision_count(db):
     assert stale(db) == {later: {source: "corrected"}}
 
 
+def test_a_fact_ends_its_predecessor_only_once_it_begins(db):
+    fact = {"subject": "Ada", "predicate": "lives_in", "functional": True}
+    with db.transaction() as tx:
+        paris = tx.memory.store("Paris", object="Paris", valid_from="2019", **fact).id
+        decision = tx.memory.store("Post it", type="decision", based_on=paris).id
+        tx.memory.store("Oslo", object="Oslo", valid_from="2999", **fact)
+        assert stale(tx) == {}
+        tx.memory.store("Rome", object="Rome", valid_from="2021", **fact)
+        assert stale(tx) == {decision: {paris: "ended"}} and tx.memory.why(decision)[0].stale
+
+
 def test_trust_follows_the_least_source_through_changes_and_undos(db):
     source, middle, decision = chain(db)
 
@@ -106,6 +117,9 @@ def test_a_decision_follows_its_source_into_a_merge(db):
     kept = db.memory.store("The boat goes at 21:40").id
     db.memory.undo(db.memory.merge([kept, source]).transaction)
     assert db.memory.impact(kept) == []
+    db.memory.merge([kept, source])
+    db.memory.split(kept)
+    assert (db.memory.impact(kept), db.memory.why(decision)[0].trust) == ([], 4)
     db.memory.merge([kept, source], "The ferry goes at 21:40")
     assert stale(db) == {}
     db.memory.forget(kept)
