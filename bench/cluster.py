@@ -64,9 +64,13 @@ def p99(values: Iterable[float]) -> float:
     return ordered[math.ceil(len(ordered) * 0.99) - 1]
 
 
-def execute(member: LocalMember, text: str, **parameters: Any) -> None:
+def execute(member: LocalMember, text: str) -> None:
     with memoradb.connect(member.wire) as client:
-        client.execute(text, parameters)
+        client.execute(text)
+
+
+def transfer(to: LocalMember) -> None:
+    wait_for(lambda: to.request("POST", "cluster/transfer", {"member": to.number})[0] == 200, "a transfer")
 
 
 def own_status(member: LocalMember) -> dict[str, Any]:
@@ -157,7 +161,7 @@ class Benchmark:
         with Writers(*([member] for member in cluster.members)) as writers:
             for _ in range(self.scaled(100)):
                 leader, began = cluster.leader(), time.monotonic()
-                execute(leader, "CALL cluster.transfer($to)", to=leader.number % 3 + 1)
+                transfer(cluster[leader.number % 3 + 1])
                 time.sleep(0.1)
                 starts.append(began)
         spans = pairwise([*starts, math.inf])
@@ -235,7 +239,7 @@ class Benchmark:
         fill_log(cluster.leader(), cluster.followers()[0], entries)
         rounds = []
         for _ in range(self.rounds):
-            execute(cluster.leader(), "CALL cluster.transfer($to)", to=cluster.followers()[0].number)
+            transfer(cluster.followers()[0])
             with Writers(*[[cluster.leader()]] * 2) as writers:
                 began = time.monotonic()
                 away.start()

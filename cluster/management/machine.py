@@ -114,6 +114,10 @@ class Management:
         elif outcome := self._pursue(message):
             self._send(note.sender, _Reply(message.id, outcome))
 
+    def greet(self, member: int) -> None:
+        """Report at once to a member that may have missed the last report."""
+        self._report(member)
+
     def tick(self, count: int = 1) -> None:
         """Advance the clock."""
         self._clock += count

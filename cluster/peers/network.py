@@ -54,7 +54,7 @@ class Owner(Protocol):
         """Process a message whose sender is authenticated."""
 
     def unreachable(self, member: int) -> None:
-        """Note that messages to ``member`` were lost."""
+        """Note that messages to ``member`` were lost. Called when its connection ends, and when one begins."""
 
     def hung_up(self, member: int) -> None:
         """Note that ``member`` closed its connection, as happens when its process ends."""

@@ -170,6 +170,7 @@ class VoterProcess:
 
     def unreachable(self, member: int) -> None:
         self._voter.core.unreachable(member)
+        self._voter.management.greet(member)
         self._set_timers(HEARTBEAT_SECONDS)  # a restarted member does not know that the group is idle
 
     def hung_up(self, member: int) -> None:
