@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
 from types import EllipsisType
 from typing import Any, Final, TypeVar
@@ -17,7 +17,7 @@ from memoradb.core.temporal import DateTime
 from memoradb.storage.view import Direction, Element
 
 from .call import Call
-from .derivation import DEPENDANTS, SOURCES, read, slots_of
+from .derivation import DEPENDANTS, grouped, read, slots_of
 from .operations.provenance import Changed, Episode, Explained, Linked, Stale, Step
 from .question_log import excerpt
 from .schema import FORGOTTEN, RESTS_ON, level_of
@@ -44,14 +44,16 @@ def slot_in(call: Call, id: str, space: str | None) -> int:
 
 def dependants(call: Call, slot: int, limit: int) -> list[Linked]:
     """Return the nearest memories that rest on one."""
-    others = islice(_nearest(call, slot, DEPENDANTS), 1, None)
+    view = call.context.view
+    others = islice(_nearest(call, slot, lambda one: list(view.neighbours(one, RESTS_ON, DEPENDANTS))), 1, None)
     return [Linked(*fields) for _, fields in islice(others, limit)]
 
 
 def explain(call: Call, start: int, limit: int) -> list[Explained]:
     """Return a memory and its nearest sources."""
     view, staleness = call.context.view, Staleness(call, np.array([start]))
-    found = {slot: Explained(*fields) for slot, fields in islice(_nearest(call, start, SOURCES), limit)}
+    nearest = _nearest(call, start, grouped(*staleness.links))
+    found = {slot: Explained(*fields) for slot, fields in islice(nearest, limit)}
     problems = {cause.slot: cause.problem for cause in staleness.causes(start)}
     slots, rows = np.array(list(found), np.int64), list(found.values())
     for slot, at, client, end, successor in read(call, slots, "at", "client", "valid_to", "ended_by"):
@@ -71,7 +73,7 @@ def explain(call: Call, start: int, limit: int) -> list[Explained]:
     return rows
 
 
-def _nearest(call: Call, start: int, direction: Direction) -> Iterator[tuple[int, tuple[Any, ...]]]:
+def _nearest(call: Call, start: int, follow: Callable[[int], list[int]]) -> Iterator[tuple[int, tuple[Any, ...]]]:
     """Yield the slot and the ``Linked`` fields of a memory, then of those it leads to in its space, nearest first."""
     view = call.context.view
     space, seen = view.item(_NODE, start, "space"), {start}
@@ -83,7 +85,7 @@ def _nearest(call: Call, start: int, direction: Direction) -> Iterator[tuple[int
             type = next((label.lower() for label in labels if label != "Memory"), "observation")
             status = str(view.item(_NODE, slot, "status") or "active")
             yield slot, (id, content, type, status, source, trust, distance, via)
-            for other in paced(list(view.neighbours(slot, RESTS_ON, direction))):
+            for other in paced(sorted(follow(slot))):
                 if other not in seen:
                     seen.add(other)
                     queue.append((other, distance + 1, id))

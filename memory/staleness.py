@@ -55,6 +55,8 @@ class Staleness:
         self.stale: dict[int, int] = {}
         """The slots of the stale memories, each with its positions in ``_causes`` as a bit set."""
         reached, near, far = walk(call, slots, SOURCES)
+        self.links = near, far
+        """The dependant and the source of each link that was followed."""
         changed = self._changed(reached)
         if since is not None:
             changed = self._since(changed, since.utc_ns())
