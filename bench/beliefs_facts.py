@@ -79,7 +79,7 @@ def _move(person: int, town: int, since: str | None = None) -> dict[str, Any]:
 
 
 def costs(memories: int) -> Iterator[Row]:
-    """Time single calls on disk. Each question about the past names another moment, in random order."""
+    """Time single calls on disk. Each question about the past names another moment."""
     chance, clock, people = Random(7), ManualClock(START_NS), memories // 5
     with tempfile.TemporaryDirectory() as folder, memoradb.open(folder, clock=clock) as db:
         for first in range(0, memories, 5_000):
@@ -91,10 +91,13 @@ def costs(memories: int) -> Iterator[Row]:
         for town in range(1_000, 1_300):
             stores.append(_ms(partial(db.memory.store, **_move(chance.randrange(people), town))))
             moments.append(tick(clock))
-        chance.shuffle(moments)
         yield Row(f"store a functional fact, {memories:,} memories", statistics.median(stores), 3, "target", "ms")
-        for name, option in (("true then", "at"), ("believed then", "believed")):
-            asked = (partial(db.memory.facts, f"Person{chance.randrange(people)}", **{option: at}) for at in moments)
+        for name, option, times in (
+            ("true then", "at", moments),
+            ("believed then, at ascending moments", "believed", moments[:200:2]),
+            ("believed then, at random moments", "believed", chance.sample(moments[1::2], 100)),
+        ):
+            asked = (partial(db.memory.facts, f"Person{chance.randrange(people)}", **{option: at}) for at in times)
             yield Row(f"{name}, {memories:,} memories", statistics.median(map(_ms, asked)), 5, "target", "ms")
 
 

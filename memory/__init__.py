@@ -7,6 +7,8 @@ Start with ``operations/``, which declares the public operations, and ``schema``
   is the context they run in, and ``functions`` registers ``ai.embed``.
 - Writes: ``storing``, ``changing`` and ``undoing``, supported by ``telling`` (inputs), ``texts`` (duplicate detection),
   ``facts`` (validity intervals) and ``writes`` (batching). ``secrets`` removes credentials from unreviewed text.
+- Beliefs: ``predicates`` says which facts end each other, ``rejection`` keeps retracted claims out, ``splitting``
+  takes merges apart, and ``log_tail`` reads the log for undo.
 - Imports: ``adopting`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
 - Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
   ``prompts`` prepares what hooks search for.

@@ -32,8 +32,8 @@ GRAPH_PREFIX: Final = "import:graph:"
 """Starts the keys in ``entities``. Its relations are sets, so only a declaration makes them functional."""
 
 _TOPIC: Final = f"""\
-UNWIND $predicates AS predicate MATCH (m:Memory {{subject: $subject, predicate: predicate}})
-WHERE m.status <> 'retracted' AND m.valid_from IS NOT NULL AND coalesce(m.space, '') = $space
+MATCH (m:Memory {{subject: $subject}}) WHERE m.predicate IN $predicates
+  AND m.status <> 'retracted' AND m.valid_from IS NOT NULL AND coalesce(m.space, '') = $space
   AND ($declared OR NOT coalesce(m.key, '') STARTS WITH '{GRAPH_PREFIX}')"""
 _SHOWN: Final = """\
 RETURN m.id, m.object, m.valid_from, m.valid_to, m.ended_by, m.status,

@@ -55,10 +55,14 @@ class Rejections:
     def __init__(self, call: Call, new: Sequence[_Memory], ids: Collection[Value] = ()) -> None:
         self._retracted: dict[str, list[_Memory]] = defaultdict(list)
         wanted: dict[str, set[Value]] = defaultdict(set, {"id": {*ids}} if ids else {})
-        if KEYS[0] in call.context.view.property_keys():
+        view = call.context.view
+        if KEYS[0] in view.property_keys():
+            there = {index.name for index in view.indexes()}
+            indexed = [key for key in KEYS if f"memory_{key}" in there and view.index_state(f"memory_{key}").is_online]
             for memory in checked(new):
                 for key, claim in claims(memory).items():
-                    wanted[key].add(claim)
+                    if key not in indexed or len(view.index_find(f"memory_{key}", claim)):  # saves a statement
+                        wanted[key].add(claim)
         for key, values in wanted.items():
             for old, successors in checked(call.rows(_RETRACTED[key], values=sorted(values, key=str))):
                 own = {*claims(old).values()}

@@ -21,7 +21,8 @@ from ..texts import fold
 from .curate import Reason
 
 _BELIEVED: Final = [*CURRENT, "ended"]
-_OF_SUBJECT: Final = "MATCH (e:Entity {key: $subject})<-[:ABOUT]-(m:Memory) WHERE m.subject = e.name"
+_SPELLED: Final = "MATCH (e:Entity {key: $key}) RETURN e.name"
+_OF_SUBJECT: Final = "MATCH (m:Memory) WHERE m.subject = $subject"
 _OF_ALL: Final = "MATCH (m:Memory) WHERE m.subject IS NOT NULL"
 _IS_OVER: Final = """\
 (m.valid_to IS NOT NULL AND (m.valid_to < $after OR m.status = 'ended'
@@ -88,7 +89,8 @@ def facts(
         _SHOWN,
     ]
     given: dict[str, Any] = {"believed": believed, "space": space, "skip": skip, "limit": limit}
-    given["subject"] = subject and (fold(subject) or subject)
+    spelled = call.rows(_SPELLED, key=fold(subject) or subject) if subject else ()
+    given["subject"] = spelled[0][0] if spelled else subject
     given["predicates"] = list(spellings(predicate_name(predicate or "")))
     try:
         rows = call.rows("\n".join(lines), **given, after=bound(at_instant(at.utc_ns() + 1, 0)))

@@ -17,14 +17,15 @@ from ..question_log import ITEMS_MAX, OFF, Asked, QuestionLog, excerpt
 from .browse import concepts, explore, recent
 from .entities import readEntities
 from .provenance import impact, stale, why
+from .facts import facts
 from .recall import context, recall, similar
 from .remind import remind, reminder_for
 
 REPEATABLE: Final = {
     op.name: op
-    for op in (recall, context, similar, remind, recent, concepts, explore, readEntities, why, impact, stale)
+    for op in (recall, facts, context, similar, remind, recent, concepts, explore, readEntities, why, impact, stale)
 }
-_WORDING: Final = ("question", "task", "to", "prompt", "names", "start", "query", "uri")
+_WORDING: Final = ("question", "task", "to", "prompt", "names", "start", "query", "uri", "subject")
 """The inputs that hold the question itself."""
 _PRESENT: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN m.id, m.content, m.status"
 

@@ -63,6 +63,9 @@ RETURN source.text, relation, target.text""",
     "statistics": """\
 CALL memory.statistics()
 YIELD memories, types, statuses""",
+    "facts": """\
+CALL memory.facts('office')
+YIELD predicate, object, valid_from, valid_to""",
     "merge": """\
 MATCH (m:Memory {content: 'Ada works at the office'})
 CALL memory.store('Ada has a desk at the office') YIELD id AS other
@@ -118,6 +121,18 @@ RETURN size(retracted)""",
 CALL memory.activity({kind: 'stored', limit: 1}) YIELD entries
 CALL memory.undoSince(entries[0].change.transaction) YIELD undone
 RETURN size(undone)""",
+    "undoSpan": """\
+CALL memory.questions({client: 'Phone', limit: 1}) YIELD at
+CALL memory.undoSpan(at, null, {client: 'Phone'}) YIELD undone
+RETURN size(undone)""",
+    "split": """\
+CALL memory.storeAll([{content: 'Bo likes Polish'}, {content: 'Bo likes polish'}]) YIELD id
+WITH DISTINCT id
+CALL memory.split(id) YIELD ids
+RETURN size(ids) AS separated""",
+    "declare": """\
+CALL memory.declare('works at')
+YIELD names""",
     "review": """\
 CALL memory.review({limit: 1}) YIELD cases, total
 RETURN cases[0].kind AS kind, total""",

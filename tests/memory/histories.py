@@ -16,7 +16,8 @@ from memoradb.core.temporal import DateTime, at_instant
 START_NS = 1_749_983_400 * 10**9
 _ASK = """\
 UNWIND range(0, size($asked) - 1) AS n
-CALL memory.facts($asked[n][0], {at: $asked[n][1], believed: $then, limit: 9999}) YIELD id RETURN n, collect(id)"""
+CALL memory.facts($asked[n][0], {at: $asked[n][1], believed: $then, limit: 9999}) YIELD id, subject
+RETURN n, subject, collect(id)"""
 _STATE = """\
 MATCH (m:Memory) WHERE m.status <> 'retracted'
 RETURN m {.*, version: 0, checked_at: 0}, labels(m),
@@ -36,7 +37,10 @@ def holding(told: dict[str, tuple[int, int | None]], year: int) -> set[str]:
 
 
 def differences(questions: int, seed: int, subjects: int = 20, steps: int = 500) -> int:
-    """Tell facts in any order, and retract and correct some. Count the answers that differ from ``holding``."""
+    """Tell facts in any order, and retract and correct some. Count the answers that differ from ``holding``.
+
+    A question names a subject and both times. Nine in ten are asked for all subjects in one call.
+    """
     chance, clock, past = Random(seed), ManualClock(START_NS), list[Any]()
     told: dict[str, dict[str, Any]] = defaultdict(dict)
     with memoradb.open(clock=clock) as db:
@@ -57,10 +61,15 @@ def differences(questions: int, seed: int, subjects: int = 20, steps: int = 500)
             past.append((tick(clock), dict(told)))
         wrong = 0
         for then, model in [*past[:-1], (None, told)]:
-            asked = [[chance.choice(list(told)), str(chance.randrange(1988, 2037))] for _ in range(questions // steps)]
-            answers = {n: set(ids) for n, ids in db.execute(_ASK, {"asked": asked, "then": then}).rows}
-            for n, (subject, year) in enumerate(asked):
-                wrong += answers.get(n, set()) != holding(model.get(subject, {}), int(year))
+            for_all = questions // steps * 9 // 10 // subjects
+            about = [None] * for_all + chance.choices(list(told), k=questions // steps - for_all * subjects)
+            asked = [[subject, str(chance.randrange(1988, 2037))] for subject in about]
+            rows = db.execute(_ASK, {"asked": asked, "then": then}).rows
+            answers = {(n, subject): {*ids} for n, subject, ids in rows}
+            for n, (one, year) in enumerate(asked):
+                for subject in [one] if one else told:
+                    wrong += answers.pop((n, subject), set()) != holding(model.get(subject, {}), int(year))
+            wrong += len(answers)
     return wrong
 
 

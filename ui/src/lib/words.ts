@@ -8,6 +8,9 @@ export const count = (n: number, one: string, many = `${one}s`) => `${figure(n)}
 /** Parse a time from the server, which may end in a zone's name. A date alone is a local day. */
 const parse = (at: string) => new Date(at.length === 10 ? `${at}T00:00` : at.replace(/\[.*/, ''));
 
+/** Convert the local time of an input field for the server, which rejects what is not a time. */
+export const instant = (local?: string) => (local ? (new Date(local).toJSON() ?? local) : undefined);
+
 function formatter(options: Intl.DateTimeFormatOptions) {
   let made: Intl.DateTimeFormat;
   return (at = '') => (isNaN(+parse(at)) ? at : (made ??= new Intl.DateTimeFormat('en-GB', options)).format(parse(at)));
@@ -15,7 +18,7 @@ function formatter(options: Intl.DateTimeFormatOptions) {
 
 export const exact = formatter({ dateStyle: 'long', timeStyle: 'short' });
 export const clock = formatter({ timeStyle: 'short' });
-const date = formatter({ dateStyle: 'long' });
+export const date = formatter({ dateStyle: 'long' });
 const shortDate = formatter({ day: 'numeric', month: 'short' });
 const shortMonth = formatter({ month: 'short', year: 'numeric' });
 const month = formatter({ month: 'long', year: 'numeric' });

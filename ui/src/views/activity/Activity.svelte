@@ -11,6 +11,7 @@
   import { day } from '../../lib/words';
   import { who } from '../memories/memory';
   import Row from './Row.svelte';
+  import Span from './Span.svelte';
   import { stepping } from './stepping';
   import { read, save } from './trail';
 
@@ -24,6 +25,7 @@
   const { next, recording, memql } = $derived({ ...trail.value });
   const clients = $derived(new Set([...(trail.value?.clients ?? []), filters.client].filter(Boolean)));
   const filter = (more: Params) => go('activity', '', { ...filters, ...more });
+  let isSpanOpen = $state(false);
   let saving = $state(false);
 
   async function saveAs(format: 'csv' | 'jsonl') {
@@ -60,11 +62,15 @@
       {/each}
     </div>
     <span class="space"></span>
+    <button class="quiet" aria-expanded={isSpanOpen} onclick={() => (isSpanOpen = !isSpanOpen)}>
+      <Icon name="undo" /> Take back a span
+    </button>
     <div role="group" aria-label="Save all pages">
       <button class="quiet" disabled={saving} onclick={() => saveAs('csv')}><Icon name="save" /> CSV</button>
       <button class="quiet" disabled={saving} onclick={() => saveAs('jsonl')}><Icon name="save" /> JSON lines</button>
     </div>
   </div>
+  {#if isSpanOpen}<Span client={filters.client} />{/if}
   {#if recording === false}<p class="note">New questions are not being recorded.</p>{/if}
   {#if trail.error}<p class="error" role="alert">{trail.error.message}</p>{/if}
 </header>

@@ -29,6 +29,7 @@
   import type { Inspected, Listed } from './memory';
   import Neighbours from './Neighbours.svelte';
   import Trust from './Trust.svelte';
+  import Wordings from './Wordings.svelte';
 
   interface Props {
     id: string;
@@ -161,6 +162,10 @@
         <Provenance {id} space={memory.space} isCurrent={isCurrent(memory)} />
         <h2>Where it comes from</h2>
         <Conversation {found} />
+        {#if found.wordings}
+          <h2>Other wordings</h2>
+          <Wordings {id} wordings={found.wordings} />
+        {/if}
         <h2>Who was given it</h2>
         <Given {id} />
         <h2>How it changed</h2>

@@ -26,6 +26,13 @@ export interface Page {
   memql: string;
 }
 
+export interface Wording {
+  id: string;
+  kind: 'merged' | 'original' | 'repeated';
+  text: string;
+  at?: string;
+}
+
 export interface Inspected {
   memory: Listed;
   text: string;
@@ -34,6 +41,7 @@ export interface Inspected {
   about?: string[];
   details?: Record<string, string | undefined>;
   conversation: Listed[];
+  wordings?: Wording[];
   neighbours?: { memory: Listed; relation?: string; incoming: boolean }[];
   memql: string;
 }

@@ -1,0 +1,46 @@
+"""Facts by time, splitting a memory, and undoing a span."""
+
+from playwright.sync_api import expect
+
+from tests.memory.operations.test_facts import lives
+
+
+def test_facts_are_listed_by_time(db, window, axe) -> None:
+    for place, since in (("Paris", "2019"), ("Rome", "2024"), ("Oslo", "2024"), ("Bonn", "2021")):
+        lives(db, place, since)
+    page = window("facts")
+    rows = page.locator(".fact")
+    expect(rows).to_contain_text(["Contradicted", "Contradicted"])
+    page.get_by_role("button", name="What ended").click()
+    expect(rows).to_contain_text(["1 January 2021 to 1 January 2024", "1 January 2019 to 1 January 2021"])
+    rows.get_by_role("link", name="Ada", exact=True).first.click()
+    expect(rows).to_have_count(4)
+    axe(page)
+    page.get_by_role("button", name="What holds").click()
+    page.get_by_label("True on").fill("2020-05-01")
+    expect(rows).to_have_count(1)
+    expect(rows).to_contain_text("Paris")
+    page.get_by_label("As believed at").fill("2020-05-01T10:00")
+    expect(page.get_by_text("No facts match")).to_be_visible()
+
+
+def test_a_merge_is_split_and_a_span_is_taken_back(db, window, axe) -> None:
+    ids = [db.memory.store(text).id for text in ("Ada likes tea", "Bo likes tea")]
+    db.memory.merge(ids, "They like tea")
+    page = window(f"memories/{ids[0]}")
+    expect(page.get_by_role("list", name="Wordings")).to_contain_text("Bo likes tea")
+    page.get_by_role("button", name="Split all").click()
+    expect(page.get_by_role("list", name="Wordings")).to_have_count(0)
+    assert {memory.content for memory in db.memory.recent()} == {"Ada likes tea", "Bo likes tea"}
+
+    page.get_by_role("link", name="Activity").click()
+    page.get_by_role("button", name="Take back a span").click()
+    page.get_by_label("From").fill("2020-01-01T00:00")
+    page.get_by_label("Until").fill("2020-01-02T00:00")
+    page.get_by_role("button", name="Take back", exact=True).click()
+    expect(page.get_by_role("alert")).to_contain_text("There is no change left")
+    axe(page)
+    page.get_by_label("Until").fill("")
+    page.get_by_role("button", name="Take back", exact=True).click()
+    expect(page.locator(".entry").first).to_contain_text("You took back")
+    assert db.memory.recent() == []
