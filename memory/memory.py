@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 from .operation import Operation
 from .operations.activity import activity, undoSince, undoSpan
 from .operations.browse import concepts, explore, recent, statistics
-from .operations.change import forget, undo, update
+from .operations.change import approve, forget, undo, update
 from .operations.curate import lock, merge, pin, revive, split
 from .operations.facts import declare, facts
 from .operations.inspecting import history, inspect
@@ -68,6 +68,7 @@ class Memory:
     undoSpan = undoSpan
     split = split
     declare = declare
+    approve = approve
     review = review
     decide = decide
     keepAll = keepAll

@@ -1,4 +1,4 @@
-"""``update``, ``forget`` and ``undo``: change memories. None is deleted, and the history keeps old values."""
+"""``update``, ``approve``, ``forget`` and ``undo``: change memories. None is deleted; the history keeps old values."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from ..changing import Known, correct, forget_all, replace
 from ..operation import Written, operation
 from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
 from ..telling import Moment
+from .review import Decided, decide
 
 
 class Changes(TypedDict, total=False):
@@ -73,6 +74,22 @@ def update(
         return Updated(id, "corrected", known.version + 1, note=note)
     stored = replace(call, known, given)
     return Updated(stored.id, stored.status, 1, stored.ended)
+
+
+@operation(writes=True)
+def approve(
+    call: Call,
+    id: Annotated[str, "The memory's id."],
+    content: Annotated[str | None, "The corrected text, if it needs one."] = None,
+    *,
+    object: Annotated[str | None, "The corrected value of a fact."] = None,
+    expected: Annotated[int | None, "Fail unless the memory is at this version."] = None,
+    reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
+) -> Decided:
+    """Keep a memory, as `decide` does, and correct it in the same transaction. Models get no tool for this."""
+    if content is not None or object is not None:
+        expected = update.function(call, id, content, object=object, expected=expected).version
+    return decide.function(call, [id], "keep", expected=None if expected is None else [expected])
 
 
 class Forgotten(Written):

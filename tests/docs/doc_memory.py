@@ -133,6 +133,10 @@ RETURN size(ids) AS separated""",
     "declare": """\
 CALL memory.declare('works at')
 YIELD names""",
+    "approve": """\
+CALL memory.store('Bo may row on Monday', {proposed: true}) YIELD id
+CALL memory.approve(id, 'Bo rows on Friday') YIELD ids
+RETURN size(ids) AS approved""",
     "review": """\
 CALL memory.review({limit: 1}) YIELD cases, total
 RETURN cases[0].kind AS kind, total""",

@@ -135,6 +135,14 @@ def test_correcting_an_archived_memory_says_that_it_stays_archived(db: memoradb.
     assert "stays archived" in str(db.memory.update(archived.id, "two").note)
 
 
+def test_approving_with_a_correction_is_one_change(db: memoradb.Database):
+    id = lives(db, "Rom", proposed=True).id
+    before, approved = state(db), db.memory.approve(id, "Ada lives in Rome", object="Rome", expected=1)
+    assert [(fact.object, fact.status) for fact in db.memory.facts()] == [("Rome", "active")]
+    db.memory.undo(approved.transaction or 0)
+    assert state(db) == before
+
+
 def test_each_wording_can_be_split_off(db: memoradb.Database):
     memory, said = db.memory, ["Ada likes Polish", "Ada likes polish", "Ada likes wax"]
     first, _, wax = (memory.store(text, space="s").id for text in said)
