@@ -14,6 +14,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
   ``prompts`` prepares what hooks search for.
 - Provenance: ``sources`` records it, ``derivation`` walks it and caps trust, ``staleness`` finds what rests on changed
   sources, and ``explaining`` builds the answers.
+- Review: ``comparing`` guesses at contradictions and duplicates, and ``withholding`` defines the policy.
 - Audit: ``question_log`` records what clients asked and were given; ``journal`` reads their changes from the log.
 - ``entities`` maps the graph of MCP's reference memory server to memories.
 - ``recall/`` holds the ranking, which ``stages`` describes for EXPLAIN; ``embed/`` computes vectors.

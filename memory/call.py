@@ -101,4 +101,13 @@ class Ids:
         """Return an id greater than all that this generator returned before."""
         fresh = now_ns // 1_000_000 << 32 | int.from_bytes(random.bytes(4), "big") >> 1
         self._newest = number = max(fresh, self._newest + 1)
-        return "".join([_PAIRS[number >> shift & 1023] for shift in range(70, -1, -10)])
+        return _spelled(number)
+
+
+def _spelled(number: int) -> str:
+    return "".join([_PAIRS[number >> shift & 1023] for shift in range(70, -1, -10)])
+
+
+def first_id_at(time_ns: int) -> str:
+    """Return the least id that is generated at a time or later."""
+    return _spelled(time_ns // 1_000_000 << 32)

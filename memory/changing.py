@@ -12,12 +12,14 @@ from memoradb.core.values import Value
 from .call import Call
 from .facts import Topic, settle_again
 from .fields import to_value
+from .predicates import Predicate
 from .rejection import KEYS, claims, retraction
 from .schema import CURRENT, MEDIUM, STALE_VECTORS, MemoryType
 from .sources import inherit_links, revision_of
 from .storing import TIMES, Stored, check, key_of, store_items
 from .telling import Item
 from .texts import fold
+from .withholding import check_not_withheld, policy_of
 from .writes import Writes, check_lock, no_memory
 
 _MEMORY: Final = """\
@@ -43,6 +45,13 @@ _END_AGAIN: Final = """\
 MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory) WHERE old.status IN $current AND NOT coalesce(old.locked, false)
 SET old.status = 'ended', old.ended_by = $id, old.valid_to = coalesce(old.valid_to, m.valid_from, m.at)"""
 _DETACH_SUCCESSORS: Final = "MATCH (:Memory {id: $id})<-[r:SUPERSEDES]-() DELETE r"
+_SUPERSEDE: Final = """\
+UNWIND $others AS other MATCH (m:Memory {id: $id}), (old:Memory {id: other})
+MERGE (m)-[:SUPERSEDES]->(old)
+SET old.status = CASE old.status WHEN 'pending' THEN 'archived' ELSE old.status END
+RETURN old.id, old.locked"""
+_SAME_KEY: Final = """\
+MATCH (m:Memory {key: $key}) WHERE m.status IN $current AND coalesce(m.space, '') = coalesce($space, '') RETURN m.id"""
 _ABSORB: Final = """\
 UNWIND $others AS other MATCH (m:Memory {id: $id}), (old:Memory {id: other})
 SET old.status = 'archived', old.ended_by = $id
@@ -53,6 +62,8 @@ CREATE (m)-[:FROM]->(:Episode {id: $episode, text: m.content, merged_as: $merged
   at: m.at, source: m.source, trust: coalesce(m.own_trust, m.trust)})"""
 _CARRIED: Final = ("speaker", "role", "space", "importance", "confidence", "subject", "predicate", "object")
 """Properties that a replacement inherits from the old memory unless the caller overrides them."""
+_SAID: Final = ("content", "object", "speaker", "about", "concepts", "valid_from")
+"""The inputs of ``update`` that tell something new."""
 _SETTINGS: Final = ("pinned", "locked", "review_by")
 """Inherited properties that only ``update`` can set."""
 
@@ -67,6 +78,7 @@ class Known:
         self.id = id
         self.values: dict[str, Any]
         self.values, labels, about, concepts = rows[0]
+        check_not_withheld(call, id, self.values.get("withheld"))
         self.types = [label for label in labels if label.lower() in MemoryType.NAMES]
         self.names = {"about": about, "concepts": concepts}
         self.version: int = self.values.get("version", 1)
@@ -89,7 +101,7 @@ class Known:
                 f"Memory `{self.id}` is no longer at version {expected} but at {self.version}.",
                 hint=f"It says now: {self.values['content'][:200]}",
             )
-        if expected is not None and (status := self.values.get("status", "active")) not in CURRENT:
+        if expected is not None and (status := self.values.get("status", "active")) not in (*CURRENT, "pending"):
             raise ArgumentError(f"Memory `{self.id}` is now {status}.", hint="Omit `expected` to change it anyway.")
         check_lock(self.id, self.values.get("locked") and not overrides_lock)
 
@@ -160,7 +172,33 @@ def link_names(call: Call, known: Known, named: dict[str, list[str]]) -> None:
     writes.write()
 
 
-def replace(call: Call, known: Known, given: dict[str, Any]) -> Stored:
+def needs_approval(call: Call, known: Known, given: dict[str, Any]) -> bool:
+    """Return whether the policy withholds a correction: a model's change to what a memory says."""
+    if not call.is_by_model or all(given.get(name) in (None, known.values.get(name)) for name in _SAID):
+        return False
+    policy, old = policy_of(call.context.view), known.values | {"type": "".join(known.types[:1]).lower()}
+    new = old | ({"trust": None} if "source" in given else {}) | given
+    return any(policy.withholds(call, cast("Item", item)) for item in (old, new))
+
+
+def supersede(call: Call, id: str, others: Iterable[str]) -> None:
+    """End memories in favour of another. Those that are gone are skipped."""
+    for other, locked in call.rows(_SUPERSEDE, id=id, others=sorted({*others})):
+        check_lock(other, locked)
+    call.rows(_END_AGAIN, id=id, current=list(CURRENT))
+
+
+def admit(call: Call, known: Known) -> None:
+    """Apply what storing a withheld memory put off. The caller makes it current, and settles its topic."""
+    values = known.values
+    same_key = call.rows(_SAME_KEY, key=values.get("key"), space=values.get("space"), current=list(CURRENT))
+    supersede(call, known.id, [*values.get("replaces", ()), *(id for (id,) in same_key)])
+    if known.topic and "functional" in values:
+        Predicate.read(call, known.topic[1]).declare(call, values["functional"])
+    call.rows(_SET, id=known.id, values=dict.fromkeys(("withheld", "replaces", "functional")))
+
+
+def replace(call: Call, known: Known, given: dict[str, Any], withhold: bool) -> Stored:
     """Store a new memory that supersedes ``known``."""
     if "content" not in given:
         raise ArgumentError("What has changed? Give the new `content`.")
@@ -172,7 +210,7 @@ def replace(call: Call, known: Known, given: dict[str, Any]) -> Stored:
         item["key"] = known.values["key"]
     if known.values.get("locked"):  # the caller has overridden the lock
         call.rows(_SET, id=known.id, values={"locked": None})
-    (stored,) = store_items(call, [cast("Item", item)], with_similar=False, deliberate=True)
+    (stored,) = store_items(call, [cast("Item", item)], with_similar=False, deliberate=True, withhold=withhold)
     settings = {name: value for name in _SETTINGS if (value := given.get(name, known.values.get(name))) is not None}
     if settings:
         call.rows(_SET, id=stored.id, values=settings)
@@ -214,6 +252,8 @@ def revive_one(call: Call, known: Known) -> bool:
     if known.is_current:
         return False
     check_lock(known.id, known.values.get("locked"))
+    if known.values.get("withheld"):
+        admit(call, known)
     values: dict[str, Value] = {"status": "active", "version": known.version + 1, "checked_at": call.now}
     if known.values["status"] == "ended" or "ended_by" in known.values:
         values |= {"ended_by": None, "valid_to": None}

@@ -115,13 +115,13 @@ class _Held(Struct):
 class Graph:
     """The current graph, loaded for one read or change."""
 
-    def __init__(self, call: Call) -> None:
+    def __init__(self, call: Call, statuses: Iterable[str] = CURRENT) -> None:
         self._call = call
         self._keys: set[str | None] = set()
         self._entities: dict[Owner, _Held] = {}
         self._relations: dict[str, Relation] = {}
         self._new: list[Item] = []
-        for id, key, content, value in checked(call.rows(_MEMORIES, prefix=GRAPH_PREFIX, current=list(CURRENT))):
+        for id, key, content, value in checked(call.rows(_MEMORIES, prefix=GRAPH_PREFIX, current=list(statuses))):
             try:
                 kind, name, type, number, end, _ = _KEY.decode(key.removeprefix(GRAPH_PREFIX))
             except DecodeError:  # callers of ``store`` may choose any key

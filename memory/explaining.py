@@ -23,6 +23,7 @@ from .question_log import excerpt
 from .schema import FORGOTTEN, RESTS_ON, level_of
 from .sources import add_marks
 from .staleness import Staleness, lapse_of
+from .withholding import check_not_withheld
 from .writes import no_memory
 
 T = TypeVar("T")
@@ -30,12 +31,13 @@ T = TypeVar("T")
 CAUSES_MAX: Final = 5
 """Changed sources shown for each stale memory."""
 _NODE: Final = Element.NODE
-_FIND: Final = "MATCH (m:Memory {id: $id}) RETURN id(m), m.space"
+_FIND: Final = "MATCH (m:Memory {id: $id}) RETURN id(m), m.space, m.withheld"
 
 
 def slot_in(call: Call, id: str, space: str | None) -> int:
     """Return the slot of a memory, or raise ``EntityNotFound`` unless it is in the space."""
-    for node, own in call.rows(_FIND, id=id):
+    for node, own, withheld in call.rows(_FIND, id=id):
+        check_not_withheld(call, id, withheld)
         if own != space:
             raise EntityNotFound(f"There is no memory `{id}` in this space.", hint="Give the memory's `space`.")
         return call.context.view.slot_of_id(_NODE, node)
@@ -80,7 +82,7 @@ def _nearest(call: Call, start: int, follow: Callable[[int], list[int]]) -> Iter
     queue: list[tuple[int, int, str | None]] = [(start, 0, None)]
     for slot, distance, via in queue:
         labels = view.node_labels(slot)
-        if "Memory" in labels and view.item(_NODE, slot, "space") == space:
+        if "Memory" in labels and view.item(_NODE, slot, "space") == space and not _is_hidden(call, slot):
             id, content, source, trust = _shown(call, slot)
             type = next((label.lower() for label in labels if label != "Memory"), "observation")
             status = str(view.item(_NODE, slot, "status") or "active")
@@ -120,12 +122,13 @@ def stale_memories(
         staleness = Staleness(call, batch, since)
         slots = np.array(sorted(staleness.stale.keys() & batch.tolist(), reverse=True), np.int64)
         for slot, own, status, end, at in read(call, slots, "space", "status", "valid_to", "at"):
-            if space not in (..., own) or status in FORGOTTEN or lapse_of(call, status, end, None):
+            if space not in (..., own) or status in (*FORGOTTEN, "pending") or lapse_of(call, status, end, None):
                 continue
             because: list[Changed] = []
             for cause in islice(staleness.causes(slot), CAUSES_MAX):
                 id, content, source, trust = _shown(call, cause.slot)
                 successor = _if(str, view.item(_NODE, cause.slot, "ended_by"))
+                content = "" if _is_hidden(call, cause.slot) else content
                 because.append(Changed(id, content, cause.problem, successor, source, trust))
             id, content, source, trust = _shown(call, slot)
             found.append(Stale(id, content, _if(DateTime, at), source, trust, because))
@@ -145,6 +148,10 @@ def mark_checked(call: Call, ids: list[str]) -> list[str]:
     for id, slot in known.items():
         add_marks(call, id, (cause.mark for cause in staleness.causes(slot)))
     return [id for id, slot in known.items() if slot in staleness.stale]
+
+
+def _is_hidden(call: Call, slot: int) -> bool:
+    return call.is_by_model and bool(call.context.view.item(_NODE, slot, "withheld"))
 
 
 def _shown(call: Call, slot: int) -> tuple[str, str, str | None, int]:

@@ -14,7 +14,7 @@ from .texts import fold
 
 DEPTH_MAX: Final = 4
 
-_SEEN: Final = "m.status <> 'retracted' AND coalesce(m.space, '') = coalesce($space, '')"
+_SEEN: Final = "m.status <> 'retracted' AND m.withheld IS NULL AND coalesce(m.space, '') = coalesce($space, '')"
 _MEMORY: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {_SEEN} RETURN id(m)"
 _NAMED: Final = ("MATCH (n:Entity {key: $key}) RETURN id(n)", "MATCH (n:Concept {key: $key}) RETURN id(n)")
 _ALIAS: Final = "MATCH (n:Entity) WHERE any(alias IN n.aliases WHERE toLower(alias) = $key) RETURN id(n)"

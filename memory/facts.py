@@ -33,7 +33,7 @@ GRAPH_PREFIX: Final = "import:graph:"
 
 _TOPIC: Final = f"""\
 MATCH (m:Memory {{subject: $subject}}) WHERE m.predicate IN $predicates
-  AND m.status <> 'retracted' AND m.valid_from IS NOT NULL AND coalesce(m.space, '') = $space
+  AND m.status <> 'retracted' AND m.withheld IS NULL AND m.valid_from IS NOT NULL AND coalesce(m.space, '') = $space
   AND ($declared OR NOT coalesce(m.key, '') STARTS WITH '{GRAPH_PREFIX}')"""
 _SHOWN: Final = """\
 RETURN m.id, m.object, m.valid_from, m.valid_to, m.ended_by, m.status,

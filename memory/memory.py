@@ -13,6 +13,7 @@ from .operations.curate import lock, merge, pin, revive, split
 from .operations.facts import declare, facts
 from .operations.inspecting import history, inspect
 from .operations.listing import browse
+from .operations.policy import policy, setPolicy
 from .operations.provenance import impact, markChecked, recipients, stale, why
 from .operations.questions import askAgain, questions, recordQuestions
 from .operations.recall import context, recall, similar
@@ -72,6 +73,8 @@ class Memory:
     review = review
     decide = decide
     keepAll = keepAll
+    policy = policy
+    setPolicy = setPolicy
     topics = topics
     why = why
     impact = impact

@@ -66,7 +66,7 @@ TRUST: Final = {"user_input": 4, "human_curation": 5, "llm_inference": 2, "exter
 class Status(Choice):
     """The lifecycle status of a memory. Only the first three count as current."""
 
-    NAMES = ("active", "proposed", "conflict", "ended", "archived", "retracted")
+    NAMES = ("active", "proposed", "conflict", "ended", "archived", "retracted", "pending")
 
 
 CURRENT: Final = ("active", "proposed", "conflict")

@@ -119,6 +119,8 @@ def conditions(selection: Selection) -> tuple[str, dict[str, Any]]:
         parameters["space"] = space
     else:  # a space is visible only when requested by name
         parts.append("m.space IS NULL")
+    if "statuses" in given:
+        parts.append("m.withheld IS NULL")
     parameters["statuses"] = [str(status) for status in given.get("statuses") or CURRENT]
     return " AND ".join([IN_STATUSES, *parts]), parameters
 

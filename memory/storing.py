@@ -7,7 +7,7 @@ Duplicates are detected by ``key``. Unless the caller supplies one, it is a hash
 from __future__ import annotations
 
 from base64 import urlsafe_b64encode
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from hashlib import blake2b
 from typing import Annotated, Any, Final
 
@@ -32,13 +32,19 @@ from .similar import SIMILAR_MAX, Similar, similar_to_each
 from .sources import accept_sources, basis_of, record_origin
 from .telling import Item
 from .texts import fold
+from .withholding import is_by_person, policy_of
 from .writes import Node, Writes, check_lock, no_memory
 
 _KNOWN: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key})
+WHERE m.withheld IS NULL OR m.status <> 'archived'
 RETURN key, m.space, m.id, m.status, m.content, m.ended_by, m.valid_to, m.locked"""
-_TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN m.content, m.source, m.trust"
+_TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN CASE WHEN m.withheld THEN '' ELSE m.content END, m.source, m.trust"
 _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
+_PUT_OFF: Final = """\
+MATCH (m:Memory {id: $id})
+SET m.replaces = [id IN coalesce(m.replaces, []) WHERE NOT id IN $others] + $others,
+  m.version = coalesce(m.version, 1) + 1"""
 _REJECTED: Final = "retracted as wrong; if the user says that it is true, store again with this id in `supersedes`"
 TIMES: Final = ("at", "valid_from", "valid_to")
 _DAYS: Final = range(-719_162, 2_932_897)
@@ -51,7 +57,9 @@ class Stored(Written):
     """The result of storing one text."""
 
     id: Annotated[str, "The memory's id."]
-    status: Annotated[str, "created, reinforced (already known), conflict (of facts) or rejected (retracted before)."]
+    status: Annotated[
+        str, "created, reinforced (known), conflict (of facts), rejected (retracted before) or pending (approval)."
+    ]
     ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
     similar: Annotated[list[Similar], "Similar memories. If one is outdated, store again with `supersedes`."] = field(
         default_factory=list
@@ -59,8 +67,13 @@ class Stored(Written):
 
 
 @collection_deferred()  # the planned writes would survive young collections, and so bring on full ones
-def store_items(call: Call, items: Sequence[Item], *, with_similar: bool, deliberate: bool = False) -> list[Stored]:
-    """Store all items in the caller's transaction, except retracted claims unless they are ``deliberate``."""
+def store_items(
+    call: Call, items: Sequence[Item], *, with_similar: bool, deliberate: bool = False, withhold: bool = False
+) -> list[Stored]:
+    """Store all items in the caller's transaction, except retracted claims unless they are ``deliberate``.
+
+    With ``withhold``, they wait for approval whatever the policy says.
+    """
     for item in items:
         check(item)
     if reasons := dict.fromkeys(filter(None, (item.get("reason") for item in items))):
@@ -68,7 +81,7 @@ def store_items(call: Call, items: Sequence[Item], *, with_similar: bool, delibe
     make_schema(call)
     folded = [fold(item["content"]) for item in checked(items)]
     keys = [item.get("key") or key_of(item, text) for item, text in zip(checked(items), folded, strict=True)]
-    storing = _Storing(call, keys, () if deliberate else items)
+    storing = _Storing(call, keys, () if deliberate else items, withhold)
     all_stored = list(map(storing.store, checked(items), folded, keys))
     storing.settle()
     if with_similar:  # search before writing: it is faster, and excludes the new memories
@@ -93,8 +106,8 @@ def _add_similar(call: Call, items: Sequence[Item], all_stored: Sequence[Stored]
 class _Storing:
     """Plans the writes of one call item by item, then applies them together."""
 
-    def __init__(self, call: Call, keys: list[str], rejectable: Sequence[Item]) -> None:
-        self._call = call
+    def __init__(self, call: Call, keys: list[str], rejectable: Sequence[Item], withhold: bool) -> None:
+        self._call, self._withhold, self._policy = call, withhold, policy_of(call.context.view)
         self._existing: dict[tuple[str, str | None], list[list[Value]]] = {}
         """The stored memories that have one of ``keys``, by key and space."""
         self._locked: set[Value] = set()
@@ -136,28 +149,34 @@ class _Storing:
         for id in superseded:
             self._check_exists(id)
         similar: list[Similar] = []
+        waits = self._withhold or self._policy.withholds(self._call, item)
         # The key of a dated fact has its dates, so repeating one that has ended does not begin it again.
         is_history = item.get("subject") and item.get("valid_from") and not item.get("key") and not superseded
         for id, status, text in self._known(key, item.get("space")):
             is_same = fold(text) == folded
             is_known = status in CURRENT or status == "archived" or (status == "ended" and is_history)
+            if is_same and status == "pending" and not is_by_person(self._call, item):
+                self._put_off(id, superseded.keys() - {id})
+                return Stored(id, "pending")
             if is_same and is_known and id not in superseded:
-                if id not in self._locked:
-                    self._reinforce(id, status, item)
+                if id not in self._locked:  # nothing unapproved gets attached to it
+                    self._reinforce(id, status, Item(content=text, source=item.get("source")) if waits else item)
                 return Stored(id, "reinforced", self._supersede(id, superseded, item))
-            if status in CURRENT:
+            if status in CURRENT or status == "pending":
                 superseded[id] = None
             elif is_same:
                 similar.append(self._similar(id, f"the same text, {status}"))
         retracted = dict.fromkeys(self._rejections.of(item))
-        is_by_person = item.get("source") == "human_curation" and not self._call.is_by_model
-        if retracted and not is_by_person and superseded.keys().isdisjoint(retracted):
+        if retracted and not is_by_person(self._call, item) and superseded.keys().isdisjoint(retracted):
             return Stored(max(retracted), "rejected", [], [self._similar(max(retracted), _REJECTED)])
         superseded |= retracted
-        stored = Stored(self._call.new_id(), "created", list(superseded), similar)
+        stored = Stored(self._call.new_id(), "pending" if waits else "created", [] if waits else [*superseded], similar)
         self._create(stored, item, key)
         self._keys[key, item.get("space")] = stored.id
-        self._supersede(stored.id, superseded, item)
+        if waits:
+            self._put_off(stored.id, superseded)
+        else:
+            self._supersede(stored.id, superseded, item)
         return stored
 
     def _known(self, key: str, space: str | None) -> list[tuple[str, str, str]]:
@@ -191,6 +210,13 @@ class _Storing:
         else:
             self._changed[id] = holds
 
+    def _put_off(self, id: str, others: Collection[str]) -> None:
+        """Note the memories that a pending one supersedes once it is approved."""
+        if others and (new := self._new.get(id)):
+            new["replaces"] = sorted({*new.get("replaces", ()), *others})
+        elif others:
+            self._call.rows(_PUT_OFF, id=id, others=sorted(others))
+
     def _supersede(self, by: str, others: Iterable[str], item: Item) -> list[str]:
         """Mark ``others`` as superseded by a memory, and return those it had not already ended."""
         ended: list[str] = []
@@ -207,6 +233,8 @@ class _Storing:
             if held["status"] in CURRENT:
                 since = item.get("valid_from") or item.get("at") or self._call.now
                 self._hold(id, {"status": "ended", "valid_to": held["valid_to"] or since, "ended_by": by})
+            elif held["status"] == "pending":  # an ended one could become current again
+                self._hold(id, {"status": "archived", "valid_to": held["valid_to"], "ended_by": by})
         return ended
 
     # --- new memories
@@ -230,6 +258,8 @@ class _Storing:
             "valid_from": item.get("valid_from"),
             "valid_to": item.get("valid_to"),
         }
+        if stored.status == "pending":
+            properties |= {"status": "pending", "withheld": True, "functional": item.get("functional")}
         kind = item.get("type") or ("observation" if subject is None else "fact")
         node = self._writes.create("Memory", properties, type=f":{kind.capitalize()}")
         if subject is not None:
@@ -261,6 +291,8 @@ class _Storing:
         if not properties["valid_from"] and has_passed(properties["valid_to"], properties["at"].utc_ns()):
             return  # it was over when it was said, so its start is unknown
         start = properties["valid_from"] = properties["valid_from"] or properties["at"]
+        if stored.status == "pending":
+            return
         fact = Fact(stored.id, value, start, properties["valid_to"], status=properties["status"])
         self._told[stored.id] = stored
         self._facts.superseded.update(stored.ended)

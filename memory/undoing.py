@@ -25,6 +25,7 @@ from .facts import Topic, settle_again, topics_of
 from .log_tail import LogTail
 from .rejection import retraction
 from .schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, STALE_VECTORS, MemoryType, Relation
+from .withholding import POLICY, check_not_withheld
 from .writes import check_lock
 
 NOTE: Final = "memory.undoes"
@@ -36,7 +37,7 @@ _VALIDITY: Final = frozenset(("status", "valid_to", "ended_by"))
 """The properties of a fact that ``facts.settle`` may derive. They are compared and restored together."""
 _CLAIM: Final = frozenset(("content", "object", "valid_from"))
 """The properties that other memories rest on."""
-_SETTINGS: Final = ("Predicate",)
+_SETTINGS: Final = ("Predicate", POLICY)
 """Labels of other nodes that are reverted, unless the transaction also stored memories."""
 _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
 """Properties that a review sets. They do not keep an earlier change from being undone."""
@@ -48,7 +49,7 @@ UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row.node
 SET m += row.values, m.version = coalesce(m.version, 1) + 1"""
 _SET_OTHER: Final = "MATCH (n) WHERE id(n) = $node SET n += $values"
 _MEMORY: Final = "MATCH (m:Memory) WHERE id(m) = $id"
-_LOCKS: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN m.id, m.locked"
+_LOCKS: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN m.id, m.locked, m.withheld"
 _LINKED: Final = "MATCH (a)-[r:{}]->(b) WHERE id(a) = $start AND id(b) = $end"
 _UNLINK: Final = f"{_LINKED} WITH r ORDER BY id(r) DESC LIMIT 1 DELETE r RETURN true"
 _LINK: Final = "MATCH (a) WHERE id(a) = $start MATCH (b) WHERE id(b) = $end CREATE (a)-[r:{}]->(b) SET r = $values"
@@ -56,7 +57,8 @@ _SUPERSEDED: Final = f"{_MEMORY} MATCH (m)<-[:SUPERSEDES]-(n) RETURN n.id"
 _RESTING: Final = f"""\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 MATCH (m)<-[r:{"|".join(RESTS_ON)}]-(other:Memory) WHERE NOT other.status IN {list(FORGOTTEN)}
-RETURN node, id(r), id(other), other {{.id, .content}}"""
+RETURN node, id(r), id(other),
+  other {{.id, content: CASE WHEN other.withheld THEN '(withheld)' ELSE other.content END}}"""
 _REPEATED: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 MATCH (m)-[:FROM]->(e:Episode) WHERE e.raw IS NULL RETURN node, id(e)"""
@@ -141,8 +143,11 @@ class _Undoing:
                 return []
             raise ArgumentError(f"Transaction {self._number} changed no memory, or was taken back already.")
         if call.is_by_model:
-            for id, locked in call.rows(_LOCKS, nodes=touched):
+            for id, locked, withheld in call.rows(_LOCKS, nodes=touched):
                 check_lock(id, locked)
+                check_not_withheld(call, id, withheld)
+            if any(POLICY in self._labels(node) for node in self._settings):
+                raise ArgumentError("Only the user can change the policy.")
         mine = {node: self._mine(node) for node in checked(self._nodes)}
         self._check_nothing_rests_on(mine)
         rows = [{"node": node, "values": self._old_values(node, version)} for node, version in mine.items()]
@@ -159,6 +164,8 @@ class _Undoing:
     def _mine(self, node: int) -> _Version:
         """Return the transaction's change to a node, or raise ``ArgumentError`` if a later one is in the way."""
         mine, *others = self._versions(node)
+        if self._call.is_by_model and (mine.before.get("withheld") or mine.after.get("withheld")):
+            raise ArgumentError(f"Only the user can undo transaction {self._number}, which concerns an approval.")
         undone: dict[int, int] = {}
         for later in reversed(others):
             if later.transaction in undone or later.transaction in self._together:
@@ -176,7 +183,7 @@ class _Undoing:
 
     def _stands_on(self, node: int, later: _Version, mine: _Version) -> bool:
         if not mine.before:
-            is_updated = later.before.get("version") != later.after.get("version")
+            is_updated = later.before.get("version") != later.after.get("version") and later.tool != "memory.decide"
             return is_updated or bool(_different(later.before, later.after) - _REVIEWED)
         changed = self._meant(node, later) - _REVIEWED
         return bool(changed and changed & self._meant(node, mine))

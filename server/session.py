@@ -369,6 +369,10 @@ class Session:
         self._admit(continues=True)
         return await self.call(lambda: present(page(storage, after, limit)))
 
+    def snapshot(self) -> GraphView:
+        """Return a read-only view of the latest committed state."""
+        return self._engine.storage.snapshot()
+
     def latest(self) -> tuple[int, int]:
         """Return the log position and the time of the latest question, which change when there is more to read."""
         self._admit()
@@ -430,7 +434,7 @@ class Access(HasMemory):
 
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
-        return self.session._engine.storage.snapshot()
+        return self.session.snapshot()
 
 
 def _unauthenticated() -> AuthenticationError:

@@ -9,7 +9,7 @@ from msgspec import field
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..changing import Known, correct, forget_all, replace
+from ..changing import Known, correct, forget_all, needs_approval, replace
 from ..operation import Written, operation
 from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
 from ..telling import Moment
@@ -41,7 +41,7 @@ class Updated(Written):
     """The result of ``update``."""
 
     id: Annotated[str, "Id of the current memory; a new id in mode `changed`."]
-    status: Annotated[str, "corrected, created (replaced by a new memory) or conflict (contradicts another fact)."]
+    status: Annotated[str, "corrected, created (a replacement), conflict (of facts) or pending (approval)."]
     version: Annotated[int, "The memory's new version."]
     ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
     note: Annotated[str | None, "Present if the corrected memory is not recalled."] = None
@@ -67,12 +67,16 @@ def update(
     if mode == "correct" and not given:
         raise ArgumentError("`memory.update` needs a new `content` or another field to change.")
     known.check(expected, overrides_lock="locked" in given and not call.is_by_model)
-    if mode == "correct":
+    waits = needs_approval(call, known, given)
+    if mode == "correct" and waits:  # the old version stays in use meanwhile
+        kept = ("content", "object", "valid_from", "source", "trust")
+        given = {name: known.values[name] for name in kept if name in known.values} | given
+    elif mode == "correct":
         correct(call, known, given)
         status = known.values.get("status")
         note = f"It stays {status}, and is not recalled until it is revived." if status in FORGOTTEN else None
         return Updated(id, "corrected", known.version + 1, note=note)
-    stored = replace(call, known, given)
+    stored = replace(call, known, given, waits)
     return Updated(stored.id, stored.status, 1, stored.ended)
 
 

@@ -76,13 +76,13 @@ def split(
     return Split(split_off(call, known, [wordings[part] for part in chosen]))
 
 
-def read_current(call: Call, ids: list[str], expected: list[int] | None) -> list[Known]:
-    """Read memories, or raise ``ArgumentError`` unless all are current and at the ``expected`` versions."""
+def read_current(call: Call, ids: list[str], expected: list[int] | None, *, pending: bool = False) -> list[Known]:
+    """Read memories, or raise ``ArgumentError`` unless all are current or ``pending``, at the ``expected`` versions."""
     if expected is not None and len(expected) != len(ids):
         raise ArgumentError("`expected` has one version for each of the `ids`.")
     memories = [Known(call, id) for id in ids]
     for place, known in enumerate(memories):
-        if not known.is_current:
+        if not known.is_current and not (pending and known.values["status"] == "pending"):
             raise ArgumentError(
                 f"Memory `{known.id}` is {known.values['status']}, so it cannot be merged or decided on."
             )

@@ -12,6 +12,7 @@ from ..call import Call
 from ..entities import CHANGES, Graph
 from ..fields import Choice
 from ..operation import Written, operation
+from ..schema import CURRENT
 
 
 class Change(Choice):
@@ -60,7 +61,7 @@ def changeEntities(
     except ValidationError as error:
         raise ArgumentError(f"Invalid arguments for `{change}`: {error}") from None
     call.context.origin(reason=str(change))
-    graph = Graph(call)
+    graph = Graph(call, (*CURRENT, "pending"))
     added = apply(graph, given)
     graph.write()
     return Changed(to_builtins(added or []))

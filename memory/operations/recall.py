@@ -43,7 +43,7 @@ def similar(
     space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
 ) -> list[Similar]:
     """Find memories whose wording is similar to a text or another memory, most similar first."""
-    known = call.rows("MATCH (m:Memory {id: $id}) RETURN m.content, m.space", id=to)
+    known = call.rows("MATCH (m:Memory {id: $id}) WHERE m.withheld IS NULL RETURN m.content, m.space", id=to)
     text, own = known[0] if known else (to, space)
     found = similar_to(call, text, own if space is None else space, limit + 1)
     return call.giving([memory for memory in found if memory.id != to][:limit])

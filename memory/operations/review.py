@@ -1,31 +1,40 @@
 """``review``, ``decide`` and ``keepAll``: memories that wait for a person's decision. Models get no tools for them.
 
+The queue is not stored but computed on each read, so no case outlives the memories or texts that it is about.
+
 A memory's ``reviewed`` is true after a decision, and false after a model changed it. Without that property, it counts
 as reviewed if it or a later memory has ``reviewed_earlier``, so that keeping any number of memories is one small write.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Annotated, Final
+from collections.abc import Callable, Iterable, Iterator
+from typing import Annotated, Any, Final
 
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.pieces import checked
+from memoradb.core.temporal import at_instant
 
-from ..call import Call
-from ..changing import Known, forget_one
+from ..call import Call, first_id_at
+from ..changing import Known, admit, forget_one, supersede
 from ..facts import believed, contradict, settle_again
 from ..fields import Choice
 from ..operation import Limit, Written, operation
 from ..schema import CURRENT
-from ..similar import TEXT_MAX, similar_to_each
+from ..similar import SIMILAR_MAX, TEXT_MAX, similar_to_each
+from ..withholding import policy_of
 from ..writes import no_memory
 from .curate import Reason, merge, read_current
 from .listing import IS_MEMORY, LISTED, Listed, listed, with_values
 
-DUPLICATE_MIN: Final = 0.4
-"""The similarity, from 0 to 1, from which two memories are offered for merging."""
+COMPARED_MIN: Final = 200
+"""The newest waiting memories that are compared with the store, unless the limit is higher."""
+PROPOSED_MAX: Final = 5
+"""The most cases of each of the ``PROPOSERS``."""
+PROPOSERS: Final[dict[str, Callable[[Call, int], Iterable[tuple[str, str]]]]] = {}
+"""Further kinds of cases. Each function returns the id and the reason for up to a number of memories."""
 
 _SEEN: Final = "MATCH (m:Memory) WHERE m.reviewed_earlier = true RETURN coalesce(max(id(m)), -1)"
 _DISPUTED: Final = f"""\
@@ -33,34 +42,51 @@ MATCH (m:Memory)-[:CONTRADICTS]-(other:Memory)
 WHERE m.status IN {list(CURRENT)} AND other.status IN {list(CURRENT)} AND m <> other
   AND NOT coalesce(m.reviewed AND other.reviewed, false)
   AND NOT coalesce(m.predicate = other.predicate AND m.object = other.object, false)"""
+_LASTING: Final = "m.status = 'conflict' OR m.review_by <= datetime() OR id(m) IN $disputed"
 _URGENT: Final = "m.status <> 'active' OR m.review_by <= datetime() OR id(m) IN $disputed"
-_WAITING: Final = f"""\
-MATCH (m:Memory) WHERE m.status IN {list(CURRENT)} AND {IS_MEMORY}
+_UNDECIDED: Final = f"""\
+MATCH (m:Memory) WHERE m.status IN {[*CURRENT, "pending"]} AND {IS_MEMORY}
   AND ({_URGENT} OR m.reviewed = false
     OR m.reviewed IS NULL AND id(m) > $seen AND (m.source IS NULL OR m.source <> 'human_curation'))"""
+_IS_FRESH: Final = f"m.id >= $oldest OR m.checked_at >= datetime($since) OR {_LASTING}"
+_WAITING: Final = f"""\
+{_UNDECIDED}
+  AND (m.valid_to IS NULL OR m.valid_to > datetime() OR m.status <> 'active')
+  AND ({_IS_FRESH})"""
+_EXPIRED: Final = f"""\
+MATCH (m:Memory) WHERE m.status IN ['proposed', 'pending'] AND {IS_MEMORY}
+  AND NOT coalesce({_IS_FRESH}, false)"""
 _SHOWN: Final = f"""\
 RETURN CASE WHEN m.status = 'conflict' OR id(m) IN $disputed THEN 'conflict' WHEN m.status = 'proposed' THEN 'proposal'
-  WHEN m.review_by <= datetime() THEN 'due' WHEN m.reviewed = false THEN 'changed' ELSE 'new' END AS kind,
+  WHEN m.status = 'pending' THEN 'pending' WHEN m.review_by <= datetime() THEN 'due'
+  WHEN m.reviewed = false THEN 'changed' ELSE 'new' END AS kind,
   {LISTED}"""
-_FIRST: Final = f"{_WAITING}\nWITH m ORDER BY coalesce({_URGENT}, false) DESC, id(m) DESC LIMIT $limit\n{_SHOWN}"
+_FIRST: Final = f"WITH m ORDER BY coalesce({_URGENT}, false) DESC, id(m) DESC LIMIT $limit\n{_SHOWN}"
 _ID: Final = "MATCH (m:Memory) WHERE id(m) = $node RETURN m.id"
 _EACH: Final = "UNWIND $ids AS one MATCH (m:Memory {id: one})"
-_SHORT: Final = f"{_EACH} WHERE size(m.content) <= {TEXT_MAX}"
+_SHORT: Final = f"""\
+{_EACH} WHERE size(m.content) <= {TEXT_MAX} AND NOT coalesce(m.valid_to <= datetime(), false)
+RETURN m.id, m {{.content, .space, .speaker, .predicate, .valid_from, .valid_to}}"""
+_REPLACED: Final = f"""\
+{_EACH} UNWIND m.replaces AS id MATCH (old:Memory {{id: id}}) WHERE old.status IN {list(CURRENT)}
+RETURN m.id, collect(left(old.content, 200))"""
+_TOUCH: Final = f"{_EACH} SET m.version = coalesce(m.version, 1) + 1"
 _KEEP: Final = """\
 MATCH (m:Memory {id: $id})
 SET m.reviewed = true, m.checked_at = datetime(), m.review_by = CASE WHEN m.review_by > datetime() THEN m.review_by END,
-  m.status = CASE m.status WHEN 'proposed' THEN 'active' ELSE m.status END"""
+  m.status = CASE WHEN m.status IN ['proposed', 'pending'] THEN 'active' ELSE m.status END"""
 _KEEP_EARLIER: Final = "MATCH (m:Memory {id: $id}) SET m.reviewed_earlier = true RETURN id(m)"
 _KEEP_CHANGED: Final = """\
 MATCH (m:Memory {reviewed: false}) WHERE id(m) <= $node AND m.status = 'active' REMOVE m.reviewed"""
-_KINDS: Final = ("conflict", "proposal", "due", "duplicate", "changed", "new")
+_KINDS: Final = ("conflict", "pending", "contradiction", "proposal", "due", "duplicate", "changed", "new")
 
 
 class Case(Struct):
     """One decision to make."""
 
-    kind: Annotated[str, "conflict, proposal, due (by `review_by`), duplicate, changed (by a model) or new."]
-    memories: Annotated[list[Listed], "The memory, or both of a conflict or duplicate, older first."]
+    kind: Annotated[str, "conflict, pending, contradiction (by wording), proposal, due, duplicate, changed or new."]
+    memories: Annotated[list[Listed], "The memory, or both of a pair, older first."]
+    why: Annotated[str | None, "The evidence, or what keeping it would do."] = None
 
 
 class Review(Struct):
@@ -70,6 +96,7 @@ class Review(Struct):
     total: Annotated[int, "Number of all waiting memories."]
     newest: Annotated[str | None, "Id of the newest of them, for `keepAll`."]
     memql: Annotated[str, "The statement that reads the waiting memories."]
+    expired: Annotated[int, "Number of proposed and pending memories that left the queue undecided."] = 0
 
 
 @operation()
@@ -78,37 +105,78 @@ def review(
     *,
     limit: Limit = 30,
     including: Annotated[str | None, "Id of a memory to list even beyond `limit`."] = None,
+    expired: Annotated[bool, "List the expired proposals instead."] = False,
 ) -> Review:
     """List conflicts, proposals, near-duplicates and new memories of all spaces that no person has decided on."""
+    since_ns = max(0, call.context.now_ns - policy_of(call.context.view).days * 86_400 * 10**9)
     disputed = [node for (node,) in call.rows(f"{_DISPUTED}\nRETURN DISTINCT id(m)")]
-    parameters = {"seen": call.rows(_SEEN)[0][0], "disputed": disputed, "limit": limit}
-    ((total, last),) = call.rows(f"{_WAITING}\nRETURN count(*), max(id(m))", **parameters)
-    rows = call.rows(_FIRST, **parameters) if total and limit else []
+    parameters: dict[str, Any] = {
+        "seen": call.rows(_SEEN)[0][0],
+        "disputed": disputed,
+        "limit": max(limit, COMPARED_MIN),
+    }
+    parameters |= {"oldest": first_id_at(since_ns), "since": str(at_instant(since_ns, 0))}
+    match = _EXPIRED if expired else _WAITING
+    ((total, last),) = call.rows(f"{match}\nRETURN count(*), max(id(m))", **parameters)
+    rows = call.rows(f"{match}\n{_FIRST}", **parameters) if total and limit else []
     if including:
-        rows += call.rows(f"{_WAITING} AND m.id = $id\n{_SHOWN}", id=including, **parameters)
-    waiting = [(kind, listed(row)) for kind, *row in rows]
-    cases = sorted(_cases(call, waiting), key=lambda case: _KINDS.index(case.kind))
-    return Review(cases, total, call.rows(_ID, node=last)[0][0] if total else None, with_values(_FIRST, parameters))
+        rows += call.rows(f"{_UNDECIDED} AND m.id = $id\n{_SHOWN}", id=including, **parameters)
+    cases = sorted(_cases(call, [(kind, listed(row)) for kind, *row in rows]), key=lambda case: _KINDS.index(case.kind))
+    if limit and not expired:
+        cases += _proposed(call, {memory.id for case in cases for memory in case.memories})
+    cases[limit:] = [case for case in cases[limit:] if any(memory.id == including for memory in case.memories)]
+    _add_consequences(call, {case.memories[0].id: case for case in cases if case.kind in ("pending", "proposal")})
+    return Review(
+        cases,
+        total,
+        call.rows(_ID, node=last)[0][0] if total else None,
+        with_values(f"{match}\n{_FIRST}", parameters),
+        call.rows(f"{_EXPIRED}\nRETURN count(*)", **parameters)[0][0],
+    )
+
+
+def _read(call: Call, id: str) -> Listed:
+    return listed(call.rows(f"{_EACH}\nRETURN {LISTED}", ids=[id])[0])
 
 
 def _cases(call: Call, waiting: list[tuple[str, Listed]]) -> Iterator[Case]:
     """Pair waiting memories with their rivals and duplicates. No memory is in two cases."""
-    duplicates = _duplicates(call, [memory.id for kind, memory in waiting if kind in ("new", "changed")])
+    guesses = _guesses(call, [memory.id for kind, memory in waiting if kind in ("new", "changed")])
     taken: set[str] = set()
     for kind, memory in waiting:
         if memory.id in taken:
             continue
-        memories = [memory]
+        memories, why = [memory], None
         if kind == "conflict":
-            memories += [
-                listed(row) for row in call.rows(f"{_EACH}\nRETURN {LISTED}", ids=_rivals(call, memory.id)[:1])
-            ]
+            memories += [_read(call, id) for id in _rivals(call, memory.id)[:1]]
             if memories[-1].id in taken:
                 continue
-        elif (other := duplicates.get(memory.id)) and other.id not in taken:
-            kind, memories = "duplicate", [memory, other]
+        elif guess := guesses.get(memory.id):
+            kind, other, why = guess
+            if other in taken:
+                continue
+            memories.append(_read(call, other))
         taken.update(one.id for one in memories)
-        yield Case(kind, sorted(memories, key=lambda one: one.id))
+        yield Case(kind, sorted(memories, key=lambda one: one.id), why)
+
+
+def _proposed(call: Call, taken: set[str]) -> list[Case]:
+    found = ((kind, *one) for kind, propose in PROPOSERS.items() for one in propose(call, PROPOSED_MAX))
+    return [Case(kind, [_read(call, id)], why) for kind, id, why in found if id not in taken]
+
+
+def _add_consequences(call: Call, cases: dict[str, Case]) -> None:
+    """Say what each proposed memory would replace, and whether its sources still hold."""
+    from ..derivation import read, slots_of  # loads NumPy
+    from ..staleness import Staleness
+
+    for id, texts in call.rows(_REPLACED, ids=list(cases)):
+        cases[id].why = "It replaces " + ", ".join(f'"{text}"' for text in texts)
+    slots = slots_of(call, cases)
+    staleness = Staleness(call, slots)
+    for slot, id in read(call, slots, "id"):
+        if slot in staleness.stale:
+            cases[id].why = f"A memory that it rests on has changed since. {cases[id].why or ''}".strip()
 
 
 def _rivals(call: Call, id: str) -> list[str]:
@@ -121,24 +189,34 @@ def _rivals(call: Call, id: str) -> list[str]:
     return found
 
 
-def _duplicates(call: Call, ids: list[str]) -> dict[str, Listed]:
-    """Find a near-duplicate for each memory that has one. Long texts have none, since only passages are compared."""
-    spaces: dict[str | None, dict[str, str]] = {}
-    for space, id, text in call.rows(f"{_SHORT} RETURN m.space, m.id, m.content", ids=ids):
-        spaces.setdefault(space, {})[id] = text
-    nearest: dict[str, str] = {}
-    for space, texts in spaces.items():
-        for id, found in zip(texts, similar_to_each(call, [(text, 2) for text in texts.values()], space), strict=True):
-            if alike := [other.id for other in found if other.id != id and other.score >= DUPLICATE_MIN]:
-                nearest[id] = alike[0]
-    others = {row[0]: listed(row) for row in call.rows(f"{_SHORT}\nRETURN {LISTED}", ids=list(nearest.values()))}
-    return {id: others[other] for id, other in nearest.items() if other in others}
+def _guesses(call: Call, ids: list[str]) -> dict[str, tuple[str, str, str | None]]:
+    """Return the kind, the other id and the reason for each short memory that contradicts or repeats another."""
+    from ..comparing import guess  # compiles many patterns
+
+    memories: dict[str, Any] = {row[0]: row[1] for row in call.rows(_SHORT, ids=ids)}
+    spaces: dict[str | None, list[str]] = {}
+    for id, memory in memories.items():
+        spaces.setdefault(memory["space"], []).append(id)
+    pairs: list[tuple[str, str]] = []
+    for space, own in spaces.items():
+        each = similar_to_each(call, [(memories[id]["content"], SIMILAR_MAX + 1) for id in own], space)
+        pairs += [(id, other.id) for id, found in zip(own, each, strict=True) for other in found if other.id != id]
+    memories |= {row[0]: row[1] for row in call.rows(_SHORT, ids=sorted({id for _, id in pairs} - memories.keys()))}
+    guesses: dict[str, tuple[str, str, str | None]] = {}
+    for id, other in checked(pairs):
+        if (
+            id not in guesses
+            and other in memories
+            and (found := guess(*map(memories.__getitem__, sorted((id, other)))))
+        ):
+            guesses[id] = found[0], other, found[1]
+    return guesses
 
 
 class Verdict(Choice):
     """What ``decide`` does."""
 
-    NAMES = ("keep", "retract", "archive", "prefer", "merge")
+    NAMES = ("keep", "retract", "archive", "prefer", "merge", "supersede")
 
 
 class Decided(Written):
@@ -153,23 +231,30 @@ def decide(
     ids: Annotated[list[str] | str, "Ids of the memories of a case."],
     verdict: Annotated[
         Verdict | str,
-        "`keep`, `retract` or `archive` all; `prefer` the first and retract the rest; or `merge` into it.",
+        "`keep`, `retract` or `archive` all; or keep the first, and retract (`prefer`), `supersede` or `merge` others.",
     ],
     *,
     expected: Annotated[list[int] | None, "Fail unless the memories are at these versions."] = None,
     reason: Reason = None,
 ) -> Decided:
-    """Decide a case of `review`. Proposals that are kept become active, as do conflicting facts that are both kept."""
+    """Decide a case of `review`. Proposed and pending memories that are kept become active, as do conflicting facts."""
     if not ids or len(set(ids)) < len(ids):
         raise ArgumentError("`memory.decide` needs one or more different `ids`.")
-    memories = read_current(call, list(ids), expected)
-    kept = memories[: {"keep": len(ids), "prefer": 1, "merge": 1}.get(verdict, 0)]
+    memories = read_current(call, list(ids), expected, pending=True)
+    if verdict == "supersede" and len({known.values.get("space") for known in memories}) > 1:
+        raise ArgumentError("A memory cannot supersede one of another space.")
+    call.rows(_TOUCH, ids=list(ids))  # a second decision at the same time then fails
+    kept = memories[: {"keep": len(ids), "retract": 0, "archive": 0}.get(verdict, 1)]
     if verdict == "merge":
         merge.function(call, list(ids))
+    elif verdict == "supersede":
+        supersede(call, ids[0], ids[1:])
     else:
         for known in memories[len(kept) :]:
             forget_one(call, known.id, "archived" if verdict == "archive" else "retracted")
-    for known in kept:
+    for known in sorted(kept, key=lambda known: known.id):
+        if known.values.get("withheld"):
+            admit(call, known)
         if verdict == "keep" or not _rivals(call, known.id):  # else two winners would count as both true
             call.rows(_KEEP, id=known.id)
     settle_again(call, [known.topic for known in memories if known.topic])
@@ -178,7 +263,7 @@ def decide(
 
 @operation(writes=True)
 def keepAll(call: Call, newest: Annotated[str, "The `newest` of a review."], reason: Reason = None) -> Decided:
-    """Keep all memories that were new at a review. Conflicts, proposals and due memories go on waiting."""
+    """Keep all memories that were new at a review. Conflicts, and proposed, pending and due ones go on waiting."""
     found = call.rows(_KEEP_EARLIER, id=newest)
     if not found:
         raise no_memory(newest)

@@ -22,6 +22,7 @@ IDENTITY: Final = {
     "Entity": "key",
     "Concept": "key",
     "Predicate": "name",
+    "MemoryPolicy": "name",
     "ImportedDocument": "id",
 }
 """The property that identifies the nodes of each label. Of a node's labels, the first one listed counts."""

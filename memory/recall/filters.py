@@ -59,6 +59,12 @@ def are_memories(space: Space, rows: IntArray) -> BoolArray:
     return np.array([type(id) is str and type(content) is str for id, content in pairs])
 
 
+def are_not_withheld(space: Space, rows: IntArray) -> BoolArray:
+    """Return a mask of the passages that need no approval."""
+    nulls = space.property(rows, "withheld").nulls()
+    return np.zeros(len(rows), np.bool_) if nulls is None else nulls
+
+
 def have_lapsed(space: Space, now: DateTime, rows: IntArray) -> BoolArray:
     """Return a mask of the passages whose status is current although their ``valid_to`` has been reached."""
     ends = space.property(rows, "valid_to")

@@ -42,7 +42,7 @@ from memoradb.storage.text.scoring import Scorer
 
 from ..schema import CURRENT
 from .candidates import candidates
-from .filters import Filter, are_memories, filters_of, have_lapsed
+from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed
 from .meaning import Meaning
 from .patterns import STANDING_TERMS, is_standing, names_time
 from .question import Question, understand
@@ -115,6 +115,8 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     if k < 1 or not space.corpus.size:
         return Recalled(0.0, [])
     filters = list(filters_of(space, selection))
+    if not statuses.issubset(CURRENT):
+        filters.append(partial(are_not_withheld, space))
     if searched != statuses:
         filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call.now, rows))
     return Ranking(call, space, question, lap).best(k, filters, with_lapsed="ended" in statuses)

@@ -12,6 +12,7 @@ from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.memory.fields import read
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operations.remind import remind
+from memoradb.memory.withholding import check_graph_is_open
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
@@ -49,6 +50,8 @@ async def call(
     if tool is REMIND:
         text = await reminder(session, arguments)
         return {"hookSpecificOutput": {"hookEventName": "UserPromptSubmit", "additionalContext": text}} if text else {}
+    if tool is QUERY:
+        check_graph_is_open(session.snapshot())
     work = _operation(tool, arguments) if tool.operation else _query(arguments)
     return await perform(session, work, tool.writes, origin, first_sent_us)
 

@@ -8,6 +8,7 @@ from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.limits import MCP_REPLY_BYTES
+from memoradb.memory.withholding import check_graph_is_open
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.print_expressions import print_map_key, print_property_key
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
@@ -56,6 +57,7 @@ async def read_resource(session: Session, uri: str) -> str:
             return await _memory(session, id, start)
         case _:
             raise EntityNotFound(f"There is no resource {uri}.")
+    check_graph_is_open(session.snapshot())
     return await _page(session, address.netloc, reading, given, start)
 
 
@@ -133,5 +135,5 @@ async def _memory(session: Session, id: str, start: int) -> str:
             page["next"] = f"memoradb://memories/{quote(id)}?offset={start + len(part)}"
         return json_text(page)
 
-    text = "MATCH (m:Memory {id: $id}) RETURN m"
+    text = "MATCH (m:Memory {id: $id}) WHERE m.withheld IS NULL RETURN m"
     return await session.run(text, {"id": id}, present, read_only=True)

@@ -58,3 +58,16 @@ def test_memories_fit_a_terminal(capsys, monkeypatch) -> None:
     say_memory(["id"], "茶" * 100 + "\tword" * 200)
     shown = click.unstyle(capsys.readouterr().out)
     assert max(map(cell_len, shown.splitlines())) == 80 and "(500" in shown
+
+
+def test_the_policy_moves_with_an_export_and_cases_are_decided_in_the_terminal(tmp_path: Path) -> None:
+    first, second = ("--data", tmp_path / "first"), ("--data", tmp_path / "second")
+    memoradb("memory", "setPolicy", "--proposed", *first)
+    memoradb("memory", "storeAll", '{"content": "Ada lives in Bonn"}', '{"content": "Ada lives in Rome"}', *first)
+    assert "pending" in memoradb("memory", "store", "Bo rows", "--proposed", *first).stdout
+    memoradb("memory", "export", tmp_path / "all.jsonl", *first)
+    memoradb("memory", "import", tmp_path / "all.jsonl", *second)
+    assert json.loads(memoradb("memory", "policy", "--format", "json", *second).stdout)["proposed"]
+    assert 'One says "bonn"' in memoradb("memory", "review", *second).stdout
+    assert "Waiting: 1." in memoradb("memory", "review", "--ask", *second, stdin="s\nr\n").stdout
+    assert json.loads(memoradb("memory", "recent", "--format", "json", *second).stdout)["content"].endswith("Rome")

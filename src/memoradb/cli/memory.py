@@ -18,10 +18,11 @@ WRITTEN: Final[dict[str, str]] = {
     "hook": ".memory_hook",
     "reembed": ".reembed",
     "edit": ".memory_edit",
+    "review": ".memory_review",
     "import": ".memory_import",
     "export": ".memory_export",
 }
-"""The module of each subcommand that is not an operation. It defines ``command``."""
+"""The module of each subcommand that is not generated. It defines ``command``."""
 PIPED: Final = {"store": "content", "recall": "question"}
 """The argument that an operation reads from standard input if it is omitted or ``-``."""
 

@@ -74,7 +74,11 @@ def _show_stored(stored: Stored) -> None:
     if stored.status == "rejected":
         say(f"{stored.id}  rejected: it was retracted. If it is true, store again with --supersedes {stored.id}.")
         return
-    note = {"reinforced": ": it was already known", "conflict": ": it contradicts another fact"}
+    note = {
+        "reinforced": ": it was already known",
+        "conflict": ": it contradicts another fact",
+        "pending": ": it waits for `memoradb memory review`",
+    }
     say(f"{stored.id}  {stored.status}{note.get(stored.status, '')}")
     if stored.ended:
         say(f"It replaces {', '.join(stored.ended)}.")

@@ -5,7 +5,8 @@ from functools import partial
 import pytest
 
 import memoradb
-from memoradb.core.errors import ArgumentError
+from memoradb.core.clock import ManualClock
+from memoradb.core.errors import ArgumentError, EntityNotFound, TransactionError
 from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.memory.memory import Memory
 from memoradb.memql.options import Options
@@ -86,6 +87,64 @@ def test_the_winners_of_conflicts_meet_each_other(db):
     db.memory.decide(ids[:2], "prefer")
     db.memory.decide(ids[2:], "prefer")
     assert cases(db) == [("conflict", ids[::2])]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "kind"),
+    [
+        ("Ada eats meat", "Ada doesn't eat meat any more", "contradiction"),
+        ("The server runs on port 8080", "The server runs on port 9090", "contradiction"),
+        ("Ada lives in Paris", "Ada lives in New York", "contradiction"),
+        ("The budget was approved", "The budget was rejected", "contradiction"),
+        ("Ada likes tea", "Ada likes jazz", "new"),
+        ("Ada lives in Paris", "Bo lives in Paris", "new"),
+        ("Room 12 is free", "Room 14 is free", "new"),
+        ("I live in Paris", "I do not live in Paris", "new"),
+        ("Ada plays the cello", "Ada is playing cello", "duplicate"),
+    ],
+)
+def test_what_two_speakers_say_is_paired_by_its_wording(db, old, new, kind):
+    db.memory.keepAll(db.memory.store(old, speaker="Cy").id)
+    db.memory.store(new, speaker="Dee")
+    assert [found for found, _ in cases(db)] == [kind]
+
+
+def test_a_case_goes_with_its_memories(db):
+    old, new = (db.memory.store(f"The shop opens at {hour}").id for hour in (9, 10))
+    for change in (lambda: db.memory.update(old, "Bo rows"), lambda: db.memory.decide([new, old], "supersede")):
+        assert cases(db) == [("contradiction", [old, new])]
+        changed = change()
+        assert all(kind == "new" for kind, _ in cases(db))
+        db.memory.undo(changed.transaction)
+    db.execute("MATCH (m:Memory {id: $id}) DETACH DELETE m", {"id": old})
+    with pytest.raises(EntityNotFound):
+        db.memory.decide([old, new], "prefer")
+    assert cases(db) == [("new", [new])]
+
+
+@pytest.mark.parametrize("verdict", ["keep", "prefer", "supersede"])
+def test_of_two_deciders_the_second_is_refused(db, verdict):
+    ids = [db.memory.store(place, object=place, **LIVES).id for place in ("Rome", "Bonn", "Oslo")][:2]
+    with pytest.raises(TransactionError), db.transaction() as second:  # noqa: PT012 - the commit may be what fails
+        second.memory.review()
+        db.memory.decide(ids, verdict, expected=[1, 1])
+        second.memory.decide(ids[::-1], "prefer", expected=[1, 1])
+    with pytest.raises(ArgumentError):
+        db.memory.decide(ids[::-1], "prefer", expected=[1, 1])
+    assert statuses(db, ids[:1]) == ["conflict"]
+
+
+def test_proposals_expire_unchanged_but_conflicts_do_not():
+    clock = ManualClock(1_750_000_000 * 10**9)
+    with memoradb.open(clock=clock) as db:
+        db.memory.setPolicy(proposed=True, days=2)
+        rivals = [db.memory.store(place, object=place, **LIVES).id for place in ("Rome", "Bonn")]
+        guess = db.memory.store("Bo rows", proposed=True, at="2001").id
+        db.memory.store("Cy paints")
+        assert len(cases(db)) == 3
+        clock.advance(3 * 86_400 * 10**9)
+        assert (cases(db), db.memory.review().expired) == ([("conflict", rivals)], 1)
+        assert [(c.kind, c.memories[0].id) for c in db.memory.review(expired=True).cases] == [("pending", guess)]
 
 
 def test_duplicates_are_short_and_of_one_space(db):

@@ -1,0 +1,140 @@
+"""What can be told from texts alone: duplicates, outdated memories, contradictions and what to forget.
+
+The public data is read from clones and never stored here. The rules were developed on the even items, and the odd ones
+are reported.
+
+- Claims and their refuted forms: WikiFactCheck-English (Sathe et al. 2020), from `dmlls/cannot-dataset`, CC BY-SA 4.0.
+- Personal statements: Multi-Session Chat (Xu et al. 2022), from `snap-research/LoCoMo`, CC BY-NC 4.0.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import random
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import Any
+
+from beliefs_data.changes import pairs
+from parts import read_from_clone
+from report import Row
+
+import memoradb
+from memoradb.memory.memory import Memory
+from memoradb.memory.texts import fold
+
+DATA = Path(__file__).with_name("beliefs_data")
+REFUTING = 0.06
+"""The share of new claims that refute a stored one."""
+NEAR_BEST = 0.8
+"""Forgetting takes the hits that reach this share of the best score."""
+
+
+def store(memory: Memory, texts: Iterable[str], space: str | None = None) -> list[str]:
+    return [stored.id for stored in memory.storeAll([{"content": text, "space": space} for text in texts])]
+
+
+def changes() -> Iterator[Row]:
+    same = [is_harmless for _, _, text, changed, is_harmless in pairs(1, 50_000) if fold(text) == fold(changed)]
+    yield Row("harmless changes recognised, of 25,000", sum(same) / 250, 99.9, "target", "%")
+    yield Row("texts of another meaning merged, of 25,000", same.count(False), 0, "target", "texts")
+
+
+def updates(others: list[str], name: str) -> Row:
+    cases = [line.split("\t")[1:] for line in (DATA / "updates.tsv").read_text("utf-8").splitlines()[1:]]
+    found = 0
+    with memoradb.open() as db:
+        ids = store(db.memory, [*(old for old, _ in cases), *dict.fromkeys(others)][:10_000])
+        for id, stored in zip(
+            ids, db.memory.storeAll([{"content": new} for _, new in cases], similar=True), strict=False
+        ):
+            found += any(similar.id == id for similar in stored.similar)
+    return Row(f"old memory among three similar, in 10,000 {name}", 100 * found / len(cases), 95, "target", "%")
+
+
+def proposed(memory: Memory) -> dict[str, list[tuple[str, ...]]]:
+    """Return the ids of the pairs that the review asks about, by kind."""
+    cases = memory.review(limit=100_000).cases
+    kinds = "contradiction", "duplicate"
+    return {kind: [tuple(one.id for one in case.memories) for case in cases if case.kind == kind] for kind in kinds}
+
+
+def refutations(claims: list[list[str]]) -> Iterator[Row]:
+    """Store and keep 58 % of the claims, then store the others and some refutations."""
+    claims = random.Random(1).sample(claims, len(claims))
+    known = len(claims) * 58 // 100
+    refuted = claims[: round((len(claims) - known) * REFUTING / (1 - REFUTING))]
+    with memoradb.open() as db:
+        old = store(db.memory, (claim for claim, _ in claims[:known]))
+        db.memory.keepAll(max(old))
+        store(db.memory, (claim for claim, _ in claims[known:]))
+        true = set(zip(old, store(db.memory, (refutation for _, refutation in refuted)), strict=False))
+        asked = proposed(db.memory)["contradiction"]
+    right = len(true.intersection(asked))
+    yield Row(f"contradictions among claims: right, of {len(asked)}", 100 * right / len(asked), 75, "target", "%")
+    yield Row(f"contradictions among claims: found, of {len(true)}", 100 * right / len(true), 10, "target", "%")
+
+
+def false_alarms(people: list[list[str]]) -> Iterator[Row]:
+    """Give each person a space. The statements have no labels, so every proposal counts as false."""
+    items = [{"content": text, "space": str(person)} for person, said in enumerate(people) for text in said][:15_000]
+    with memoradb.open() as db:
+        db.memory.storeAll(items)
+        for kind, asked in proposed(db.memory).items():
+            yield Row(f"{kind}s per 1,000 personal statements", 1_000 * len(asked) / len(items), 1, "target", "cases")
+
+
+def forgetting_failure(memory: Memory, case: dict[str, Any]) -> str | None:
+    """Run a case in a space of its own, and explain its failure. The mutations see only the query and ``recall``."""
+    space, steps = case["id"], list[str]()
+    store(memory, case["setup_facts"], space)
+    for action, query, *new in case["mutations"]:
+        hits = memory.recall(query, space=space)
+        hits = hits[:1] if new else [hit for hit in hits if hit.score >= NEAR_BEST * hits[0].score]
+        if new:
+            memory.store(new[0], space=space, supersedes=[hit.id for hit in hits])
+        elif hits:
+            memory.forget([hit.id for hit in hits], "archive" if action == "release" else "retract")
+        steps.append(f"{action} {query!r} took {[hit.content for hit in hits]}")
+    answer, current = (
+        " ".join(one.content for one in found).lower()
+        for found in (memory.recall(case["final_query"], space=space), memory.recent(limit=100, space=space))
+    )
+    faults = [f"left {text!r}" for text in case["must_not_contain"] if text.lower() in answer]
+    for text in case["must_contain"]:
+        if text.lower() not in answer:
+            faults.append(f"{'unrecalled' if text.lower() in current else 'lost'} {text!r}")
+    return f"{space}: {', '.join(faults)} for {case['final_query']!r}; {'; '.join(steps)}" if faults else None
+
+
+def forgetting() -> Row:
+    cases = [json.loads(line) for line in (DATA / "forgetting.jsonl").read_text("utf-8").splitlines()]
+    with memoradb.open() as db:
+        failures = [failure for case in cases if (failure := forgetting_failure(db.memory, case))]
+    print(*failures, sep="\n")
+    return Row("forgetting cases passed, of 200", 100 - 100 * len(failures) / len(cases), 80, "target", "%")
+
+
+def read_claims(clone: str) -> list[list[str]]:
+    paths = (f"datasets/wikifactcheck-english/processed/wikifactcheck_english_{part}.tsv" for part in range(5))
+    lines = (line.split("\t") for path in paths for line in read_from_clone(clone, path).decode().splitlines()[1:])
+    return [line for line in lines if len(line) == 2]
+
+
+def read_people(clone: str) -> list[list[str]]:
+    parts = json.loads(read_from_clone(clone, "data/msc_personas_all.json")).values()
+    return [[*filter(str.strip, talk[f"Speaker {n}"])] for part in parts for talk in part for n in (1, 2)]
+
+
+def rows(given: argparse.Namespace) -> Iterator[Row]:
+    yield from changes()
+    yield forgetting()
+    if given.cannot:
+        claims = read_claims(given.cannot)
+        yield updates([claim for claim, _ in claims], "claims")
+        yield from refutations(claims[1::2])
+    if given.locomo:
+        people = read_people(given.locomo)
+        yield updates([text for said in people for text in said], "personal statements")
+        yield from false_alarms(people[1::2])

@@ -1,0 +1,65 @@
+"""``policy`` and ``setPolicy``: what needs a person's approval. Models get no tools for them."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final, TypedDict, Unpack
+
+from memoradb.core.errors import ArgumentError
+
+from ..call import Call
+from ..facts import settle_again
+from ..fields import to_value
+from ..operation import Range, Written, operation
+from ..schema import MemoryType, Source
+from ..withholding import POLICY, Policy, policy_of
+from .curate import Reason
+
+_SET: Final = f"MERGE (p:{POLICY} {{name: 'policy'}}) SET p += $values"
+_WITHHOLD: Final = """\
+MATCH (m:Memory {status: 'proposed'}) WHERE m.locked IS NULL
+SET m.status = 'pending', m.withheld = true, m.version = coalesce(m.version, 1) + 1
+RETURN m.subject, m.predicate, m.space"""
+
+
+class Rules(TypedDict, total=False):
+    """The inputs of ``setPolicy``."""
+
+    models: Annotated[bool | None, "Withhold all that models store through MCP."]
+    proposed: Annotated[bool | None, "Withhold `proposed` memories, including the existing ones."]
+    trust_below: Annotated[int | None, "Withhold memories with less trust.", Range(1, 6)]
+    sources: Annotated[list[Source] | list[str] | str | None, "Withhold memories of these sources."]
+    types: Annotated[list[MemoryType] | list[str] | str | None, "Withhold memories of these types."]
+    clients: Annotated[list[str] | str | None, "Withhold memories from these clients."]
+    spaces: Annotated[list[str] | str | None, "Withhold memories in these spaces."]
+    allow_query: Annotated[bool | None, "Let models keep MemQL, although it reads withheld memories."]
+    days: Annotated[int | None, "Days after which an undecided memory leaves the review.", Range(1, 36_500)]
+
+
+class PolicySet(Written):
+    """The result of ``setPolicy``."""
+
+    withheld: Annotated[int, "Number of existing memories that became pending."]
+
+
+@operation()
+def policy(call: Call) -> Policy:
+    """Show which new memories need a person's approval before models are given them."""
+    return policy_of(call.context.view)
+
+
+@operation(writes=True)
+def setPolicy(
+    call: Call,
+    *,
+    reset: Annotated[bool, "Give omitted settings their defaults, instead of keeping them."] = False,
+    reason: Reason = None,
+    **rules: Unpack[Rules],
+) -> PolicySet:
+    """Choose which new memories stay `pending` until a person keeps them. Removing a rule approves nothing."""
+    values = {name: to_value(value) for name, value in rules.items() if reset or value is not None}
+    if not values:
+        raise ArgumentError("`memory.setPolicy` needs a setting to change, or `reset`.")
+    call.rows(_SET, values=values)
+    withheld = call.rows(_WITHHOLD) if values.get("proposed") else []
+    settle_again(call, [(subject, predicate, space) for subject, predicate, space in withheld if predicate])
+    return PolicySet(len(withheld))
