@@ -5,9 +5,12 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
+import pytest
+
 import memoradb
 from memoradb.memql.rewrite.switches import KERNEL, switches
 from memoradb.memql.session import Options
+from tests.memql.compile_once import CompileOnce
 from tests.memql.optimize.scrambled import scramble
 
 CONFIGURATIONS: dict[str, Options] = {
@@ -22,19 +25,39 @@ CONFIGURATIONS: dict[str, Options] = {
 } | {f"without {name}": Options(disabled_rules=[name]) for name in switches()}
 """The options of each configuration. ``scrambled`` also gives the planner random statistics."""
 
-_scramble_once = cache(scramble)
+
+@cache
+def _compiler() -> CompileOnce:
+    return CompileOnce(pytest.MonkeyPatch())  # patches the whole process, which is a worker of the runner
 
 
 class ConfiguredDatabase:
-    """An in-memory database that applies a configuration to every statement."""
+    """An in-memory database that applies a configuration to every statement.
+
+    Databases with the same history share plans, as the options of one database do through its plan cache.
+    """
 
     def __init__(self, configuration: str) -> None:
-        if configuration == "scrambled":
-            _scramble_once("kit")  # patches the whole process, which is a worker of the runner
+        self._patch = pytest.MonkeyPatch()
+        self._is_scrambled = configuration == "scrambled"
+        if self._is_scrambled:
+            scramble("kit", self._patch.setattr)
         self._options = CONFIGURATIONS[configuration]
         self._database = memoradb.open(None)
-        self.register_procedure = self._database.register_procedure
-        self.close = self._database.close
+        self._history: tuple[object, ...] = ()
+
+    def register_procedure(self, name: str, inputs: Any, outputs: Any, function: Any) -> None:
+        self._history += (function,)
+        self._database.register_procedure(name, inputs, outputs, function)
 
     def execute(self, query: str, parameters: dict[str, Any]) -> Any:
-        return self._database.execute(query, parameters, options=self._options)
+        _compiler().graph, _compiler().statistics = self._history, self._is_scrambled
+        position = self._database.storage.position
+        result = self._database.execute(query, parameters, options=self._options)
+        if self._database.storage.position != position:
+            self._history += (query, repr(parameters))
+        return result
+
+    def close(self) -> None:
+        self._patch.undo()
+        self._database.close()

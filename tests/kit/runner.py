@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import gc
 import multiprocessing
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from multiprocessing.connection import Connection
@@ -12,13 +13,15 @@ from multiprocessing.connection import Connection
 from tests.kit.gherkin import Scenario
 from tests.kit.steps import Database, Run
 
+Opener = Callable[[], Database]
+
 JOBS = 1 if "PYTEST_XDIST_WORKER" in os.environ else os.cpu_count() or 1
 
 ACCEPTED = "Fail for `size()` on pattern predicates"
 """The outline whose statements MemQL accepts on purpose. They must succeed; see docs/memql/patterns.md."""
 
 
-def failure(scenario: Scenario, open_database: Callable[[], Database]) -> str | None:
+def failure(scenario: Scenario, open_database: Opener) -> str | None:
     """Run a scenario on a new database in this process. Return why it failed, or None."""
     try:
         with closing(open_database()) as database:
@@ -33,21 +36,21 @@ def failure(scenario: Scenario, open_database: Callable[[], Database]) -> str | 
     return None
 
 
-def failures(scenarios: list[Scenario], open_database: Callable[[], Database], timeout_s: float = 30) -> list[str]:
-    """Run all scenarios not tagged ``@ignore`` and describe each failure. ``open_database`` must be picklable."""
+def failures(scenarios: list[Scenario], *openers: Opener, timeout_s: float = 30) -> list[str]:
+    """Run all scenarios not tagged ``@ignore`` with each of the picklable ``openers``, and describe each failure."""
     chosen = [scenario for scenario in scenarios if "@ignore" not in scenario.tags]
     with ThreadPoolExecutor(JOBS) as pool:
-        shares = pool.map(lambda job: _supervise(chosen[job::JOBS], open_database, timeout_s), range(JOBS))
+        shares = pool.map(lambda job: _supervise(chosen[job::JOBS], openers, timeout_s), range(JOBS))
         return sorted(line for share in shares for line in share)
 
 
-def _supervise(pending: list[Scenario], open_database: Callable[[], Database], timeout_s: float) -> list[str]:
+def _supervise(pending: list[Scenario], openers: Sequence[Opener], timeout_s: float) -> list[str]:
     """Run scenarios in one worker, replacing it whenever it hangs or dies."""
     context = multiprocessing.get_context("spawn")
     failed = []
     while pending:
         reader, writer = context.Pipe(duplex=False)
-        worker = context.Process(target=_work, args=(pending, open_database, writer), daemon=True)
+        worker = context.Process(target=_work, args=(pending, openers, writer), daemon=True)
         worker.start()
         writer.close()
         reader.recv()  # the worker has started; its imports do not count against the timeout
@@ -68,7 +71,10 @@ def _supervise(pending: list[Scenario], open_database: Callable[[], Database], t
     return failed
 
 
-def _work(scenarios: list[Scenario], open_database: Callable[[], Database], results: Connection) -> None:
+def _work(scenarios: list[Scenario], openers: Sequence[Opener], results: Connection) -> None:
+    gc.freeze()  # as in conftest.py, which a worker does not load
+    gc.set_threshold(20_000)
     results.send("started")
     for scenario in scenarios:
-        results.send(failure(scenario, open_database))
+        failed = [(why, opener) for opener in openers if (why := failure(scenario, opener))]
+        results.send("\n  ".join(f"{why} with {opener}" if len(openers) > 1 else why for why, opener in failed))

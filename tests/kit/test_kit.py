@@ -14,12 +14,9 @@ from tests.kit.runner import failures
 
 
 @OPENCYPHER_KIT.required
-@pytest.mark.timeout(300)
-@pytest.mark.parametrize(
-    "configuration",
-    ["plain", "batch_1", "batch_2", "batch_3", "rules_off", "kernels_off", "kernels_always", "scrambled"],
-)
-def test_every_scenario_passes_strictly(configuration):
-    failed = failures(kit_scenarios(), partial(ConfiguredDatabase, configuration))
+@pytest.mark.timeout(900)
+def test_every_scenario_passes_strictly():
+    names = ["plain", "batch_1", "batch_2", "batch_3", "rules_off", "kernels_off", "kernels_always", "scrambled"]
+    failed = failures(kit_scenarios(), *(partial(ConfiguredDatabase, name) for name in names))
     assert not failed, "\n".join(failed[:20])
     assert len(kit_scenarios()) > 3_000

@@ -11,7 +11,6 @@ import math
 import os
 import time
 from collections.abc import Iterator
-from functools import lru_cache
 
 import pytest
 
@@ -29,6 +28,7 @@ from memoradb.memql.optimize import outer_join
 from memoradb.memql.rewrite.switches import KERNEL, all_but
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import parser
+from tests.memql.compile_once import CompileOnce
 from tests.memql.rewrite.biased import BIASED, SCHEMA, Pieces
 
 QUERIES = int(os.environ.get("MEMORADB_EACH_RULE_QUERIES", "2000"))
@@ -41,7 +41,7 @@ BOUNDS = (None, 1, 2, 3)
 KERNELS: tuple[KernelUse, ...] = ("auto", "always", "never")
 
 
-def generated(name: str) -> Iterator[tuple[Bench, Prepared]]:
+def generated(name: str, once: CompileOnce) -> Iterator[tuple[Bench, Prepared]]:
     """Graphs and queries for one switch."""
     bench: Bench | None = None
     began = time.monotonic()
@@ -53,13 +53,15 @@ def generated(name: str) -> Iterator[tuple[Bench, Prepared]]:
                 if bench is not None:
                     bench.close()
                 graph = generate_graph(RandomDraw(f"graph {name} {number}"), 3, 7)
+                once.graph = ("filling", number)
                 bench = Bench(graph.statement())
                 if number // QUERIES_PER_GRAPH % 2 == 0:
                     for statement in SCHEMA:
                         bench.database.execute(statement)
+                once.graph = number
             draw = RandomDraw(f"query {name} {number}")
             text = BIASED[name](Pieces(draw))
-            yield bench, Prepared.of(Query(text, generate_parameters(draw, text)))
+            yield bench, Prepared(Query(text, generate_parameters(draw, text)), parser.parse(text))
     finally:
         if bench is not None:
             bench.close()
@@ -105,25 +107,24 @@ class Watched:
 
 def check_switch(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Check that results are unchanged when the switch is the only one disabled, or the only one enabled."""
-    parse, cached = parser.parse, lru_cache(4)(parser.parse)  # each text is compiled several times
-    monkeypatch.setattr(parser, "parse", lambda text, labels=None: parse(text, labels) if "$" in text else cached(text))
+    once = CompileOnce(monkeypatch)
+    others = all_but((name,))
     of_kernels = name.startswith(KERNEL)
     if name == "outer_join":  # these graphs are too small for it to win on cost
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)
     watched = Watched(monkeypatch) if of_kernels else None
     fired = looked = compared = answered = 0
-    for number, (bench, prepared) in enumerate(generated(name)):
-        assert prepared.statement is not None, prepared.query.text
+    for number, (bench, prepared) in enumerate(generated(name, once)):
         try:
             comparison = Comparison(bench, prepared)
         except Exhausted:
             continue
         bound = BOUNDS[number % len(BOUNDS)]
         use: KernelUse = "always" if of_kernels else KERNELS[number % len(KERNELS)]
-        if watched is None and number % LOOKS_EVERY == 0:  # planning just for inspection takes a third of the time
+        if watched is None and number % LOOKS_EVERY == 0:  # inspection may need a plan of its own
             looked += 1
-            fired += name in rules_of(bench, prepared) or name in rules_of(bench, prepared, all_but((name,)))
-        for how, disabled in (("off", (name,)), ("alone on", all_but((name,)))):
+            fired += name in rules_of(bench, prepared, others) or name in rules_of(bench, prepared)
+        for how, disabled in (("off", (name,)), ("alone on", others)):
             if watched is not None:
                 watched.seen.clear()
             options = Options(disabled_rules=disabled, batch_rows=bound, kernels=use)
