@@ -11,6 +11,10 @@ from tests.fuzz.simulator.planted_bugs import BUGS, planted
 
 CPU_SECONDS = 60
 KNOWN = {
+    "a follower commits what nobody compared": 29,
+    "a joint configuration needs the new majority only": 17,
+    "an answer to an earlier round confirms a read": 56,
+    "learners count": 51,
     "a lost snapshot is waited for for ever": 49,
     "the disk keeps what was cut off": 97,
 }
