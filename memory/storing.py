@@ -9,7 +9,7 @@ from __future__ import annotations
 from base64 import urlsafe_b64encode
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from hashlib import blake2b
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, cast
 
 from msgspec import field
 
@@ -21,7 +21,7 @@ from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value
 
 from .call import Call
-from .facts import Fact, Settled, Told, hold
+from .facts import Fact, Settled, Told, hold, settle_again
 from .fields import to_value
 from .operation import Written
 from .predicates import predicate_name
@@ -40,6 +40,8 @@ UNWIND $keys AS key MATCH (m:Memory {key: key})
 WHERE m.withheld IS NULL OR m.status <> 'archived'
 RETURN key, m.space, m.id, m.status, m.content, m.ended_by, m.valid_to, m.locked"""
 _TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN CASE WHEN m.withheld THEN '' ELSE m.content END, m.source, m.trust"
+_TOPICS: Final = """\
+UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.predicate IS NOT NULL RETURN m.subject, m.predicate, m.space"""
 _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
 _PUT_OFF: Final = """\
 MATCH (m:Memory {id: $id})
@@ -120,6 +122,8 @@ class _Storing:
         self._rejections = Rejections(call, rejectable, retracted if rejectable else ())
         self._told: dict[str, Stored] = {}
         """The result of each new fact, by id."""
+        self._unsettled: list[str] = []
+        """Ids of the memories that may enter or leave a conflict without a new fact."""
         self._writes = Writes(call)
         self._facts = Told(call)
         self._new: dict[str, dict[str, Any]] = {}
@@ -140,6 +144,8 @@ class _Storing:
         """Apply the planned writes."""
         hold(self._call, self._changed)
         self._writes.write()
+        if self._unsettled:
+            settle_again(self._call, cast("list[Any]", self._call.rows(_TOPICS, ids=self._unsettled)))
         if self._gained:
             accept_sources(self._call, self._gained)
 
@@ -229,6 +235,8 @@ class _Storing:
             check_lock(id, held.get("locked"))
             ended.append(id)
             self._facts.superseded.add(id)
+            if held["status"] == "conflict":
+                self._unsettled.append(id)
             self._writes.link("SUPERSEDES", ("Memory", by), ("Memory", id))
             if held["status"] in CURRENT:
                 since = item.get("valid_from") or item.get("at") or self._call.now
@@ -334,6 +342,7 @@ class _Storing:
     def _reinforce(self, id: str, status: str, item: Item) -> None:
         """Record a repeated text as an ``Episode`` of the existing memory, and add the relationships it lacks."""
         if status == "archived":  # repeating a memory reactivates it
+            self._unsettled.append(id)
             ((_, valid_to, *_),) = self._call.rows(_HELD, id=id)
             self._hold(id, {"status": "active", "valid_to": valid_to, "ended_by": None})
         trust = basis_of(self._call, item)["trust"]

@@ -16,8 +16,8 @@ from ..operation import Limit, Written, operation
 from ..question_log import ITEMS_MAX, OFF, Asked, QuestionLog, excerpt
 from .browse import concepts, explore, recent
 from .entities import readEntities
-from .provenance import impact, stale, why
 from .facts import facts
+from .provenance import impact, stale, why
 from .recall import context, recall, similar
 from .remind import remind, reminder_for
 

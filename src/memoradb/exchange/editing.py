@@ -176,7 +176,10 @@ def apply(db: HasMemory, plan: Plan, *, retract: bool) -> Applied | None:
     retracted = plan.missing if retract else []
     new = [*plan.added, *(entry for _, entry in plan.conflicts)]
     # A conflicting edit gets its own key, or it could be merged into the stored memory as a repetition.
-    items = [*map(_item, plan.added), *(_item(entry) | {"key": reference(entry)} for _, entry in plan.conflicts)]
+    items = list(map(_item, plan.added))
+    for held, entry in plan.conflicts:
+        overruled = [held.entry.id] if held.status == "retracted" else []  # or `store` might reject the edit
+        items.append(_item(entry) | {"key": reference(entry), "supersedes": overruled})
     seen = [*retracted, *(held for held, _ in plan.corrected)]
     settings = ({name: entry.fields[name] for name in _SETTINGS if name in entry.fields} for entry in new)
     parameters = {

@@ -72,6 +72,17 @@ def test_a_declaration_applies_to_stored_facts_until_undone(db: memoradb.Databas
     assert len(values(db)) == 1 + functional
 
 
+def test_a_conflict_lasts_while_both_values_are_current(db: memoradb.Database):
+    rome, _ = lives(db, "Rome", "2021").id, lives(db, "Oslo", "2021")
+    for change, statuses in (
+        (lambda: db.memory.forget(rome, "archive"), ["active"]),
+        (lambda: lives(db, "Rome", "2021"), ["conflict", "conflict"]),
+        (lambda: db.memory.store("She left Rome", supersedes=rome), ["active"]),
+    ):
+        change()
+        assert [fact.status for fact in db.memory.facts()] == statuses
+
+
 def test_a_fact_that_was_over_when_told_ends_no_other(db: memoradb.Database):
     lives(db, "Rome", "2021")
     assert lives(db, "Paris", valid_to="2020").ended == []
