@@ -539,12 +539,6 @@ class Replica:
         with suppress(SnapshotTooOld, StorageError):  # this member is then missing from the answer
             self._say(words.Hashed(request.payload, request.index, snapshot.state_hash()))
 
-    def rest(self) -> None:
-        """Do the work of the background threads, if there are none."""
-        self.engine.rest()
-        if not self._is_ahead:
-            self._checkpointer.touch()
-
     def checkpoint(self) -> None:
         """Write a checkpoint, unless that would have to wait for a commit."""
         if not self._is_ahead:
