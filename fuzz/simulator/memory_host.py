@@ -17,10 +17,10 @@ from memoradb.consensus.raft.core import RaftCore
 from memoradb.consensus.raft.log import RaftLog
 from memoradb.consensus.raft.membership import Change, Configuration
 from memoradb.consensus.raft.messages import Entry, EntryKind, Snapshot
-from memoradb.consensus.sessions import Sessions
 
 from .host import Command, Seen, Written
 from .schedule import MILLISECOND
+from .sessions import Sessions
 
 if TYPE_CHECKING:
     from .node import Node

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import msgspec
 
-from memoradb.consensus import log_store, member, sessions
+from memoradb.consensus import log_store, member
 from memoradb.consensus.member import Member
 from memoradb.consensus.raft import core, election, heartbeat, proposal, quorum, read_index, replication, snapshot
 from memoradb.consensus.raft.core import RaftCore
@@ -20,6 +20,7 @@ from memoradb.consensus.raft.membership import Configuration
 from memoradb.consensus.raft.messages import AppendEntries, Entry, Heartbeat, RequestVote, VoteReply
 from memoradb.consensus.raft.progress import Progress
 from memoradb.consensus.raft.ready import Write
+from memoradb.fuzz.simulator import sessions
 from memoradb.fuzz.simulator.cluster import Cluster
 from memoradb.fuzz.simulator.memory_host import MemoryHost
 from memoradb.fuzz.simulator.node import Node
@@ -169,11 +170,11 @@ def the_disk_keeps_what_was_cut_off(plant: Plant) -> None:
         old[self] = self.entries_held[index - self.base_index :]
         cut(self, index, group)
 
-    def start_with_more(self: MemoryHost, node: Node) -> None:
+    def start_with_more(self: MemoryHost, node: Node) -> bool:
         held = self.log.entries_held
         end = self.log.base_index + len(held)
         held += [entry for entry in old.pop(self.log, []) if entry.index > end]
-        start(self, node)
+        return start(self, node)
 
     plant(log_store.MemoryLogStore, "cut", cut_in_memory)
     plant(MemoryHost, "start", start_with_more)

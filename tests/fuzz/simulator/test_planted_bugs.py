@@ -13,12 +13,21 @@ CPU_SECONDS = 60
 KNOWN = {
     "a follower commits what nobody compared": 29,
     "a joint configuration needs the new majority only": 17,
-    "an answer to an earlier round confirms a read": 56,
+    "a lost disk comes back under its old number": 10,
+    "a lost snapshot is waited for for ever": 21,
+    "an answer to an earlier round confirms a read": 77,
+    "conflicting entries stay": 9,
+    "leaders of earlier terms are obeyed": 17,
     "learners count": 51,
-    "a lost snapshot is waited for for ever": 49,
+    "only the length of logs is compared": 78,
+    "reads do not wait for the state": 54,
+    "sessions are missing in snapshots": 57,
     "the disk keeps what was cut off": 97,
+    "the entry before is not compared": 29,
+    "the leader counts what was said before a loss": 82,
+    "who forgot something votes at once": 50,
 }
-"""Known seeds for bugs that are slow to find. If one stops working, the search continues from seed 0."""
+"""Known seeds for bugs that are slow to find. If one stops working, the search continues from seed 2."""
 
 
 @pytest.mark.timeout(600)
@@ -26,13 +35,14 @@ KNOWN = {
 def test_a_planted_bug_is_found(name: str) -> None:
     until = time.process_time() + CPU_SECONDS
     with planted(name):
-        for seed in itertools.chain([KNOWN.get(name, 0)], itertools.count()):
+        for seed in itertools.chain([KNOWN.get(name, 1)], itertools.count(2)):
             _, error = run(scenario(seed))
             if error is not None:
+                assert not error.startswith(("AttributeError", "NameError", "TypeError")), "the planted code is broken"
                 return
             assert time.process_time() < until, f"not found by {seed} seeds"
 
 
 def test_without_them_the_same_seeds_find_nothing() -> None:
-    for seed in {0, *KNOWN.values()}:
+    for seed in {1, *KNOWN.values()}:
         assert run(scenario(seed))[1] is None

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.consensus.sessions import Sessions, is_new
 from memoradb.core.errors import OutcomeUnknown
+from memoradb.fuzz.simulator.sessions import Sessions, is_new
 
 Request: TypeAlias = tuple[int, int]
 """A client id and a serial number."""
