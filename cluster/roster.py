@@ -6,6 +6,8 @@ configuration. A voter therefore knows its peers without opening the graph.
 
 from __future__ import annotations
 
+from typing import Final
+
 import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
@@ -13,6 +15,9 @@ from msgspec.structs import replace
 from memoradb.consensus.raft.membership import Change, Configuration
 from memoradb.consensus.raft.messages import FORMAT
 from memoradb.core.errors import CorruptionError
+
+SPENT_TICKETS_MAX: Final = 64
+"""Number of removed members whose tickets are remembered."""
 
 
 class Contact(Struct, frozen=True):
@@ -45,6 +50,8 @@ class Roster(Struct, frozen=True):
     next_number: int = 1
     format: int = FORMAT
     """The message format in use. It rises only when an operator finalises an upgrade."""
+    spent_tickets: tuple[str, ...] = ()
+    """The tickets of the latest removed members, whose requests to join may still be under way."""
 
     def listing(self, number: int, listing: Listing) -> Roster:
         """Return the roster with a member added or updated."""
@@ -52,7 +59,9 @@ class Roster(Struct, frozen=True):
 
     def without(self, number: int) -> Roster:
         """Return the roster with a member removed."""
-        return replace(self, members={n: listing for n, listing in self.members.items() if n != number})
+        members = dict(self.members)
+        spent = (*self.spent_tickets, members.pop(number).ticket)
+        return replace(self, members=members, spent_tickets=spent[-SPENT_TICKETS_MAX:])
 
     def has_removed(self, number: int) -> bool:
         """Return whether ``number`` belongs to a former member."""

@@ -82,6 +82,8 @@ class Leader:
         for number, listing in roster.members.items():
             if listing.ticket and listing.ticket == command.ticket:
                 return Outcome(f"Joined as member {number}.", member=number)
+        if command.ticket and command.ticket in roster.spent_tickets:
+            return Outcome("This directory's member was removed. Join with an empty directory.", "REMOVED")
         number, listing = roster.next_number, Listing(command.contact, command.ticket)
         return self._propose(Operation.ADD_LEARNER, number, roster.listing(number, listing))
 
