@@ -416,6 +416,13 @@ class HistoryUnavailable(StorageError):
         return super().to_dict() | {"horizon": self.horizon}
 
 
+class BackupError(StorageError):
+    """A backup cannot be written, read or restored. The database itself is unaffected."""
+
+    code = "Neo.ClientError.General.BackupFailed"
+    gqlstatus = "50N00"
+
+
 class DatabaseClosed(StorageError):
     """The database has already been closed."""
 

@@ -1,0 +1,7 @@
+"""Backups of a running database, and restoring them to any moment. docs/architecture/backup.md has the format.
+
+- ``target`` is the protocol of the place that holds a backup; ``folder`` implements it.
+- ``catalog`` describes what a backup holds, and ``repository`` keeps it in a target as manifests and objects.
+- ``source`` reads a data directory, ``sender`` sends what is new, and ``follower`` does so continuously.
+- ``keep`` drops what is old; ``restore`` and ``verify`` read a backup.
+"""
