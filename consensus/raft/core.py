@@ -334,7 +334,11 @@ class RaftCore:
             return True  # a granted pre-vote carries the term of the prospective election
         self.emit(Event.LATER_TERM, message)
         is_leader = isinstance(message, (AppendEntries, Heartbeat, InstallSnapshot))
+        waited = self.election_elapsed
         self.become_follower(message.term, message.sender if is_leader else NOBODY)
+        if self.reluctance and isinstance(message, RequestVote):
+            # Only a granted vote restarts the long wait, or a candidate that cannot win would prolong it for ever.
+            self.election_elapsed = waited
         return True
 
     def _refuse(self, message: Message) -> None:

@@ -298,3 +298,15 @@ def test_a_crash_while_a_checkpoint_is_taken_over_leaves_one_state_or_the_other(
         group.wait(20)  # the leader must notice that the checkpoint was lost
         assert values(group[3]) == [*range(32), 40, 50, 60]
     assert crashes > 25
+
+
+def test_a_candidate_that_cannot_win_does_not_keep_a_reluctant_member_from_leading() -> None:
+    group = Replicas(pre_vote=False)
+    group.elect(1)
+    group.cut = {3}
+    written = group.write(1, 7).result(0)
+    group[2].voter.is_leaving = True
+    group.stop(1)
+    group.cut = set()
+    group.wait(300)
+    assert group[3].replica.committed > written
