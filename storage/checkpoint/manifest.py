@@ -101,7 +101,11 @@ def read_manifest(vfs: Vfs, directory: str, number: int) -> Manifest:
         ForeignDirectory: it has another format version.
     """
     path = f"{directory}/metadata/{manifest_name(number)}"
-    raw = vfs.read(path)
+    return decode_manifest(vfs.read(path), path, number)
+
+
+def decode_manifest(raw: bytes, path: str, number: int) -> Manifest:
+    """Validate the contents of a manifest's file. Raises like ``read_manifest``."""
     try:
         fields = msgspec.json.decode(raw, type=dict[str, Any])
         if fields.get("crc32c") != _checksum(fields) or fields.get("number") != number:

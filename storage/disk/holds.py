@@ -3,23 +3,27 @@
 ``metadata/hold-N.json`` says what is held, and counts only while ``metadata/hold-N`` is locked. The operating system
 therefore ends the holds of a process that dies. The empty lock files are reused, since removing one would race with
 locking it.
+
+A holder writes its hold and then looks for removals. Retention announces the removal of a segment, by locking
+``metadata/removing-N``, and then looks for holds. At least one of them sees the other, and neither waits.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from contextlib import suppress
+from collections.abc import Callable, Iterable
+from contextlib import ExitStack, suppress
 from itertools import count
 from typing import Final, Self
 
 import msgspec
 
-from memoradb.core.errors import DatabaseLocked, StorageError
+from memoradb.core.errors import DatabaseLocked, DiskFull, StorageError
 
 from .vfs import Vfs
 
 _NAME: Final = re.compile(r"hold-\d+\.json")
+_REMOVING: Final = re.compile(r"removing-(\d+)")
 
 
 class _Held(msgspec.Struct, frozen=True):
@@ -37,6 +41,7 @@ class Hold:
             StorageError: the hold cannot be written.
         """
         self._vfs = vfs
+        self.segment = segment
         self._file: str | None = None
         vfs.make_directory(f"{path}/metadata")
         for number in count(1):
@@ -71,8 +76,31 @@ def held_files(vfs: Vfs, path: str) -> set[str]:
     return {file for held in _holds(vfs, path) for file in held.files}
 
 
-def is_segment_held(vfs: Vfs, path: str, number: int) -> bool:
-    """Return whether a log segment of the data directory ``path`` is held."""
+def remove_unless_held(vfs: Vfs, path: str, number: int, remove: Callable[[int], None]) -> bool:
+    """Call ``remove`` for a log segment of the data directory ``path`` and return True, unless it is held."""
+    if _is_held(vfs, path, number):
+        return False
+    with ExitStack() as announced:
+        announced.callback(vfs.remove, file := f"{path}/metadata/removing-{number}")
+        with suppress(DiskFull, DatabaseLocked):  # a full disk needs the removal; a lock means that a hold exists
+            announced.callback(vfs.lock(file).release)
+        if _is_held(vfs, path, number):
+            return False
+        remove(number)
+        return True
+
+
+def first_safe_segment(vfs: Vfs, path: str) -> int:
+    """Return the first segment after any that is being removed. Call it after holding, and before listing, the log."""
+    for match in filter(None, map(_REMOVING.fullmatch, vfs.list(f"{path}/metadata"))):
+        try:
+            vfs.lock(f"{path}/metadata/{match[0]}").release()
+        except DatabaseLocked:
+            return int(match[1]) + 1
+    return 1
+
+
+def _is_held(vfs: Vfs, path: str, number: int) -> bool:
     return any(held.segment is not None and held.segment <= number for held in _holds(vfs, path))
 
 

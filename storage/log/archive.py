@@ -13,7 +13,7 @@ from typing import Final
 
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
-from ..disk.holds import is_segment_held
+from ..disk.holds import remove_unless_held
 from ..disk.vfs import Vfs
 from .place import segments
 from .record import decode
@@ -109,9 +109,8 @@ class Archive:
                 # Only segments that end strictly earlier go: a checkpoint may point to a segment's very end.
                 if any(state.index >= floors.get(state.group, 0) for state in after.groups):
                     return
-                if is_segment_held(self._vfs, self._directory.rpartition("/")[0], header.number):
+                if not remove_unless_held(self._vfs, self._directory.rpartition("/")[0], header.number, self._remove):
                     return
-                self._remove(header.number)
 
     def drop_before(self, number: int) -> None:
         """Unconditionally remove all segments before segment ``number``.

@@ -131,7 +131,7 @@ def check(path: str, vfs: Vfs | None = None) -> Report:
     vfs = vfs or RealVfs()
     uuid, lock = read_directory(vfs, path)
     try:
-        report = _Check(vfs, path, uuid).run()
+        report = Check(vfs, path, uuid).run()
     finally:
         if lock is not None:
             lock.release()
@@ -139,7 +139,7 @@ def check(path: str, vfs: Vfs | None = None) -> Report:
     return report
 
 
-class _Check:
+class Check:
     """The state of one verification pass over a database."""
 
     def __init__(self, vfs: Vfs, path: str, uuid: str) -> None:
@@ -149,6 +149,7 @@ class _Check:
         self._report = Report(path)
 
     def run(self) -> Report:
+        """Verify the files, without locking or changing them."""
         report = self._report
         blocks, damaged = read_superblocks(self._vfs, self._path)
         for error in damaged:

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-from msgspec.structs import replace
-
 from memoradb.core.errors import HistoryUnavailable
 
 from ..checkpoint.manifest import Manifest, encode_manifest, manifest_name, map_data, newest_manifests
 from ..checkpoint.packed import cold_cache
-from ..disk.holds import Hold
+from ..disk.holds import Hold, first_safe_segment
 from ..disk.vfs import Vfs
+from ..log.boundaries import boundaries, uncompressed
 from ..log.place import START, place_of, segments
-from ..log.record import decode
-from ..log.segment import decode_header, decompress, encode_header, segment_name
+from ..log.segment import segment_name
 from .directory import IDENTITY
+
+
+def checkpoint_parts(manifest: Manifest) -> list[str]:
+    """List a checkpoint's files, relative to the data directory, with the manifest last."""
+    return [*(file.path for file in manifest.files), f"metadata/{manifest_name(manifest.number)}"]
 
 
 class HeldCheckpoint(Hold):
@@ -22,8 +25,7 @@ class HeldCheckpoint(Hold):
     def __init__(self, vfs: Vfs, path: str, manifest: Manifest) -> None:
         self.manifest = manifest
         self._path = path
-        self._files = [file.path for file in manifest.files]
-        self._manifest_name = f"metadata/{manifest_name(manifest.number)}"
+        *self._files, self._manifest_name = checkpoint_parts(manifest)
         self._segment = ("", b"")
         """The name and contents of the segment that is being read."""
         super().__init__(vfs, path, self._files, manifest.place.segment)
@@ -58,12 +60,8 @@ class HeldCheckpoint(Hold):
     def _log(self, name: str, offset: int) -> bytes:
         known, whole = self._segment
         if known != name or offset >= len(whole):
-            data = self._vfs.map(path := f"{self._path}/{name}")
-            header = decode_header(data, path)
-            data, end = decompress(data, header, path), len(whole) if known == name else header.size
-            while (record := decode(data, end, header.seed)) is not None:  # the writer may be inside the next one
-                end += record.size
-            whole = encode_header(replace(header, compressed=False)) + data[header.size : end]
+            data = uncompressed(self._vfs.map(path := f"{self._path}/{name}"), path)
+            whole = bytes(data[: max(boundary.offset for boundary in boundaries(data, path))])
             self._segment = name, whole
         return whole
 
@@ -92,7 +90,8 @@ def hold_log(vfs: Vfs, path: str, after: int) -> Hold:
         HistoryUnavailable: they are no longer kept.
     """
     with Hold(vfs, path, segment=1):
-        places = [place_of(header) for header, _ in segments(vfs, f"{path}/log")] or [START]
+        log = segments(vfs, f"{path}/log", first_safe_segment(vfs, path))
+        places = [place_of(header) for header, _ in log] or [START]
         first = max((place.segment for place in places if place.index <= after), default=None)
         if first is None:
             raise HistoryUnavailable(f"The log after position {after} is no longer kept.", horizon=places[0].index)

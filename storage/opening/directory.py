@@ -271,14 +271,14 @@ def _read(vfs: Vfs, path: str) -> _Identity:
 _SYSTEMS: Final = frozenset(("lost+found", "Thumbs.db", "desktop.ini", "System Volume Information", "$RECYCLE.BIN"))
 
 
-def _is_systems(name: str) -> bool:
+def is_systems(name: str) -> bool:
     """Return whether ``name`` is a hidden file or one that operating systems create, such as ``lost+found``."""
     return name in _SYSTEMS or name.startswith(".")
 
 
 def _refuse_others(vfs: Vfs, path: str) -> None:
     """Require a directory without an identity file to be empty, apart from an interrupted initialisation."""
-    strange = [n for n in vfs.list(path) if n not in ("lock", f"{IDENTITY}.tmp") and not _is_systems(n)]
+    strange = [n for n in vfs.list(path) if n not in ("lock", f"{IDENTITY}.tmp") and not is_systems(n)]
     if strange and not vfs.exists(f"{path}/{IDENTITY}"):  # another process may have just created the database
         raise ForeignDirectory(
             f"{path} is not a MemoraDB database: it holds `{strange[0]}` and no {IDENTITY}.",
@@ -288,10 +288,10 @@ def _refuse_others(vfs: Vfs, path: str) -> None:
 
 def _refuse_strangers(vfs: Vfs, path: str) -> None:
     for name in vfs.list(path):
-        if name.removesuffix(".tmp") not in OWN_NAMES and not _is_systems(name):
+        if name.removesuffix(".tmp") not in OWN_NAMES and not is_systems(name):
             raise ForeignDirectory(f"{path} holds `{name}`, which MemoraDB did not write.", hint="Move it elsewhere.")
     for name in vfs.list(f"{path}/log"):
-        if not is_segment(name) and not _is_systems(name):
+        if not is_segment(name) and not is_systems(name):
             raise ForeignDirectory(
                 f"{path}/log holds `{name}`, which MemoraDB did not write.", hint="Move it elsewhere."
             )

@@ -2,6 +2,7 @@
 
 - ``target`` is the protocol of the place that holds a backup; ``folder`` implements it.
 - ``catalog`` describes what a backup holds, and ``repository`` keeps it in a target as manifests and objects.
-- ``source`` reads a data directory, ``sender`` sends what is new, and ``follower`` does so continuously.
-- ``keep`` drops what is old; ``restore`` and ``verify`` read a backup.
+- ``source`` reads a data directory, ``plan`` finds what is new, ``sender`` sends it, and ``follower`` does so
+  continuously. ``keep`` drops what is old, and ``work`` has threads and progress.
+- ``restore`` (with ``moments`` and ``staging``) and ``verify`` read a backup.
 """

@@ -1,0 +1,65 @@
+"""How much of the past a backup keeps."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+from msgspec.structs import replace
+
+from memoradb.core.clock import Clock
+from memoradb.core.errors import ConfigurationError
+from memoradb.storage.checkpoint.retention import Retention
+from memoradb.storage.log.boundaries import Boundary
+
+from .catalog import RUNS_MAX, Catalog, File, Mark, Stretch
+from .repository import Repository
+
+
+class Keep:
+    """Keeps every moment of a recent period, or every moment since one of the latest backups."""
+
+    def __init__(self, setting: str | int, clock: Clock) -> None:
+        """Parse a duration or a number of backups, or raise ``ConfigurationError``."""
+        self._clock = clock
+        text = str(setting).strip()
+        self.count = int(text) if text.isdecimal() and len(text) < 10 else 0
+        self._duration_us = None
+        with suppress(ConfigurationError):
+            self._duration_us = Retention.parse(text).duration_us
+        if self._duration_us is None and not 0 < self.count <= RUNS_MAX:
+            raise ConfigurationError(
+                f"keep is a duration or a number of backups from 1 to {RUNS_MAX:,}, not {setting!r}.",
+                hint='For example "30d", "36h" or 7.',
+            )
+
+    def is_old(self, mark: Mark, runs: Sequence[int], end: Boundary) -> bool:
+        """Return whether nothing before ``mark`` needs to be kept of a backup that reaches ``end``."""
+        if self._duration_us is None:
+            return len(runs) >= self.count and mark.position <= runs[-self.count]
+        # Whichever of the two clocks is wrong, the earlier one keeps more.
+        return mark.time_us <= min(self._clock.now_ns() // 1_000, end.time_us) - self._duration_us
+
+    def remainder(self, repository: Repository) -> Catalog | None:
+        """Return the catalog without what is old, or None if nothing is."""
+        catalog = repository.catalog
+        newest, stretches = catalog.newest, dict[int, Stretch]()
+
+        def is_old(mark: Mark) -> bool:
+            return self.is_old(mark, catalog.runs, newest.end)
+
+        for number, stretch in catalog.stretches.items():
+            after = Mark(position=stretch.end.position + 1, time_us=stretch.end.time_us + 1)
+            if stretch is newest or not is_old(after):
+                old = [stretch.first, *filter(is_old, catalog.marks(number, "metadata").values())]
+                stretches[number] = replace(stretch, first=old[-1]) if old[-1].segment > 1 else stretch
+        if stretches == catalog.stretches:
+            return None
+        files: dict[str, File] = {}
+        for number, stretch in stretches.items():
+            first = stretch.first
+            marks = catalog.marks(number, "metadata").items()
+            files |= repository.parts(catalog, number, {n: m for n, m in marks if m.checkpoint >= first.checkpoint})
+            log = [name for name, mark in catalog.marks(number, "log").items() if mark.segment >= first.segment]
+            files |= {name: catalog.files[name] for name in (*log, *catalog.names(number, "questions"))}
+        return replace(catalog, stretches=stretches, files=files)

@@ -1,0 +1,163 @@
+"""Decides what a backup lacks of a data directory, and whether the directory may write to it."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Final
+
+from msgspec import Struct
+
+from memoradb.core.codec import crc32c
+from memoradb.core.errors import BackupError, HistoryUnavailable
+from memoradb.storage.checkpoint.manifest import PACKED, Manifest
+from memoradb.storage.log.boundaries import Boundary
+from memoradb.storage.log.segment import segment_name
+
+from .catalog import Catalog, File, Mark, Stretch, timeline_prefix
+from .keep import Keep
+from .source import Source, checkpoint_mark
+
+SPACING_BYTES: Final = 16 << 20
+SPACING_TRANSACTIONS: Final = 50_000
+"""The log between copied checkpoints. Replaying less than this is cheaper than sending a checkpoint."""
+
+
+class Part(Struct, frozen=True):
+    """A file that is to be sent from ``offset`` on."""
+
+    data: memoryview
+    offset: int = 0
+    mark: Mark | None = None
+
+
+class Plan:
+    """The parts to send, and the change to commit once their pieces are added to it."""
+
+    def __init__(self, source: Source, catalog: Catalog, keep: Keep | None, location: str) -> None:
+        self._source, self._catalog, self._keep, self._location = source, catalog, keep, location
+        self.parts: dict[str, Part] = {}
+        self.change = Catalog()
+        if catalog.database not in ("", source.database):
+            raise BackupError(
+                f"{location} holds the backup of another database ({catalog.database}).",
+                hint="Give each database a target of its own.",
+            )
+        known = next((stretch for stretch in reversed(catalog.stretches.values()) if source.has(stretch.end)), None)
+        if catalog.timeline not in ("", source.timeline) and known != catalog.newest:
+            if not source.timeline.startswith(timeline_prefix(catalog.newest.end)):
+                raise self._diverged()
+        stretch = (known and self._extend(known)) or self._begin()
+        self.segment = stretch and stretch.end.segment
+        if stretch is None:
+            return
+        self._add_questions(stretch.number)
+        if stretch != known:
+            self.change.stretches[stretch.number] = stretch
+            if catalog.timeline != source.timeline:
+                self.change.database, self.change.timeline = source.database, source.timeline
+
+    def _extend(self, known: Stretch) -> Stretch | None:
+        """Continue a stretch, or return None if the log has a gap after it."""
+        source = self._source
+        source.hold_log(known.end.segment)
+        if known.end.segment not in source.headers:
+            return None
+        last = next(reversed(self._catalog.marks(known.number, "metadata").values()), known.first)
+        manifests = source.checkpoints(last.checkpoint)
+        source.trust(max([known.end.position, *(manifest.position for manifest in manifests)]))
+        end = source.end(known.end.segment, known.end.start)
+        if source.restarted:
+            return None
+        stretch = Stretch(known.number, known.first, end)
+        if end != known.end:
+            self._add_log(stretch, known.end)
+        for manifest in manifests:
+            if _covers(end, manifest) and self._is_due(last, mark := checkpoint_mark(manifest), end):
+                with suppress(HistoryUnavailable):
+                    self._add_checkpoint(known.number, manifest)
+                    last = mark
+        return stretch
+
+    def _is_due(self, last: Mark, mark: Mark, end: Boundary) -> bool:
+        if mark.log_bytes - last.log_bytes >= SPACING_BYTES:
+            return True
+        if mark.transaction - last.transaction >= SPACING_TRANSACTIONS:
+            return True
+        # Old segments can only be dropped up to a checkpoint.
+        return mark.segment > last.segment and bool(self._keep and self._keep.is_old(last, self._catalog.runs, end))
+
+    def _begin(self) -> Stretch | None:
+        """Start a stretch with all of the source's history, or return None if another member has sent more."""
+        source = self._source
+        source.hold_log(1)
+        manifests = [manifest for manifest in source.checkpoints() if manifest.place.segment in source.headers]
+        newest = checkpoint_mark(manifests[-1]) if manifests else Mark()
+        source.trust(newest.position)
+        end = source.end(newest.segment)
+        is_whole = 1 in source.headers and not source.restarted and not any(m.is_foreign for m in manifests)
+        number, marks = max(self._catalog.stretches, default=0) + 1, [Mark()] if is_whole else []
+        for manifest in manifests:
+            if _covers(end, manifest) and manifest.position >= source.restarted:
+                with suppress(HistoryUnavailable):
+                    self._add_checkpoint(number, manifest)
+                    marks.append(checkpoint_mark(manifest))
+        if not marks:
+            raise HistoryUnavailable("The database has neither its whole log nor a checkpoint to back up.", horizon=0)
+        stretch = Stretch(number, marks[0], end)
+        if self._catalog.stretches and not self._leads_on(stretch, self._catalog.newest.end):
+            self.parts.clear()
+            return None
+        self._add_log(stretch, None)
+        return stretch
+
+    def _leads_on(self, stretch: Stretch, known: Boundary) -> bool:
+        """Return whether a new stretch goes beyond ``known``; raise if it is seen to have another history."""
+        source = self._source
+        if stretch.end.position <= known.position:
+            if source.is_member and stretch.end.time_us <= known.time_us:
+                return False
+            raise self._diverged()
+        if stretch.first.position < known.position:
+            same = source.boundary_at(known.position) if source.is_member else None
+            if same is None or (same.transaction, same.time_us) != (known.transaction, known.time_us):
+                raise self._diverged()
+        return True
+
+    def _diverged(self) -> BackupError:
+        return BackupError(
+            f"The backup at {self._location} has changes that this database lacks: one of the two comes from a "
+            "restored or copied directory.",
+            hint="Back this database up to a new target. The existing backup is unchanged.",
+        )
+
+    def _add_log(self, stretch: Stretch, known: Boundary | None) -> None:
+        for number in range((known or stretch.first).segment, stretch.end.segment + 1):
+            data, mark = self._source.segment(number, known, stretch.end)
+            name = f"{stretch.number}/log/{segment_name(number)}"
+            if known is None or number > known.segment:
+                self.parts[name] = Part(data, 0, mark)
+            elif len(data) > known.offset:
+                self.parts[name] = Part(data, known.offset)
+
+    def _add_checkpoint(self, stretch: int, manifest: Manifest) -> None:
+        def is_copied(path: str) -> bool:
+            return any(name in self.parts or name in self._catalog.files for name in (path, path + PACKED))
+
+        *files, (path, data) = self._source.checkpoint(manifest, is_copied).items()
+        self.parts |= {name: Part(content) for name, content in files}
+        self.parts[f"{stretch}/{path}"] = Part(data, 0, checkpoint_mark(manifest))
+
+    def _add_questions(self, stretch: int) -> None:
+        found = {f"{stretch}/{path}": data for path, data in self._source.questions().items()}
+        self.change.files |= {name: File([]) for name in self._catalog.names(stretch, "questions") if name not in found}
+        for name, data in found.items():
+            file = self._catalog.files.get(name)
+            if file is None or file.size != len(data):
+                has_grown = file and crc32c(data[file.pieces[-1].offset : file.size]) == file.pieces[-1].crc
+                self.parts[name] = Part(data, file.size if file and has_grown else 0)
+
+
+def _covers(end: Boundary, manifest: Manifest) -> bool:
+    """Return whether a log that ends at ``end`` reaches a checkpoint."""
+    place = manifest.place
+    return manifest.position <= end.position and (place.segment, place.offset_bytes) <= (end.segment, end.offset)

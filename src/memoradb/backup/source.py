@@ -1,0 +1,185 @@
+"""Reads a data directory for one round of a backup, while its database keeps writing."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing, suppress
+from typing import Final
+
+from memoradb.core.errors import CorruptionError, ForeignDirectory, HistoryUnavailable, StorageError
+from memoradb.storage.checkpoint.manifest import PACKED, Manifest, encode_manifest, map_data, newest_manifests
+from memoradb.storage.checkpoint.packed import cold_cache
+from memoradb.storage.disk.holds import Hold, first_safe_segment
+from memoradb.storage.disk.vfs import Vfs
+from memoradb.storage.log.boundaries import Boundary, boundaries, last_boundary, uncompressed
+from memoradb.storage.log.place import place_of, segments
+from memoradb.storage.log.segment import SegmentHeader, segment_name
+from memoradb.storage.log.superblock import read_superblock
+from memoradb.storage.opening.copies import checkpoint_parts, hold_checkpoint
+from memoradb.storage.opening.directory import IDENTITY, read_identity, read_seat
+
+from .catalog import TIMELINE, Mark
+
+RECORDS_AT_ONCE: Final = 256
+"""Records read between pauses."""
+
+
+def checkpoint_mark(manifest: Manifest) -> Mark:
+    """Return a checkpoint's place in history."""
+    at = manifest.state
+    return Mark(manifest.place.segment, at.index, at.time_us, at.transaction, manifest.log_bytes, manifest.number)
+
+
+class Source(ExitStack):
+    """A data directory. Its log is held until the context ends; the mappings that it returns outlive their files."""
+
+    def __init__(self, vfs: Vfs, path: str, committed: int, rest: Callable[[], None]) -> None:
+        """Read the identity. ``committed`` is a position known to be committed; ``rest`` runs between steps."""
+        super().__init__()
+        if not vfs.exists(f"{path}/{IDENTITY}"):
+            raise ForeignDirectory(f"There is no database at {path}.")
+        self._vfs, self._path, self._rest = vfs, path, rest
+        self.database = read_identity(vfs, path)
+        seat = read_seat(vfs, path)
+        self.is_member = seat is not None
+        self.timeline = "original" if seat is None else seat.cluster
+        if seat is None and vfs.exists(f"{path}/{TIMELINE}"):
+            self.timeline = vfs.read(f"{path}/{TIMELINE}").decode(errors="replace")
+        block = read_superblock(vfs, path)
+        self._durable = block.durable
+        self._committed = max([committed, *(state.index for state in block.groups)])
+        self.headers: dict[int, SegmentHeader] = {}
+        """The held segments by number, oldest first."""
+        self.restarted = 0
+        """The latest position that ``end`` has seen the log skip to."""
+        self._ends: dict[int, int] = {}
+
+    # --- the log
+
+    def hold_log(self, first: int) -> None:
+        """Hold the segments that exist from ``first`` on."""
+        self.enter_context(Hold(self._vfs, self._path, segment=first))
+        first = max(first, first_safe_segment(self._vfs, self._path))
+        self.headers = {header.number: header for header, _ in segments(self._vfs, f"{self._path}/log", first)}
+
+    def _file(self, number: int) -> str:
+        return f"{self._path}/log/{segment_name(number)}"
+
+    def _records(self, number: int) -> memoryview:
+        return uncompressed(self._vfs.map(self._file(number)), self._file(number))
+
+    def has(self, end: Boundary) -> bool:
+        """Return whether the log has this very boundary, and with it the same chain of checksums."""
+        file = self._file(end.segment)
+        with suppress(ForeignDirectory):  # a segment that is not started yet
+            return self._vfs.exists(file) and next(boundaries(self._records(end.segment), file, end.start), 0) == end
+        return False
+
+    def _read(self, number: int, start: int = 0) -> Iterator[Boundary]:
+        file, sequence, offset = self._file(number), -1, start
+        for boundary in boundaries(self._records(number), file, start):
+            sequence, offset = boundary.sequence, boundary.offset
+            if sequence % RECORDS_AT_ONCE == 0:
+                self._rest()
+            yield boundary
+        following = self.headers.get(number + 1)
+        if sequence < (self._durable if following is None else following.sequence):
+            raise CorruptionError(f"{file} is damaged at byte {offset}.", file=file, offset_bytes=offset)
+        self._ends[number] = offset
+
+    def _read_from(self, first: int, start: int = 0) -> Iterator[Boundary]:
+        for number in self.headers:
+            if number >= first:
+                yield from self._read(number, start if number == first else 0)
+
+    def end(self, segment: int, start: int = 0) -> Boundary:
+        """Return the end of the committed log, which lies at or after the record at ``start`` of ``segment``."""
+        if not self.is_member and segment < max(self.headers, default=0):
+            segment, start = max(self.headers), 0
+        last, position, undecided = None, None, deque[Boundary]()
+        for boundary in self._read_from(segment, start):
+            if boundary.restarts and position not in (None, boundary.position):
+                self.restarted = boundary.position
+            position = boundary.position
+            self._committed = max(self._committed, boundary.committed if self.is_member else position)
+            while undecided and undecided[-1].position >= position:
+                undecided.pop()
+            undecided.append(boundary)
+            while undecided and undecided[0].position <= self._committed:
+                last = undecided.popleft()
+        if last is None:
+            raise HistoryUnavailable(f"{self._path} has no committed log to back up yet.", horizon=0)
+        return last
+
+    def trust(self, position: int) -> None:
+        """Take the log up to a position as committed."""
+        self._committed = max(self._committed, position)
+
+    def boundary_at(self, position: int) -> Boundary | None:
+        """Return the last boundary at or before a committed position."""
+        first = max((n for n, header in self.headers.items() if place_of(header).index <= position), default=1)
+        return last_boundary(self._read_from(first), lambda boundary: boundary.position <= position)
+
+    def segment(self, number: int, known: Boundary | None, end: Boundary) -> tuple[memoryview, Mark]:
+        """Return a segment up to ``end``, made durable. It stays compressed unless a backup's end lies in it."""
+        place = place_of(self.headers[number])
+        mark = Mark(number, place.index, place.time_us)
+        known = known if known and known.segment == number else None
+        if number == end.segment:
+            if end.sequence > self._durable or not end.start:  # a crash must not take back what the backup has
+                with closing(self._vfs.open(self._file(number))) as file:
+                    file.sync()
+            return self._records(number)[: end.offset], mark
+        if self.headers[number].compressed and known is None:
+            return self._vfs.map(self._file(number)), mark
+        if number not in self._ends:
+            deque(self._read(number, known.start if known else 0), maxlen=0)
+        return self._records(number)[: self._ends[number]], mark
+
+    # --- other files
+
+    def checkpoints(self, after: int = 0) -> list[Manifest]:
+        """Return the checkpoints with numbers above ``after``, oldest first, from the last adopted one on."""
+        found: list[Manifest] = []
+        for manifest in newest_manifests(self._vfs, self._path):
+            if manifest.number <= after or (found and found[-1].is_foreign):
+                break
+            found.append(manifest)
+        return found[::-1]
+
+    def checkpoint(self, manifest: Manifest, is_copied: Callable[[str], bool]) -> dict[str, memoryview]:
+        """Map the parts of a checkpoint that are not copied yet, by path, with the manifest last.
+
+        Raises:
+            HistoryUnavailable: the checkpoint has been removed.
+        """
+        found: dict[str, memoryview] = {}
+        *paths, last = checkpoint_parts(manifest)
+        with hold_checkpoint(self._vfs, self._path, manifest):  # the mappings then keep the contents
+            for path in paths:
+                if not is_copied(path):
+                    try:
+                        found[path] = self.map(path)
+                    except StorageError:
+                        if not self._vfs.exists(f"{self._path}/{path}{PACKED}"):
+                            raise
+                        found[path + PACKED] = self.map(path + PACKED)
+        return found | {last: memoryview(encode_manifest(manifest))}
+
+    def questions(self) -> dict[str, memoryview]:
+        """Map the record of questions, by path."""
+        names = self._vfs.list(f"{self._path}/questions")
+        paths = (f"questions/{name}" for name in names if name.removesuffix(".jsonl").isdecimal())
+        return {path: data for path in paths if (data := self.map(path))}
+
+    def map(self, path: str) -> memoryview:
+        """Map a file of the directory."""
+        return self._vfs.map(f"{self._path}/{path}")
+
+    def versions(self, path: str) -> Iterator[memoryview]:
+        """Yield each form in which a backup may have copied a file, if the directory still has it."""
+        with suppress(StorageError):
+            yield (data := memoryview(map_data(self._vfs, f"{self._path}/{path}", cold_cache(0))[:]))
+            if path.startswith("log/"):
+                yield uncompressed(data, path)
