@@ -36,6 +36,31 @@ def test_each_case_is_decided_with_one_key_and_can_be_undone(db, window, axe):
     expect(page.get_by_role("heading", name="Nothing waits for you")).to_be_visible()
 
 
+def test_the_policy_holds_a_memory_back_until_it_is_kept(db, window, axe):
+    db.execute("CREATE (:Memory {id: '00', content: 'An old guess', status: 'proposed', space: 'work'})")
+    page = window("review")
+    page.get_by_role("link", name="What needs approval").click()
+    page.get_by_label("It read it").check()
+    expect(page.get_by_text("Policy saved.")).to_be_visible()
+    axe(page)
+    db.memory.store("The shop opens at 9")
+    db.memory.store("The shop opens at 10")
+    db.memory.store("Bo rows", source="external_tool")
+    page.get_by_role("link", name="Back to the review").click()
+    page.get_by_role("link", name="Held back").click()
+    question = page.get_by_role("region", name="The question")
+    expect(question).to_contain_text("May assistants use this?")
+    assert not db.memory.recall("Bo rows")
+    page.keyboard.press("y")
+    expect(question).to_contain_text('One says "9"')
+    axe(page)
+    page.keyboard.press("r")
+    expect(page.get_by_role("heading", name="Nothing waits for you")).to_be_visible()
+    assert [memory.content for memory in db.memory.recent()] == ["Bo rows", "The shop opens at 10"]
+    page.get_by_role("link", name="1 expired").click()
+    expect(question).to_contain_text("An old guess")
+
+
 def test_the_graph_of_topics_grows_by_nine(db, window, axe):
     page = window("concepts")
     expect(page.get_by_text("No topics yet")).to_be_visible()

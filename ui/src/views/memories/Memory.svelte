@@ -98,7 +98,11 @@
       </div>
     {:else if memory}
       <h1 class="hidden">One memory</h1>
-      {#if !isCurrent(memory)}
+      {#if memory.status === 'pending'}
+        <p class="note waiting">
+          No assistant is given this until you keep it. <a href={address('review', id)}><b>Decide on it</b></a>
+        </p>
+      {:else if !isCurrent(memory)}
         <p class="note">
           <b>{STATES[memory.status] ?? memory.status}.</b> Assistants are not given this any more.
           {#if details.ended_by}<a href={address('memories', details.ended_by, route.params)}>Another memory</a> took its

@@ -60,6 +60,7 @@ const SOURCES: Record<string, [short: string, long: string]> = {
 export const STATES: Record<string, string> = {
   current: 'In use',
   proposed: 'Waiting for you',
+  pending: 'Held back',
   conflict: 'Contradicted',
   pinned: 'Pinned',
   locked: 'Locked',

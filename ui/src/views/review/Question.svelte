@@ -12,7 +12,7 @@
     decide: (verdict: keyof typeof DONE, memories: Listed[]) => void;
     skip: () => void;
   }
-  let { kind, memories, decide, skip }: Props = $props();
+  let { kind, memories, why, decide, skip }: Props = $props();
   const [first, second] = $derived(memories);
   const isEditing = $derived(memories.some(({ id }) => drafts[id]));
   const isTwice = $derived(kind === 'duplicate');
@@ -30,6 +30,7 @@
     return {
       1: [label, () => decide(verdict, [first, second])],
       2: [label, () => decide(verdict, [second, first])],
+      r: ['The second replaces the first', () => decide('supersede', [second, first])],
       b: [isTwice ? 'Keep both' : 'Both are true', () => decide('keep', memories)],
       n: ['Both are wrong', () => decide('retract', memories)],
       s: ['Later', skip],
@@ -57,12 +58,13 @@
 
 <h2>{KINDS[kind].question}</h2>
 <p class="lead">{KINDS[kind].why}</p>
+{#if why}<p class="lead said" dir="auto">{why}</p>{/if}
 <div class="cards">
   {#each memories as memory, place (memory.id)}
     <Card {memory} other={memories[1 - place]}>{@render buttons(second ? `${place + 1}` : 'yn')}</Card>
   {/each}
 </div>
-{@render buttons(second ? 'bns' : 'eas')}
+{@render buttons(second ? 'rbns' : 'eas')}
 <p class="none">
   {#if second}If you choose one, the other is {isTwice ? 'merged into it' : 'marked wrong'}.{/if}
   You can undo every decision.

@@ -9,10 +9,12 @@
   import { address, go, route } from '../../lib/route.svelte';
   import { count } from '../../lib/words';
   import type { Listed } from '../memories/memory';
+  import Policy from './Policy.svelte';
   import Question from './Question.svelte';
   import { DONE, KINDS, newer, type Case, type Review } from './cases';
 
-  const review = load(() => call<Review>('review', { including: untrack(() => route.id) }));
+  const expired = $derived(!!route.params.expired);
+  const review = load(() => call<Review>('review', { expired, including: untrack(() => route.id) }));
   const cases = $derived(review.value?.cases ?? []);
   const current = $derived(cases.find(({ memories }) => memories.some(({ id }) => id === route.id)) ?? cases.at(0));
   const hasNew = $derived(cases.some(({ kind }) => kind === 'new' || kind === 'changed'));
@@ -20,7 +22,7 @@
   const decided = new Set<string>();
   let isDeciding = false;
 
-  const show = (one?: Case) => one && route.view === 'review' && go('review', newer(one).id, {}, true);
+  const show = (one?: Case) => one && route.view === 'review' && go('review', newer(one).id, route.params, true);
   const beside = (step: number) => current && cases.at((cases.indexOf(current) + step) % cases.length);
 
   // The address names the shown case, so that one that arrives does not take its place just before a key is pressed.
@@ -29,7 +31,7 @@
     untrack(() => show(undone ?? current));
   });
   $effect(() => {
-    if (!route.id) show(current);
+    if (!route.id && !review.loading) show(current);
   });
 
   async function decide(verdict: keyof typeof DONE, memories: Listed[]) {
@@ -47,7 +49,7 @@
 
   function keepAll() {
     const reason = 'Kept all new memories';
-    if (hasNew) change('keepAll', { newest: review.value?.newest, reason }, `${reason}.`);
+    if (hasNew && !route.params.policy) change('keepAll', { newest: review.value?.newest, reason }, `${reason}.`);
   }
 
   keys('Review', () => ({
@@ -57,12 +59,25 @@
   }));
 </script>
 
+{#snippet links()}
+  <p class="links">
+    <a href={address('review', '', { policy: 1 })}>What needs approval</a>
+    {#if expired}<a href={address('review')}>Current questions</a>
+    {:else if review.value?.expired}<a href={address('review', '', { expired: 1 })}>
+        {review.value.expired} expired
+      </a>{/if}
+  </p>
+{/snippet}
+
 {#if review.error?.status}<p class="error" role="alert">{review.error.message}</p>{/if}
-{#if review.value && current}
+{#if route.params.policy}
+  <Policy />
+{:else if review.value && current}
   <div class="review">
     <header class="top">
       <h1>Review</h1>
       <p class="lead">{count(review.value.total, 'memory waits', 'memories wait')} for you</p>
+      {@render links()}
     </header>
     <section aria-label="The question" aria-live="polite">
       {#key current.memories.length}<Question {...current} {decide} skip={() => show(beside(1))} />{/key}
@@ -70,7 +85,7 @@
     <ol aria-label="The next questions">
       {#each cases as one (newer(one).id)}
         <li>
-          <a href={address('review', newer(one).id)} aria-current={one === current}>
+          <a href={address('review', newer(one).id, route.params)} aria-current={one === current}>
             <small>{KINDS[one.kind].label}</small>
             <bdi class="said">{newer(one).content}</bdi>
           </a>
@@ -87,6 +102,7 @@
     <h1>Nothing waits for you</h1>
     <p>What assistants store or propose appears here, and so do memories that repeat or contradict each other.</p>
     <a class="button main" href={address('memories')}>See all memories</a>
+    {@render links()}
     <Query text={review.value.memql} />
   </div>
 {/if}
@@ -102,6 +118,12 @@
     padding: 9vh max(32px, (100% - 860px) / 2) 80px;
     border-left: 1px solid var(--line);
     overflow: auto;
+  }
+  .links {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 4px 14px;
+    margin-top: 6px;
   }
   ol {
     padding: 12px;
@@ -135,6 +157,7 @@
     }
     header {
       display: flex;
+      flex-wrap: wrap;
       align-items: baseline;
       gap: 10px;
       padding-left: 16px;

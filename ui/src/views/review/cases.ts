@@ -5,12 +5,14 @@ import type { Listed } from '../memories/memory';
 export interface Case {
   kind: keyof typeof KINDS;
   memories: Listed[];
+  why?: string;
 }
 
 export interface Review {
   cases?: Case[];
   total: number;
   newest?: string;
+  expired: number;
   memql: string;
 }
 
@@ -19,6 +21,16 @@ export const KINDS = {
     label: 'Contradiction',
     question: 'Which one is true?',
     why: 'They contradict each other, and assistants are given both.',
+  },
+  pending: {
+    label: 'Held back',
+    question: 'May assistants use this?',
+    why: 'No assistant is given it until you keep it.',
+  },
+  contradiction: {
+    label: 'Possible contradiction',
+    question: 'Can both be true?',
+    why: 'Their wording suggests not, and assistants are given both.',
   },
   proposal: {
     label: 'Proposal',
@@ -37,6 +49,7 @@ export const DONE = {
   retract: 'Marked wrong',
   archive: 'Put away',
   prefer: 'Kept one and marked the other wrong',
+  supersede: 'Replaced the older one',
   merge: 'Merged',
 };
 
