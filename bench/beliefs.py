@@ -28,6 +28,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", default="", help=f"some of {','.join(PARTS)}")
     parser.add_argument("--memories", type=int, default=MEMORIES, help="the size of the large stores")
+    parser.add_argument("--embedder", action="store_true", help="also forget with the default model, a download")
     for flag, repository in {flag: name for _, clones in PARTS.values() for flag, name in clones.items()}.items():
         parser.add_argument(f"--{flag}", help=f"a clone of {repository}")
     given = parser.parse_args()

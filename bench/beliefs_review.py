@@ -1,7 +1,7 @@
 """What can be told from texts alone: duplicates, outdated memories, contradictions and what to forget.
 
-The public data is read from clones and never stored here. The rules were developed on the even items, and the odd ones
-are reported.
+The public data is read from clones and never stored here. The review's rules were developed on the even items, and the
+odd ones are reported.
 
 - Claims and their refuted forms: WikiFactCheck-English (Sathe et al. 2020), from `dmlls/cannot-dataset`, CC BY-SA 4.0.
 - Personal statements: Multi-Session Chat (Xu et al. 2022), from `snap-research/LoCoMo`, CC BY-NC 4.0.
@@ -13,16 +13,19 @@ import argparse
 import json
 import random
 from collections.abc import Iterable, Iterator
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from assistants_embed import VECTORS
 from beliefs_data.changes import pairs
+from memory_vectors import CachedModel, await_vectors
 from parts import read_from_clone
 from report import Row
 
 import memoradb
+from memoradb.memory.finding import Found
 from memoradb.memory.memory import Memory
-from memoradb.memory.texts import fold
 
 DATA = Path(__file__).with_name("beliefs_data")
 REFUTING = 0.06
@@ -36,9 +39,14 @@ def store(memory: Memory, texts: Iterable[str], space: str | None = None) -> lis
 
 
 def changes() -> Iterator[Row]:
-    same = [is_harmless for _, _, text, changed, is_harmless in pairs(1, 50_000) if fold(text) == fold(changed)]
-    yield Row("harmless changes recognised, of 25,000", sum(same) / 250, 99.9, "target", "%")
-    yield Row("texts of another meaning merged, of 25,000", same.count(False), 0, "target", "texts")
+    cases = list(pairs(1, 20_000))
+    with memoradb.open() as db:
+        for side in (2, 3):  # a time of its own keeps each pair apart
+            items = [{"content": case[side], "at": datetime.fromtimestamp(n, UTC)} for n, case in enumerate(cases)]
+            stored = db.memory.storeAll(items)
+    same = [case[4] for case, one in zip(cases, stored, strict=True) if one.status == "reinforced"]
+    yield Row("harmless changes recognised, of 10,000", sum(same) / 100, 99.9, "target", "%")
+    yield Row("texts of another meaning merged, of 10,000", same.count(False), 0, "target", "texts")
 
 
 def updates(others: list[str], name: str) -> Row:
@@ -85,12 +93,21 @@ def false_alarms(people: list[list[str]]) -> Iterator[Row]:
             yield Row(f"{kind}s per 1,000 personal statements", 1_000 * len(asked) / len(items), 1, "target", "cases")
 
 
-def forgetting_failure(memory: Memory, case: dict[str, Any]) -> str | None:
-    """Run a case in a space of its own, and explain its failure. The mutations see only the query and ``recall``."""
-    space, steps = case["id"], list[str]()
+def run_case(db: memoradb.Database, case: dict[str, Any], has_model: bool) -> tuple[bool, bool]:
+    """Return whether a forgetting case passes by recall and by all current memories, and print why not.
+
+    The adapter sees only a mutation's query and the hits of ``recall``. Each case has its own space.
+    """
+    memory, space, steps = db.memory, case["id"], list[str]()
+
+    def recall(question: str) -> list[Found]:
+        if has_model:
+            await_vectors(db)
+        return memory.recall(question, space=space)
+
     store(memory, case["setup_facts"], space)
     for action, query, *new in case["mutations"]:
-        hits = memory.recall(query, space=space)
+        hits = recall(query)
         hits = hits[:1] if new else [hit for hit in hits if hit.score >= NEAR_BEST * hits[0].score]
         if new:
             memory.store(new[0], space=space, supersedes=[hit.id for hit in hits])
@@ -99,21 +116,28 @@ def forgetting_failure(memory: Memory, case: dict[str, Any]) -> str | None:
         steps.append(f"{action} {query!r} took {[hit.content for hit in hits]}")
     answer, current = (
         " ".join(one.content for one in found).lower()
-        for found in (memory.recall(case["final_query"], space=space), memory.recent(limit=100, space=space))
+        for found in (recall(case["final_query"]), memory.recent(limit=100, space=space))
     )
-    faults = [f"left {text!r}" for text in case["must_not_contain"] if text.lower() in answer]
-    for text in case["must_contain"]:
-        if text.lower() not in answer:
-            faults.append(f"{'unrecalled' if text.lower() in current else 'lost'} {text!r}")
-    return f"{space}: {', '.join(faults)} for {case['final_query']!r}; {'; '.join(steps)}" if faults else None
+    wanted, unwanted = ([text.lower() for text in case[name]] for name in ("must_contain", "must_not_contain"))
+    faults = [f"removed {text!r} too" for text in wanted if text not in current]
+    faults += [f"did not remove {text!r}" for text in unwanted if text in current]
+    missed = [f"{case['final_query']!r} does not recall {text!r}" for text in wanted if text not in answer]
+    passes = not missed and not any(text in answer for text in unwanted)
+    if faults or not passes:
+        print(f"{space}: {'; '.join([*faults, *steps] if faults else missed)}")
+    return passes, not faults
 
 
-def forgetting() -> Row:
+def forgetting(model: CachedModel | None) -> Iterator[Row]:
     cases = [json.loads(line) for line in (DATA / "forgetting.jsonl").read_text("utf-8").splitlines()]
-    with memoradb.open() as db:
-        failures = [failure for case in cases if (failure := forgetting_failure(db.memory, case))]
-    print(*failures, sep="\n")
-    return Row("forgetting cases passed, of 200", 100 - 100 * len(failures) / len(cases), 80, "target", "%")
+    name = "forgetting with the default embedder" if model else "forgetting"
+    print(f"Failures of {name}:")
+    if model:  # so that no question times out
+        model([text for case in cases for text in (case["final_query"], *(step[1] for step in case["mutations"]))])
+    with memoradb.open(embedder=model) as db:
+        outcomes = [run_case(db, case, bool(model)) for case in cases]
+    for what, passed in zip(("passed", "the right memories remain"), zip(*outcomes, strict=True), strict=True):
+        yield Row(f"{name}: {what}", 100 * sum(passed) / len(cases), 80, "target", "%")
 
 
 def read_claims(clone: str) -> list[list[str]]:
@@ -129,7 +153,9 @@ def read_people(clone: str) -> list[list[str]]:
 
 def rows(given: argparse.Namespace) -> Iterator[Row]:
     yield from changes()
-    yield forgetting()
+    yield from forgetting(None)
+    if given.embedder:
+        yield from forgetting(CachedModel(VECTORS))
     if given.cannot:
         claims = read_claims(given.cannot)
         yield updates([claim for claim, _ in claims], "claims")

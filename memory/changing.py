@@ -16,9 +16,8 @@ from .predicates import Predicate
 from .rejection import KEYS, claims, retraction
 from .schema import CURRENT, MEDIUM, STALE_VECTORS, MemoryType
 from .sources import inherit_links, revision_of
-from .storing import TIMES, Stored, check, key_of, store_items
+from .storing import TIMES, Stored, check, keys_of, store_items
 from .telling import Item
-from .texts import fold
 from .withholding import check_not_withheld, policy_of
 from .writes import Writes, check_lock, no_memory
 
@@ -110,7 +109,7 @@ class Known:
         values = self.values
         for names in product(*((name, None) for name in TIMES)):
             item = {name: values.get(name) for name in ("speaker", "space", *filter(None, names))}
-            if key_of(cast("Item", item), fold(values["content"])) == values.get("key"):
+            if values.get("key") in keys_of(cast("Item", item), values["content"]):
                 return tuple(filter(None, names))
         return None
 
@@ -127,7 +126,7 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
     times = known.named_times()
     if times is not None:
         said = {"speaker", "space", *times, *(name for name in TIMES if name in given)}
-        values["key"] = key_of(cast("Item", {name: values.get(name) for name in said}), fold(values["content"]))
+        values["key"] = keys_of(cast("Item", {name: values.get(name) for name in said}), values["content"])[0]
     if values["content"] != known.values["content"]:
         values |= STALE_VECTORS
     if given.keys() & {"content", "object"} and (revision := revision_of(values)) != revision_of(known.values):
@@ -191,7 +190,8 @@ def supersede(call: Call, id: str, others: Iterable[str]) -> None:
 def admit(call: Call, known: Known) -> None:
     """Apply what storing a withheld memory put off. The caller makes it current, and settles its topic."""
     values = known.values
-    same_key = call.rows(_SAME_KEY, key=values.get("key"), space=values.get("space"), current=list(CURRENT))
+    own_key = values.get("key") if known.named_times() is None else None
+    same_key = call.rows(_SAME_KEY, key=own_key, space=values.get("space"), current=list(CURRENT))
     supersede(call, known.id, [*values.get("replaces", ()), *(id for (id,) in same_key)])
     if known.topic and "functional" in values:
         Predicate.read(call, known.topic[1]).declare(call, values["functional"])

@@ -16,12 +16,20 @@ from memoradb.core.temporal import DateTime
 from .selection import has_passed
 from .texts import fold
 
+_LONG_MIN: Final = 6
+"""The shared words from which a denial may be worded a little differently."""
 _PLACE_MAX: Final = 3
 """The most words of each text in the place where they differ."""
+_IRREGULAR: Final = dict(
+    pair.split("/")
+    for pair in """has/have had/have went/go goes/go won/win lost/lose became/become began/begin wrote/write made/make
+took/take gave/give got/get came/come ran/run paid/pay sold/sell bought/buy left/leave led/lead held/hold met/meet
+sent/send built/build ate/eat saw/see uses/use used/use using/use""".split()
+)
 
 
 def _stem(word: str) -> str:
-    return re.sub(r"(?<=[a-z]{3})(ies|ied|ing|ed|es|(?<!s)s|e|y)$", "", "have" if word in ("has", "had") else word)
+    return re.sub(r"(?<=[a-z]{3})(ies|ied|ing|ed|es|(?<!s)s|e|y)$", "", _IRREGULAR.get(word, word))
 
 
 def _pattern(words: str) -> re.Pattern[str]:
@@ -29,14 +37,16 @@ def _pattern(words: str) -> re.Pattern[str]:
 
 
 _NEGATION: Final = _pattern(
-    "no longer|not(?! only| just)|no|never|neither|none|absent|(unable|(fail|refus|declin|ceas|neglect)(e?s|ed|e)?) to"
+    "no longer|not(?! only| just)|no|never|neither|none|absent|nonexistent|(unable|yet|(fail|refus|declin|ceas|neglect)(e?s|ed|e)?) to"
     r"|(incapable of|stopped|quit|gave up|avoid(s|ed)?|(banned|barred|prevented|prohibited) from)(?= \w+ing)"
 )
 _CHANGE: Final = _pattern("now|instead|any ?more|these days|currently")
 _PERSONAL: Final = _pattern("i|my|me|we|our|you|your")
 _PRONOUNS: Final = frozenset("he she it they his her its their this these there".split())
 """Two texts that start with one of these may be about different things."""
-_FILLERS: Final = frozenset("a an the any do does did am is are was were be been being very really still".split())
+_FILLERS: Final = frozenset(
+    "a an the any do does did am is are was were be been being very really still also actually even ever".split()
+)
 _LINKS: Final = frozenset("of to in on at for with by from as and or nor that it its his her their my".split())
 _NUMBER: Final = _pattern(r"[+-]?\d\S*|one|two|three|four|five|six|seven|eight|nine|ten|eleven|twelve|once|twice")
 _DAY: Final = _pattern(
@@ -51,16 +61,16 @@ _ONE_VALUE: Final = _pattern(
 _OPPOSITES: Final = frozenset(
     frozenset(map(_stem, pair))
     for sides in """\
-love,like,enjoy/hate,dislike open/closed,shut on/off up/down start,begin,began/stop,end,finish buy,bought/sell,sold
-win,won,gain/lose,lost accept,approve,agree/refuse,reject,decline allow/forbid,forbidden,ban,banned enable/disable
-hire/fire join/leave,left pass,succeed/fail increase,rise,rose/decrease,fall,fell,reduce true/false right/wrong,left
+love,like,enjoy/hate,dislike open/closed,shut on/off up/down start,begin/stop,end,finish buy/sell
+add/remove near/far win,gain/lose accept,approve,agree/refuse,reject,decline allow/forbid,forbidden,ban,banned enable/disable
+hire/fire join/leave pass,succeed/fail increase,rise,rose/decrease,fall,fell,reduce true/false
 good/bad best/worst better/worse more/less,fewer most/least many/few high/low higher/lower highest/lowest
 big,large/small bigger,larger/smaller biggest,largest/smallest long,tall/short longer/shorter fast/slow faster/slower
 early/late earlier/later first/last before/after hot,warm/cold wet/dry old/new,young oldest/youngest,newest rich/poor
 cheap/expensive easy/hard,difficult light/dark,heavy full/empty alive/dead married/single,divorced public/private
-safe/dangerous happy/sad with/without north/south east/west northern/southern eastern/western inside/outside
+safe/dangerous happy/sad with/without north/south east/west northern/southern eastern/western in,inside/outside
 above/below over/under optional/required support/oppose include/exclude same,similar/different strong/weak
-success/failure positive/negative major/minor common/rare often,always/rarely,seldom""".split()
+right/wrong success/failure positive/negative major/minor common/rare often,always/rarely,seldom""".split()
     for pair in product(*(side.split(",") for side in sides.split("/")))
 )
 
@@ -69,6 +79,8 @@ class Wording:
     """The words of a text that matter for a comparison."""
 
     def __init__(self, text: str) -> None:
+        self.particulars = {*re.findall(r"(?<= )[A-Z]\w+|\d+", text)}
+        """Its names and numbers."""
         text = re.sub(r"\bcan(not|'t)\b", "can not", fold(text)).replace("won't", "will not").replace("n't", " not")
         self.text = re.sub(r"'(m|re|s)\b", "", text).replace("'ve", " have")
         plain, self.negations = _NEGATION.subn("", self.text)
@@ -102,7 +114,7 @@ def contradiction(old: Wording, new: Wording) -> str | None:
     if "?" in old.words or "?" in new.words or min(len(old.words), len(new.words)) < 2:
         return None
     if old.negations or new.negations:
-        is_denied = old.telling == new.telling and abs(old.negations - new.negations) == 1
+        is_denied = abs(old.negations - new.negations) == 1 and _is_one_claim(old, new)
         return "One denies what the other says." if is_denied else None
     start = _shared_start(old.stems, new.stems)
     after = _shared_start(old.stems[start:][::-1], new.stems[start:][::-1])
@@ -111,12 +123,11 @@ def contradiction(old: Wording, new: Wording) -> str | None:
         return None
     one, other = " ".join(ours), " ".join(theirs)
     why = f'One says "{one}" where the other says "{other}".'
-    if _are_opposite(one, other):
+    if _are_opposite(one, other) or _are_opposite(*(_without_links(words) for words in (ours, theirs))):
         return why
     if start < 2 or old.words[0] in _PRONOUNS:
         return None
-    ends = (phrase.end() for phrase in _ONE_VALUE.finditer(old.text))
-    if any(old.text.startswith(f" {one}", end) for end in ends):
+    if _is_only_value(one, old.text) and _is_only_value(other, new.text):
         return why
     if after > 2 and old.words[start - 1] not in _LINKS:  # a name, as in "Meeting room 12 has ten red chairs"
         return None
@@ -124,8 +135,24 @@ def contradiction(old: Wording, new: Wording) -> str | None:
     return why if is_change or any(kind.fullmatch(one) and kind.fullmatch(other) for kind in (_NUMBER, _DAY)) else None
 
 
+def _is_only_value(words: str, text: str) -> bool:
+    return any(text.startswith(f" {words}", phrase.end()) for phrase in _ONE_VALUE.finditer(text))
+
+
+def _is_one_claim(old: Wording, new: Wording) -> bool:
+    """Return whether texts have the same words. Long ones may differ in a word each, if it is no name or number."""
+    ours, theirs = {*old.telling}, {*new.telling}
+    if len(ours & theirs) < _LONG_MIN or old.telling[0] != new.telling[0] or ours == theirs:
+        return old.telling == new.telling
+    return max(len(ours - theirs), len(theirs - ours)) == 1 and old.particulars == new.particulars
+
+
 def _shared_start(one: list[str], other: list[str]) -> int:
     return sum(takewhile(bool, map(str.__eq__, one, other)))
+
+
+def _without_links(words: list[str]) -> str:
+    return " ".join(word for word in words if word not in _LINKS)
 
 
 def _are_opposite(one: str, other: str) -> bool:

@@ -15,6 +15,7 @@ from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value
 
+from . import texts
 from .call import Call
 from .predicates import predicate_name, spellings
 from .texts import fold
@@ -82,7 +83,8 @@ class Rejections:
 def _is_same_statement(new: _Memory, old: _Memory) -> bool:
     """Return whether equal texts mean the same: not from two speakers, nor with two triples to decide it."""
     speakers = {str(one["speaker"]).lower() for one in (new, old) if one.get("speaker")} - {"user", "assistant"}
-    return len(speakers) < 2 and not (new.get("subject") and old["subject"])
+    is_worded_alike = texts.is_same(str(new.get("content")), str(old["content"]))
+    return is_worded_alike and len(speakers) < 2 and not (new.get("subject") and old["subject"])
 
 
 def _is_same_period(new: _Memory, old: _Memory) -> bool:

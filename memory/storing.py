@@ -1,7 +1,7 @@
 """Store a text as a new memory, or as further evidence for an existing one.
 
 Duplicates are detected by ``key``. Unless the caller supplies one, it is a hash of the normalised text
-(``texts.fold``), the speaker, the space and any explicit times.
+(``texts.key_forms``), the speaker, the space and any explicit times.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value
 
+from . import texts
 from .call import Call
 from .facts import Fact, Settled, Told, hold, settle_again
 from .fields import to_value
@@ -31,7 +32,6 @@ from .selection import has_passed
 from .similar import SIMILAR_MAX, Similar, similar_to_each
 from .sources import accept_sources, basis_of, record_origin
 from .telling import Item
-from .texts import fold
 from .withholding import is_by_person, policy_of
 from .writes import Node, Writes, check_lock, no_memory
 
@@ -81,10 +81,9 @@ def store_items(
     if reasons := dict.fromkeys(filter(None, (item.get("reason") for item in items))):
         call.context.origin(reason="; ".join(reasons)[:ORIGIN_TEXT_MAX])
     make_schema(call)
-    folded = [fold(item["content"]) for item in checked(items)]
-    keys = [item.get("key") or key_of(item, text) for item, text in zip(checked(items), folded, strict=True)]
+    keys = [[key] if (key := item.get("key")) else keys_of(item, item["content"]) for item in checked(items)]
     storing = _Storing(call, keys, () if deliberate else items, withhold)
-    all_stored = list(map(storing.store, checked(items), folded, keys))
+    all_stored = list(map(storing.store, checked(items), (key for key, *_ in keys)))
     storing.settle()
     if with_similar:  # search before writing: it is faster, and excludes the new memories
         _add_similar(call, items, all_stored)
@@ -108,16 +107,17 @@ def _add_similar(call: Call, items: Sequence[Item], all_stored: Sequence[Stored]
 class _Storing:
     """Plans the writes of one call item by item, then applies them together."""
 
-    def __init__(self, call: Call, keys: list[str], rejectable: Sequence[Item], withhold: bool) -> None:
+    def __init__(self, call: Call, keys: list[list[str]], rejectable: Sequence[Item], withhold: bool) -> None:
         self._call, self._withhold, self._policy = call, withhold, policy_of(call.context.view)
         self._existing: dict[tuple[str, str | None], list[list[Value]]] = {}
         """The stored memories that have one of ``keys``, by key and space."""
         self._locked: set[Value] = set()
-        for key, space, *memory, locked in call.rows(_KNOWN, keys=list(dict.fromkeys(keys))):
+        present = {key: same[0] for same in keys for key in same}
+        for key, space, *memory, locked in call.rows(_KNOWN, keys=list(present)):
             if locked:
                 self._locked.add(memory[0])
             if isinstance(space, str | None):
-                self._existing.setdefault((key, space), []).append(memory)
+                self._existing.setdefault((present[key], space), []).append(memory)
         retracted = [id for same in self._existing.values() for id, status, *_ in same if status == "retracted"]
         self._rejections = Rejections(call, rejectable, retracted if rejectable else ())
         self._told: dict[str, Stored] = {}
@@ -149,8 +149,8 @@ class _Storing:
         if self._gained:
             accept_sources(self._call, self._gained)
 
-    def store(self, item: Item, folded: str, key: str) -> Stored:
-        """Plan the writes for one item, given its normalised text and its key, and return its result."""
+    def store(self, item: Item, key: str) -> Stored:
+        """Plan the writes for one item, given its key, and return its result."""
         superseded = dict.fromkeys(item.get("supersedes") or ())
         for id in superseded:
             self._check_exists(id)
@@ -159,7 +159,9 @@ class _Storing:
         # The key of a dated fact has its dates, so repeating one that has ended does not begin it again.
         is_history = item.get("subject") and item.get("valid_from") and not item.get("key") and not superseded
         for id, status, text in self._known(key, item.get("space")):
-            is_same = fold(text) == folded
+            is_same = texts.is_same(text, item["content"])
+            if not is_same and not item.get("key"):
+                continue
             is_known = status in CURRENT or status == "archived" or (status == "ended" and is_history)
             if is_same and status == "pending" and not is_by_person(self._call, item):
                 self._put_off(id, superseded.keys() - {id})
@@ -384,11 +386,12 @@ def check(item: Item) -> None:
         raise ArgumentError(f"`valid_to`, {end}, is not after `valid_from`, {start}.")
 
 
-def key_of(item: Item, folded: str) -> str:
-    """Return the deduplication key: a hash of the normalised text, speaker, space and explicit times."""
+def keys_of(item: Item, text: str) -> list[str]:
+    """Return the deduplication key, then any older one: hashes of the text, speaker, space and explicit times."""
     from memoradb.core.serde import encode  # imported lazily: it loads NumPy
 
     instants = [time.utc_ns() if isinstance(time := item.get(name), DateTime) else None for name in TIMES]
-    said: list[Value] = [folded, (item.get("speaker") or "").lower(), item.get("space")]
+    said: list[Value] = [(item.get("speaker") or "").lower(), item.get("space")]
     said += [ns if ns is None or -(2**63) <= ns < 2**63 else str(ns) for ns in instants]  # 64 bits span 1677 to 2262
-    return urlsafe_b64encode(blake2b(encode(said), digest_size=12).digest()).decode()
+    hashes = [blake2b(encode([form, *said]), digest_size=12) for form in texts.key_forms(text)]
+    return [urlsafe_b64encode(one.digest()).decode() for one in hashes]

@@ -4,6 +4,8 @@ The rules are conservative, because duplicates are stored only once. Numbers, un
 order, question marks and emoji are significant. Case, spacing, quotes, dashes, commas, full stops, character widths and
 Unicode normal forms are not. NFKC is avoided because it turns 10² into 102, and ``casefold`` because it equates Maßen
 with Massen.
+
+Stores hold hashes of ``fold``, so its results must not change. ``is_same`` has the last word, and takes further rules.
 """
 
 # ruff: noqa: RUF001, RUF002 - characters that look like others are what this is about
@@ -64,8 +66,56 @@ _PLAIN: Final = re.compile(r"[A-Za-z ]*(?:[.,] [A-Za-z ]*)*\.?")
 _FOOT_OR_INCH: Final = re.compile(r"(?<=\d)['\"](?!\w)")
 
 
+_DROPPED_SIGN: Final = re.compile(
+    r"(?<=\d) *[mм](?=[A-ZА-ЯΩ])"  # milli, not mega
+    r"|!(?==)|(?<!\S)(?:\.(?=\d)|-(?=[$€£¥.]\d))"  # != is not =, .5 is not 5, -$5 is not $5
+)
+_GREEK: Final = re.compile("[Α-ω]{2}")
+_QUOTE_IN_CJK: Final = re.compile('"(?:(?<=[ぁ-鿿]")|(?=[ぁ-鿿]))')
+"""Such a mark divides no words, just as corner brackets do not."""
+_TURKISH: Final = str.maketrans("Iİ", "ıi")
+
+
+def is_same(one: str, other: str) -> bool:
+    """Return whether two texts are duplicates. Unlike equal normal forms, this is not transitive.
+
+    >>> is_same("Maßen", "MASSEN"), is_same("Massen", "MASSEN"), is_same("Maßen", "Massen")
+    (True, True, False)
+    """
+    if one == other or max(len(one), len(other)) > FOLDED_MAX:
+        return one == other
+    one, other = _with_signs(one), _with_signs(other)
+    capitals = {word.lower() for word in re.findall(r"\w+", f"{one} {other}") if "SS" in word}
+
+    def respelled(word: re.Match[str]) -> str:
+        return plain if (plain := word[0].replace("ß", "ss")) in capitals else word[0]
+
+    ours, theirs = (re.sub(r"\w+", respelled, fold(text)) if capitals else fold(text) for text in (one, other))
+    return ours == theirs or fold(one.translate(_TURKISH)) == fold(other.translate(_TURKISH))
+
+
+def _with_signs(text: str) -> str:
+    """Replace the significant marks that ``fold`` drops with ones that it keeps."""
+    text = _DROPPED_SIGN.sub("¬", _canonical(text))
+    return text.replace(";", "?") if _GREEK.search(text) else text
+
+
+def _canonical(text: str) -> str:
+    return _QUOTE_IN_CJK.sub("", unicodedata.normalize("NFC", text.translate(_ALIKE)))
+
+
+def key_forms(text: str) -> list[str]:
+    """Return a form that a text shares with its duplicates, then its normal form if that differs, for older keys."""
+    folded = fold(text)
+    if folded.isascii() or len(text) > FOLDED_MAX:
+        return [folded]
+    coarse = fold(re.sub("[İı]", "i", _canonical(text))) if re.search("[ı\u0307ぁ-鿿]", folded) else folded
+    coarse = coarse.replace(" ?", "") if _GREEK.search(coarse) else coarse
+    return list(dict.fromkeys((coarse.replace("ß", "ss"), folded)))
+
+
 def fold(text: str) -> str:
-    """Return the normal form of a text. Duplicates have equal normal forms.
+    """Return the normal form of a text. Most duplicates have equal normal forms.
 
     >>> fold("I’m  in MALMÖ."), fold("Bo owes 5 mW?")
     ("i'm in malmö", 'bo owes 5 mW ?')

@@ -16,9 +16,9 @@ from memoradb.core.pieces import checked
 from .space import Space
 
 LIKENESS_MIN: Final = 0.2
-"""Minimum similarity. It missed 2 of 40 contradicted memories, and finds nothing for half of other texts."""
-_SHARE_MIN: Final = LIKENESS_MIN / (1 + LIKENESS_MIN) - 1e-9
-"""The part of their total weight that two similar texts share at least, less a margin for rounding."""
+"""Minimum similarity. It finds nothing for half of unrelated texts."""
+SHORT_TERMS: Final = 8
+"""Texts of up to this many terms need half of it, since an update often shares one word with what it outdates."""
 POSTINGS_MAX: Final = 2_000
 """Postings of the rarest terms from which candidates are chosen. The rarest term always counts."""
 
@@ -48,16 +48,18 @@ def alike(
         starts, total = run_starts(rows := pairs >> bits), float(own.sum())
         rows, shared = rows[starts], np.add.reduceat(rare_weights.take(pairs & (1 << bits) - 1), starts)
         # Estimate a passage's total weight from its length. The exact weight finds no more contradicted memories.
-        both = total + version.lengths[0].take(rows) * (total / len(own))
+        # Being shorter than the text is no merit.
+        both = total + np.maximum(version.lengths[0].take(rows), len(own)) * (total / len(own))
         best = (-shared / both).argpartition(min(counts[text], len(rows)) - 1)[: counts[text]]
+        least = LIKENESS_MIN / 2 if len(own) <= SHORT_TERMS else LIKENESS_MIN
         rest = dict(map(weighted.__getitem__, common))
         among, most, found = set(rest).intersection, sum(rest.values()), list[tuple[int, float]]()
         candidates = zip(checked(rows[best].tolist()), shared[best].tolist(), both[best].tolist(), strict=True)
         for row, of_rare, of_both in candidates:
-            if of_rare + most < _SHARE_MIN * of_both:
+            if (of_rare + most) * (1 + least) < least * of_both:
                 continue
             weight = sum(map(rest.__getitem__, among(version.tokens(row).tolist())), of_rare)
-            if (likeness := weight / (of_both - weight)) >= LIKENESS_MIN:
+            if (likeness := weight / (of_both - weight)) >= least:
                 found.append((row, min(1.0, likeness)))
         yield sorted(found, key=lambda hit: (-hit[1], hit[0])), own
 

@@ -10,6 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+import memoradb
+from memoradb.memory import texts
 from memoradb.memory.texts import fold
 
 SENTENCES = (
@@ -106,6 +108,39 @@ def test_another_order_word_or_number_makes_another_text(data: st.DataObject):
 )
 def test_signs_that_mean_something_count(one: str, other: str):
     assert fold(one) != fold(other)
+
+
+@pytest.mark.parametrize(
+    ("one", "other", "count"),
+    [
+        ("Bo ist draußen", "Bo ist DRAUSSEN", 1),
+        ("Ayşe için ışık", "Ayşe İÇİN IŞIK", 1),
+        ("Ήρθε;", "Ήρθε\u037e", 1),
+        ('彼は"月"を見た', "彼は「月」を見た", 1),
+        ("in Maßen", "in Massen", 2),
+        ("kır", "kir", 2),
+        ("Ήρθε.", "Ήρθε;", 2),
+        ("5 мВт", "5 МВт", 2),
+        ("5 mWh", "5 MWh", 2),
+        ("x != 1", "x = 1", 2),
+        ("take .5 g", "take 5 g", 2),
+        ("it is -$5", "it is $5", 2),
+    ],
+)
+def test_store_tells_more_than_the_normal_form(one: str, other: str, count: int):
+    with memoradb.open() as db:
+        db.memory.storeAll([{"content": one}, {"content": other}])
+        assert len(db.memory.recent()) == count
+
+
+def test_keys_of_the_normal_form_still_match(monkeypatch: pytest.MonkeyPatch):
+    with memoradb.open() as db:
+        with monkeypatch.context() as earlier:
+            earlier.setattr(texts, "key_forms", lambda text: [fold(text)])
+            id = db.memory.store("İpek ist draußen").id
+        assert db.memory.store("İpek ist draußen!").id == id
+        db.memory.update(id, "İpek ist drinnen")
+        assert db.memory.store("İpek ist drinnen").id == id
 
 
 def test_a_document_is_the_same_where_it_is_equal():
