@@ -1,6 +1,6 @@
 """Guess from the wording whether two similar English texts contradict or repeat each other.
 
-Only texts that agree in everything but one place count as contradicting. That misses most contradictions, but looser
+Only texts that agree in nearly everything count as contradicting. That misses most contradictions, but looser
 rules are wrong too often to be worth a person's time. A guess only ever becomes a question in the review.
 """
 
@@ -37,7 +37,8 @@ def _pattern(words: str) -> re.Pattern[str]:
 
 
 _NEGATION: Final = _pattern(
-    "no longer|not(?! only| just)|no|never|neither|none|absent|nonexistent|(unable|yet|(fail|refus|declin|ceas|neglect)(e?s|ed|e)?) to"
+    "no longer|not(?! only| just)|no|never|neither|none|absent|nonexistent"
+    "|(unable|yet|(fail|refus|declin|ceas|neglect)(e?s|ed|e)?) to"
     r"|(incapable of|stopped|quit|gave up|avoid(s|ed)?|(banned|barred|prevented|prohibited) from)(?= \w+ing)"
 )
 _CHANGE: Final = _pattern("now|instead|any ?more|these days|currently")
@@ -61,16 +62,17 @@ _ONE_VALUE: Final = _pattern(
 _OPPOSITES: Final = frozenset(
     frozenset(map(_stem, pair))
     for sides in """\
-love,like,enjoy/hate,dislike open/closed,shut on/off up/down start,begin/stop,end,finish buy/sell
-add/remove near/far win,gain/lose accept,approve,agree/refuse,reject,decline allow/forbid,forbidden,ban,banned enable/disable
-hire/fire join/leave pass,succeed/fail increase,rise,rose/decrease,fall,fell,reduce true/false
+love,like,enjoy/hate,dislike open/closed,shut on/off up/down start,begin/stop,end,finish buy/sell add/remove
+near/far win,gain/lose accept,approve,agree/refuse,reject,decline allow/forbid,forbidden,ban,banned
+enable/disable hire/fire join/leave pass,succeed/fail increase,rise,rose/decrease,fall,fell,reduce true/false
 good/bad best/worst better/worse more/less,fewer most/least many/few high/low higher/lower highest/lowest
-big,large/small bigger,larger/smaller biggest,largest/smallest long,tall/short longer/shorter fast/slow faster/slower
-early/late earlier/later first/last before/after hot,warm/cold wet/dry old/new,young oldest/youngest,newest rich/poor
-cheap/expensive easy/hard,difficult light/dark,heavy full/empty alive/dead married/single,divorced public/private
-safe/dangerous happy/sad with/without north/south east/west northern/southern eastern/western in,inside/outside
-above/below over/under optional/required support/oppose include/exclude same,similar/different strong/weak
-right/wrong success/failure positive/negative major/minor common/rare often,always/rarely,seldom""".split()
+big,large/small bigger,larger/smaller biggest,largest/smallest long,tall/short longer/shorter fast/slow
+faster/slower early/late earlier/later first/last before/after hot,warm/cold wet/dry old/new,young
+oldest/youngest,newest rich/poor cheap/expensive easy/hard,difficult light/dark,heavy full/empty alive/dead
+married/single,divorced public/private safe/dangerous happy/sad with/without north/south east/west
+northern/southern eastern/western in,inside/outside above/below over/under optional/required support/oppose
+include/exclude same,similar/different strong/weak right/wrong success/failure positive/negative major/minor
+common/rare often,always/rarely,seldom""".split()
     for pair in product(*(side.split(",") for side in sides.split("/")))
 )
 

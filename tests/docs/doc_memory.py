@@ -144,6 +144,8 @@ RETURN cases[0].kind AS kind, total""",
 CALL memory.store('Ada may like jazz', {proposed: true}) YIELD id
 CALL memory.decide(id, 'keep') YIELD ids
 RETURN size(ids) AS kept""",
+    "policy": "CALL memory.policy() YIELD proposed, days RETURN proposed, days",
+    "setPolicy": "CALL memory.setPolicy({types: ['emotion']}) YIELD withheld RETURN withheld",
     "keepAll": """\
 CALL memory.review() YIELD newest
 CALL memory.keepAll(newest) YIELD ids
