@@ -21,7 +21,7 @@ _LONG_MIN: Final = 6
 _PLACE_MAX: Final = 3
 """The most words of each text in the place where they differ."""
 _IRREGULAR: Final = dict(
-    pair.split("/")
+    str(pair).split("/")
     for pair in """has/have had/have went/go goes/go won/win lost/lose became/become began/begin wrote/write made/make
 took/take gave/give got/get came/come ran/run paid/pay sold/sell bought/buy left/leave led/lead held/hold met/meet
 sent/send built/build ate/eat saw/see uses/use used/use using/use""".split()

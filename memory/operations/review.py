@@ -37,6 +37,7 @@ PROPOSERS: Final[dict[str, Callable[[Call, int], Iterable[tuple[str, str]]]]] = 
 """Further kinds of cases. Each function returns the id and the reason for up to a number of memories."""
 
 _SEEN: Final = "MATCH (m:Memory) WHERE m.reviewed_earlier = true RETURN coalesce(max(id(m)), -1)"
+_OLDEST: Final = f"MATCH (m:Memory) WHERE m.id >= $id RETURN coalesce(min(id(m)), {2**63 - 1})"
 _DISPUTED: Final = f"""\
 MATCH (m:Memory)-[:CONTRADICTS]-(other:Memory)
 WHERE m.status IN {list(CURRENT)} AND other.status IN {list(CURRENT)} AND m <> other
@@ -48,7 +49,7 @@ _UNDECIDED: Final = f"""\
 MATCH (m:Memory) WHERE m.status IN {[*CURRENT, "pending"]} AND {IS_MEMORY}
   AND ({_URGENT} OR m.reviewed = false
     OR m.reviewed IS NULL AND id(m) > $seen AND (m.source IS NULL OR m.source <> 'human_curation'))"""
-_IS_FRESH: Final = f"m.id >= $oldest OR m.checked_at >= datetime($since) OR {_LASTING}"
+_IS_FRESH: Final = f"id(m) >= $oldest OR m.checked_at >= datetime($since) OR {_LASTING}"
 _WAITING: Final = f"""\
 {_UNDECIDED}
   AND (m.valid_to IS NULL OR m.valid_to > datetime() OR m.status <> 'active')
@@ -115,7 +116,7 @@ def review(
         "disputed": disputed,
         "limit": max(limit, COMPARED_MIN),
     }
-    parameters |= {"oldest": first_id_at(since_ns), "since": str(at_instant(since_ns, 0))}
+    parameters |= {"oldest": call.rows(_OLDEST, id=first_id_at(since_ns))[0][0], "since": str(at_instant(since_ns, 0))}
     match = _EXPIRED if expired else _WAITING
     ((total, last),) = call.rows(f"{match}\nRETURN count(*), max(id(m))", **parameters)
     rows = call.rows(f"{match}\n{_FIRST}", **parameters) if total and limit else []

@@ -31,7 +31,7 @@
 {/snippet}
 
 {#snippet list(name: List, legend: string, offered: string[])}
-  {@const chosen = policy?.[name] ?? []}
+  {const chosen = $derived(policy?.[name] ?? [])}
   {#if offered.length || chosen.length}
     <fieldset onchange={(e) => saveList(name, e.currentTarget)}>
       <legend>{legend}</legend>
