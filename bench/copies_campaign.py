@@ -2,13 +2,14 @@
 
     python bench/copies_campaign.py [RUNS [SEED]]
 
-Each run forks a backup and kills it with SIGKILL at one of its file operations, then lets two backups race, while this
-process writes. A restore is killed and resumed likewise. The restored state, and an earlier one read from its history,
-must have the hashes that the source had. The kills rotate through every step.
+Each run forks a backup and kills it with SIGKILL at one of its file operations, then resumes it, at times twice at
+once, while this process writes. A restore is killed and resumed likewise. The restored state, and an earlier one read
+from its history, must have the hashes that the source had. The kills rotate through every step.
 """
 
 from __future__ import annotations
 
+import gc
 import itertools
 import json
 import os
@@ -21,9 +22,11 @@ import time
 import traceback
 from collections import Counter
 from collections.abc import Callable
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from multiprocessing import get_context
 from unittest.mock import patch
 
 from memoradb.backup.folder import Folder
@@ -36,6 +39,7 @@ from memoradb.memql.session import QueryEngine
 from memoradb.storage.engine import Engine
 
 RUNS_A_DATABASE = 10
+PROCESSES = 2
 STEPS = frozenset(("os.rename", "os.link", "os.remove", "os.mkdir", "os.rmdir"))
 STATEMENTS = (
     "MERGE (n:Item {key: $key}) SET n.text = $text",
@@ -56,6 +60,7 @@ def fork(work: Callable[[], object], kill_at: int = 0) -> int:
                 os.kill(os.getpid(), signal.SIGKILL)
 
     try:
+        gc.disable()  # it would copy the parent's pages
         sys.addaudithook(count)
         work()
     except BaseException:
@@ -110,6 +115,7 @@ class Trial:
     def run(self, is_first: bool) -> None:
         """Back up, restore and compare, or raise."""
         send = partial(back_up, f"{self.root}/data", self.target, keep=self.keep)
+        self.write()
         self.kill("full backup" if is_first else "backup", send)
         acknowledged = self.engine.position
         for child in [fork(send) for _ in range(self.chance.choice((1, 1, 1, 2)))]:
@@ -138,7 +144,14 @@ class Trial:
 
 def campaign(runs: int = 1_000, seed: int = 0) -> dict[str, int]:
     """Return the number of ``runs``, how many restored an ``equal`` state, and the counts of kills."""
-    chance, counts = random.Random(seed), Counter(runs=runs, equal=0)
+    sizes = [len(range(first, runs, PROCESSES)) for first in range(PROCESSES)]
+    with ProcessPoolExecutor(PROCESSES, get_context("fork")) as pool:
+        return {"equal": 0, **sum(pool.map(share, sizes, itertools.count(seed, 10)), Counter())}
+
+
+def share(runs: int, seed: int) -> Counter[str]:
+    """Run one process's part of the campaign."""
+    chance, counts = random.Random(seed), Counter(runs=runs)
     steps = Counter(dict.fromkeys(("full backup", "backup", "restore"), seed % 20))
     with (
         patch("memoradb.storage.log.open_segment.SEGMENT_BYTES", 8_192),
@@ -157,7 +170,7 @@ def campaign(runs: int = 1_000, seed: int = 0) -> dict[str, int]:
                 except Exception:
                     traceback.print_exc()
                 trial.engine.close()
-    return dict(counts)
+    return counts
 
 
 if __name__ == "__main__":

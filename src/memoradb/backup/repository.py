@@ -59,8 +59,9 @@ class _Manifest(_Formats, kw_only=True):
 class Repository:
     """One backup. Pieces may be read and sent from several threads."""
 
-    def __init__(self, target: Target) -> None:
+    def __init__(self, target: Target, is_reader: bool = False) -> None:
         self.target = target
+        self._is_reader = is_reader
         self.catalog = Catalog()
         self.sent_bytes = self.sent_objects = self.removed_objects = 0
         self._number = self._epoch = self._crc = 0
@@ -68,8 +69,8 @@ class Repository:
 
     @staticmethod
     def open(target: Target) -> Repository:
-        """Read an existing backup's catalog."""
-        found = Repository(target)
+        """Open an existing backup for reading."""
+        found = Repository(target, is_reader=True)
         found.refresh()
         if not found.catalog.stretches:
             raise BackupError(
@@ -209,20 +210,22 @@ class Repository:
     def _fetch(self, name: str, piece: Piece) -> bytes:
         data = self.target.read(stored := self._object(name, piece))
         if data is None:
-            raise self._damaged(stored, f"is missing, which holds part of {name}")
+            raise self._damaged(stored, f"(part of {name}) is missing")
         try:
             data = data if len(data) == piece.size else _decompress(data)
         except zstandard.ZstdError:
             data = b""
         if (len(data), crc32c(data)) != (piece.size, piece.crc):
-            raise self._damaged(stored, f"fails its checksum, and holds part of {name}")
+            raise self._damaged(stored, f"(part of {name}) fails its checksum")
         return data
 
     def read_piece(self, name: str, piece: Piece) -> bytes:
-        """Return a piece's contents, even if a concurrent backup has merged it into another."""
+        """Return a piece's contents; to a reader even if a concurrent backup has merged it into another."""
         try:
             return self._fetch(name, piece)
         except Damaged:
+            if not self._is_reader:
+                raise  # a writer must commit against the catalog that it has planned with
             self.refresh()
             now = self.catalog.files.get(name, File([])).pieces
             if piece in now:

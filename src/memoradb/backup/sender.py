@@ -93,6 +93,8 @@ class Sender:
         self._rest, self._threads = (rest, 1) if gentle else (check_cancelled, THREADS)
         self.segment: int | None = None
         """The log segment that the next round starts in, if the backup has this directory's log."""
+        self._run: int | None = None
+        """The position recorded for ``keep``, so that a retry does not count as another backup."""
         self._must_list = True
         """Whether the next round compares the target's objects with the catalog."""
 
@@ -160,7 +162,8 @@ class Sender:
                 meter.add(piece.size)
                 self._rest()
         position = max(stretch.end.position for stretch in (catalog.stretches | change.stretches).values())
-        if is_run and catalog.runs[-1:] != [position]:
+        if is_run and {position, self._run}.isdisjoint(catalog.runs):
+            self._run = position
             change.runs.append(position)
         if change != Catalog():
             self.repository.commit(change)
@@ -168,15 +171,14 @@ class Sender:
     def _tidy(self, collects: bool) -> bool:
         """Drop what is old, and bound the number of objects. Return whether an epoch was due."""
         repository = self.repository
-        remainder = self._keep and self._keep.remainder(repository)
-        is_due = remainder is not None or repository.is_epoch_over
-        if is_due:
-            try:
+        try:
+            remainder = self._keep and self._keep.remainder(repository)
+            if is_due := remainder is not None or repository.is_epoch_over:
                 repository.begin_epoch(remainder or repository.catalog)
-            except Damaged:
-                if repository.refresh():  # another backup has merged the pieces first
-                    raise Overtaken from None
-                raise
+        except Damaged:
+            if repository.refresh():  # another backup has merged or dropped the pieces first
+                raise Overtaken from None
+            raise
         if is_due or collects:
             repository.collect()
         return is_due

@@ -11,6 +11,7 @@ from memoradb.storage.disk.holds import Hold, held_files
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
+from memoradb.storage.log.place import place_of, segments
 from memoradb.storage.opening.copies import hold_checkpoint, hold_log
 
 
@@ -81,3 +82,19 @@ def test_a_hold_ends_with_its_process(tmp_path):
             assert held_files(RealVfs(), str(tmp_path)) == {"a", "b"}
         child.kill()
     assert held_files(RealVfs(), str(tmp_path)) == set()
+
+
+def test_a_hold_never_loses_to_a_removal_under_way(engine, monkeypatch):
+    archive, refused = engine._log.archive, []
+    remove = archive._remove
+
+    def hold_and_remove(number):
+        first = place_of(segments(engine.vfs, "/d/log")[0][0]).index
+        with pytest.raises(HistoryUnavailable):
+            hold_log(engine.vfs, "/d", first)
+        refused.append(number)
+        remove(number)
+
+    monkeypatch.setattr(archive, "_remove", hold_and_remove)
+    churn(engine, 2)
+    assert refused
