@@ -68,7 +68,7 @@ class Server:
 
     def start(self) -> None:
         """Start the process and wait until it has answered each bystander."""
-        data = shutil.copytree(self._original, Path(tempfile.mkdtemp(dir=self._original.parent), "data"))
+        data = self.data = shutil.copytree(self._original, Path(tempfile.mkdtemp(dir=self._original.parent), "data"))
         with socket.create_server((HOST, 0)) as free:
             self.port = free.getsockname()[1]
         ports = ["--host", HOST, "--http-port", str(self.port), "--wire-port", "0", "--mcp-port", "0"]

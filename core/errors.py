@@ -423,6 +423,13 @@ class BackupError(StorageError):
     gqlstatus = "50N00"
 
 
+class TargetUnavailable(BackupError):
+    """The folder or object store of a backup is away, slow or overloaded."""
+
+    code = "Neo.TransientError.General.BackupTargetUnavailable"
+    retryable = True
+
+
 class DatabaseClosed(StorageError):
     """The database has already been closed."""
 

@@ -14,7 +14,7 @@ Start with ``app``, which starts and stops the listeners according to ``config``
 - ``window_key`` is the secret in the link to the window; ``webui/`` is the window, built from ``ui/``.
 - ``proxy`` serves the ports when another process has the database open.
 - ``replica`` connects storage and consensus into one member of a Raft group.
-- ``settings``, ``tokens``, ``statement_log`` and ``metrics`` are what an operator configures and watches.
+- ``settings``, ``tokens``, ``backup``, ``statement_log`` and ``metrics`` are what an operator configures and watches.
 """
 
 if __name__ != "memoradb.server":

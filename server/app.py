@@ -15,13 +15,15 @@ from typing import Any, Final
 
 from tornado.web import Application
 
-from memoradb.core.errors import ConfigurationError, RemoteProtocolError
+from memoradb.core.errors import ConfigurationError, MemoraDBError, RemoteProtocolError
 from memoradb.core.lazy_modules import import_lazy_modules
 from memoradb.database import Database
 
+from .backup import following, offering
 from .config import ServerConfig
 from .endpoint import Endpoint
 from .http.admin import HealthHandler, MetricsHandler, SnapshotHandler
+from .http.backup import BackupCommandHandler, BackupHandler
 from .http.base import Handler
 from .http.body import DISCARD_BYTES_MAX
 from .http.changes import ChangesHandler
@@ -72,6 +74,8 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/metrics", MetricsHandler, base),
             (r"/api/v1/cluster", ClusterStatusHandler, base),
             (r"/api/v1/cluster/(transfer|drain|resume|remove|replace|finalize|verify)", ClusterCommandHandler, base),
+            (r"/api/v1/backup", BackupHandler, base),
+            (r"/api/v1/backup/(verify|restore)", BackupCommandHandler, base),
             (r"/api/v1/changes", ChangesHandler, base),
             (r"/api/v1/transactions", BeginHandler, base),
             (r"/api/v1/transactions/([\w-]+)/commit", CommitHandler, base),
@@ -156,6 +160,7 @@ class Server:
         self._background: list[asyncio.Task[Any]] = []
         self._sockets = list(listeners)
         self._stopping = False
+        self._backup = contextlib.AsyncExitStack()
 
     async def start(self) -> None:
         """Start listening on every non-zero port.
@@ -164,15 +169,16 @@ class Server:
         in the background, and early MCP clients wait for it.
 
         Raises:
-            ConfigurationError: a port is in use.
+            ConfigurationError: a port is in use, or a setting of the backup is wrong.
         """
         config = self.config
-        if not self._sockets:
-            try:
-                self._sockets = listening_sockets(config)
-            except ConfigurationError:
-                self.endpoint.close()
-                raise
+        try:
+            self._sockets = self._sockets or listening_sockets(config)
+            if config.backup is not None:
+                await self._start_backup()
+        except MemoraDBError:
+            self._close()
+            raise
         QUICK_SWITCHES.acquire()
         sockets = iter(self._sockets)
         loop = asyncio.get_running_loop()
@@ -195,6 +201,14 @@ class Server:
         self._in_background(self._warm_up())
         if config.mcp_port:
             self._in_background(self._serve_mcp(next(sockets)))
+
+    async def _start_backup(self) -> None:
+        database = self.core.database
+        if self.endpoint.backup_status is None:  # otherwise a proxy does the copying
+            follower = following(database.storage.path, self.config, lambda: database.storage.position)
+            self.endpoint.backup_status = await self._backup.enter_async_context(follower)
+        self._backup.callback(database.question_log.flush)
+        self._backup.enter_context(offering(database, self.config))
 
     def _in_background(self, work: Coroutine[Any, Any, None]) -> None:
         task = asyncio.get_running_loop().create_task(work)
@@ -254,10 +268,14 @@ class Server:
         for connection in list(self._connections):
             connection.close()
         await asyncio.gather(*self._background, return_exceptions=True)
+        self._close()
+        QUICK_SWITCHES.release()
+        await self._backup.aclose()
+
+    def _close(self) -> None:
         for listener in self._sockets:
             listener.close()
         self.endpoint.close()
-        QUICK_SWITCHES.release()
 
 
 def _log_failure(task: asyncio.Task[None]) -> None:

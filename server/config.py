@@ -35,6 +35,10 @@ class ServerConfig:
     mcp_memory_file: str = ""
     """The file that the ``server-memory`` tools import first, from MEMORY_FILE_PATH."""
     workers: int = 0
+    backup: str | None = None
+    backup_keep: str | None = None
+    backup_key: bytes | None = field(default=None, repr=False)
+    restore_directory: str | None = None
 
     def check(self, has_named_tokens: bool = False) -> None:
         """Raise ``ConfigurationError`` if a port is invalid or a non-loopback host has no token."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.database import Database
@@ -17,6 +18,8 @@ from .window_key import read_key
 from .workers import Workers
 
 if TYPE_CHECKING:
+    from memoradb.backup.follower import Status
+
     from .cluster.gateway import Gateway
 
 POLL_SECONDS: Final = 0.005
@@ -47,6 +50,7 @@ class Endpoint:
         self.is_stopped = False
         self.held: dict[Task, object] = {}
         """The requests that wait for the cluster, with their sessions."""
+        self.backup_status: Callable[[], Status] | None = None
         self.gateway: Gateway | None = None
         self.session_class: Any = None
         if database.member is not None:

@@ -5,19 +5,25 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Mapping
-from typing import Final, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from memoradb.core.printable import printable
 from memoradb.core.version import __version__
 
 from .endpoint import Endpoint
 
+if TYPE_CHECKING:
+    from memoradb.backup.follower import Status
+
+BEHIND_SECONDS: Final = 5.0
+"""The lag from which health reports a backup as behind."""
+
 Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
 """Values by name. A name that ends in ``_by_LABEL`` has one count per value of that label."""
 
 _COUNTER: Final = re.compile(
     r"statements(?!_running).*|statement_.*|.*_(hits|misses|failures|replayed|replaced|corrected)"
-    r"|commits|checkpoints|log_bytes|log_syncs"
+    r"|commits|checkpoints|log_bytes|log_syncs|backup_sent_bytes"
 )
 """The names of the metrics that only grow. All others are gauges."""
 
@@ -34,7 +40,18 @@ def health(endpoint: Endpoint) -> dict[str, object]:
         "position": storage.position,
         "nodes": storage.statistics.nodes(),
         "relationships": storage.statistics.relationships(),
+        **({"backup": _backup_health(endpoint.backup_status())} if endpoint.backup_status else {}),
     }
+
+
+def _backup_health(status: Status) -> dict[str, object]:
+    state = "failing" if status.error else "behind" if status.behind_seconds > BEHIND_SECONDS else "ok"
+    return {"state": state, "position": status.position, "behind_seconds": round(status.behind_seconds, 3)}
+
+
+def _backup_metrics(status: Status) -> Metrics:
+    names = ("position", "behind_positions", "behind_seconds", "sent_bytes", "failures")
+    return {"backup_failing": int(bool(status.error))} | {f"backup_{name}": getattr(status, name) for name in names}
 
 
 def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
@@ -45,6 +62,7 @@ def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
         **storage.metrics(),
         **core.database.query_engine.metrics(),
         **(core.database.member.operator.metrics() if core.database.member else {}),
+        **(_backup_metrics(endpoint.backup_status()) if endpoint.backup_status else {}),
         "healthy": int(health(endpoint)["status"] == "healthy"),
         "history_horizon": history_horizon,
         "statements": served.statements,

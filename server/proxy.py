@@ -5,6 +5,8 @@
 The proxy forwards raw bytes, so it works for every protocol. A control connection carries lines of JSON: the
 ``ServerConfig`` upstream, and back an ``Upstream``, entries of the statement log, and last the database's failure as a
 string, if it has one. It also lets each process detect the other's exit.
+
+The proxy makes the continuous backup, since it has the store's credentials, and keeps sending its ``Status`` upstream.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from typing import Final
 
 import msgspec
 
+from memoradb.backup.follower import Status
 from memoradb.database import Database
 
 from .app import Server, listening_socket
@@ -26,6 +29,9 @@ from .statement_log import append
 
 LOOPBACK: Final = "127.0.0.1"
 PIECE_BYTES: Final = 64 << 10
+
+STATUS_SECONDS: Final = 0.5
+"""Interval at which the proxy reports on its backup."""
 
 CONTROL_BYTES_MAX: Final = 16 << 20
 """Maximum bytes buffered on the control connection."""
@@ -68,12 +74,16 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
         loop.call_soon_threadsafe(writer.write, lines)
 
     server = Server(endpoint.core.database, config, listeners)
+    if config.backup is not None:
+        status = await reader.readline()
+        server.endpoint.backup_status = lambda: msgspec.json.decode(status, type=Status)
     await server.start()
     try:
         writer.write(msgspec.json.encode(Upstream(ports, contents_of(endpoint.core.database))) + b"\n")
         if config.log_file is None:
             server.endpoint.log.write = send_log  # the operator watches the proxy's standard error
-        await reader.read()
+        while (line := await reader.readline()).endswith(b"\n"):
+            status = line
     finally:
         await server.stop()
         await asyncio.sleep(0)  # send the log's last entries
@@ -88,6 +98,7 @@ async def forward(
     listeners: Sequence[socket],
     announce: Callable[[Contents], None],
     stopped: asyncio.Event,
+    backup_status: Callable[[], Status] | None = None,
 ) -> str | None:
     """Forward client connections until the upstream process exits or ``stopped`` is set.
 
@@ -97,12 +108,19 @@ async def forward(
         listeners: sockets for the non-zero ports. They are left open.
         announce: called once clients can connect.
         stopped: requests a shutdown, with the usual grace period for running statements.
+        backup_status: tells how far the backup is, if ``config`` has one.
 
     Returns:
         Why the database stopped accepting writes, if it did.
     """
     reader, writer = await asyncio.open_connection(sock=connection, limit=CONTROL_BYTES_MAX)
+
+    def report() -> None:
+        if backup_status is not None:
+            writer.write(msgspec.json.encode(backup_status()) + b"\n")
+
     writer.write(msgspec.json.encode(config) + b"\n")
+    report()
     line = await reader.readline()
     if not line:
         return None
@@ -115,7 +133,8 @@ async def forward(
     announce(upstream.contents)
     ended, stop = asyncio.ensure_future(_print_log(reader)), asyncio.ensure_future(stopped.wait())
     try:
-        await asyncio.wait((ended, stop), return_when=asyncio.FIRST_COMPLETED)
+        while not (await asyncio.wait((ended, stop), timeout=STATUS_SECONDS, return_when=asyncio.FIRST_COMPLETED))[0]:
+            report()
         for server in forwarding:
             server.close()
         if stopped.is_set():

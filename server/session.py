@@ -182,8 +182,8 @@ class Session:
             message = f"The token `{self.principal}` may only read."
             raise MemQLError(message, code="Neo.ClientError.Statement.AccessMode", gqlstatus="25G02")
 
-    def task(self, timeout_ms: int | None = None) -> Task:
-        """Return the cancellation token for one request, with its timeout capped by the server's limit."""
+    def task(self, timeout_ms: int | None = None, is_capped: bool = True) -> Task:
+        """Return the cancellation token for one request. If ``is_capped``, the server's time limit applies too."""
         clock = self._engine.clock
         task = Task(self._core.scheduler, (self.principal, self._address), clock)
         task.is_background = self.is_background
@@ -191,7 +191,7 @@ class Session:
         if self.decoding_ns and self._was_decoding_long:
             task.used_ns = LONG_NS
         self.decoding_ns = 0
-        for limit in (timeout_ms, self._limit_ms):
+        for limit in (timeout_ms, self._limit_ms if is_capped else None):
             if limit is not None:
                 task.limit(limit)
         return task

@@ -38,6 +38,10 @@ _READ_ELSEWHERE: Final = (
     "MEMORADB_VECTOR_LIBRARY",
 )
 
+_KEY_SOURCES: Final = ("backup_key", "backup_key_file", "backup_key_command")
+_ALTERNATIVES: Final = (("token", "token_file"), _KEY_SOURCES)
+"""Groups of settings of which each replaces the others."""
+
 _TRUTH: Final = {
     "true": True,
     "yes": True,
@@ -138,6 +142,12 @@ _DECLARED: Final = (
     ),
     Setting("log_file", None, "Append the statement log to this file instead of standard error.", "FILE"),
     Setting("import_directory", None, "Let all clients read the files in this directory with LOAD CSV.", "DIRECTORY"),
+    Setting("backup", None, "Back up continuously to this folder or object store.", "TARGET"),
+    Setting("backup_keep", None, "Drop from the backup what is older than a duration (36h, 7d)."),
+    Setting("backup_key", None, "The key that encrypts the backup. It has no flag.", is_secret=True),
+    Setting("backup_key_file", None, "A file with the backup's key.", "FILE"),
+    Setting("backup_key_command", None, "A shell command that prints the backup's key.", "COMMAND"),
+    Setting("restore_directory", None, "Let clients restore the backup into new folders of this one.", "DIRECTORY"),
     Setting("join", None, "Join a cluster through these members; ignored once it has joined.", "HOST:PORT,..."),
     Setting("join_token_file", None, "A file with the cluster's join token.", "FILE"),
     Setting("listen", None, "Address to listen on for other members; the directory remembers it.", "HOST:PORT"),
@@ -167,7 +177,7 @@ class Settings:
         for given, value, source in sorted(layer):  # `token_file` sorts after `token`, and wins within a layer
             name = "join_token_file" if given == "token_file" and _has_join_token(str(value)) else given
             self.values[name], self.sources[name] = SETTINGS[name].parse(value, source), source
-            if other := {"token": "token_file", "token_file": "token"}.get(name):
+            for other in (other for group in _ALTERNATIVES if name in group for other in group if other != name):
                 self.values[other], self.sources[other] = None, "default"
 
     def _in_environment(self, environment: Mapping[str, str]) -> Iterator[tuple[str, object, str]]:
@@ -195,11 +205,18 @@ class Settings:
         return found[0] if found else None
 
     def server_config(self) -> ServerConfig:
-        """Return the server's part. Raise ``ConfigurationError`` if the token file is unreadable or empty."""
+        """Return the server's part. Raise ``ConfigurationError`` if a token or key is unreadable or empty."""
         values = {**self.values, "query_timeout_ms": self.values["timeout_ms"]}
         if values["token_file"] is not None:
             values["token"] = _read_token(values["token_file"])
-        for name in ("log_file", "import_directory"):
+        values["backup_key"] = None
+        if values["backup"] is not None:
+            from memoradb.backup.keys import read_key
+            from memoradb.backup.location import locate
+
+            values["backup"] = locate(values["backup"])
+            values["backup_key"] = read_key(*(self.values[name] for name in _KEY_SOURCES))
+        for name in ("log_file", "import_directory", "restore_directory"):
             values[name] = os.path.abspath(values[name]) if values[name] else None
         values["mcp_memory_file"] = os.environ.get("MEMORY_FILE_PATH", "")
         return ServerConfig(**{field.name: values[field.name] for field in fields(ServerConfig)})
@@ -217,7 +234,8 @@ def _in_file(path: str) -> Iterator[tuple[str, object, str]]:
             meant = _closest(name.lower(), list(SETTINGS), 0.6)
             hint = f"Did you mean `{meant}`?" if meant else f"The settings are {', '.join(SETTINGS)}."
             raise ConfigurationError(f"Unknown setting `{name}` in {path}.", hint=hint)
-        if SETTINGS[name].metavar in ("FILE", "DIRECTORY") and isinstance(value, str) and value:
+        is_path = SETTINGS[name].metavar in ("FILE", "DIRECTORY") or (name == "backup" and ":" not in str(value))
+        if is_path and isinstance(value, str) and value:
             yield name, os.path.join(os.path.dirname(path), os.path.expanduser(value)), f"file {path}"
         else:
             yield name, value, f"file {path}"

@@ -47,7 +47,7 @@ from .writes import OUTDATED, Write
 
 T = TypeVar("T")
 
-_MANAGES: Final = re.compile(r"\s*CALL\s+cluster\.", re.IGNORECASE)
+_MANAGES: Final = re.compile(r"\s*CALL\s+(cluster|backup)\.", re.IGNORECASE)
 _LOADS: Final = re.compile(r"\bLOAD\s+CSV\b", re.IGNORECASE)
 
 

@@ -13,6 +13,7 @@ TYPE_CHECKING = False  # importing ``typing`` would nearly double the time that 
 if TYPE_CHECKING:
     from typing import Any
 
+    from memoradb.backup.api import Backup as Backup
     from memoradb.core.errors import MemoraDBError as MemoraDBError
     from memoradb.core.errors import QueryWarning as QueryWarning
     from memoradb.core.origin import Origin as Origin
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from memoradb.sharing.open import open as open
 
 _HOMES = {
+    "Backup": "memoradb.backup.api",
     "Database": "memoradb.database",
     "MemoraDBError": "memoradb.core.errors",
     "Origin": "memoradb.core.origin",
@@ -33,7 +35,18 @@ _HOMES = {
     "open": "memoradb.sharing.open",
 }
 
-__all__ = ["Database", "MemoraDBError", "Origin", "QueryWarning", "Record", "Result", "__version__", "connect", "open"]
+__all__ = [
+    "Backup",
+    "Database",
+    "MemoraDBError",
+    "Origin",
+    "QueryWarning",
+    "Record",
+    "Result",
+    "__version__",
+    "connect",
+    "open",
+]
 
 
 def __getattr__(name: str) -> "Any":

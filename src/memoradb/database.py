@@ -36,6 +36,10 @@ from .bulk.imports import Imports
 from .result import Result, reported
 
 if TYPE_CHECKING:
+    from memoradb.backup.api import Backup, PathLike
+    from memoradb.backup.procedures import Offer
+    from memoradb.backup.sender import BackedUp
+    from memoradb.backup.work import Progress as BackupProgress
     from memoradb.memory.embed.choice import Chosen
     from memoradb.memory.embed.embedder import Embedder, EmbeddingFunction
     from memoradb.memql.changes import CommittedChanges
@@ -164,6 +168,11 @@ class Database(Imports, Exports, HasMemory):
         self.question_log = QuestionLog(engine)
         self.query_engine.procedures.further["memory"] = partial(
             _memory_procedures, self.question_log, self._chosen or (lambda: embedder)
+        )
+        self.backup_offers: list[Offer] = []
+        """The backups that this database's running servers offer to their clients."""
+        self.query_engine.procedures.further["backup"] = partial(
+            _backup_procedures, engine, self.question_log, self.backup_offers
         )
 
     def _resume_models(self) -> None:
@@ -364,6 +373,32 @@ class Database(Imports, Exports, HasMemory):
         """Write a snapshot of the graph to disk, so that the next start need not replay the log."""
         self.storage.checkpoint()
 
+    def backup(
+        self, target: Backup | PathLike, *, keep: str | int | None = None, progress: BackupProgress | None = None
+    ) -> BackedUp:
+        """Send what is new to a backup, while reads and writes go on. ``memoradb.Backup`` restores it.
+
+        Args:
+            target: a folder, the URL of an object store, or a ``Backup``, which can have a key.
+            keep: drop what is older than a duration (``"7d"``) or a number of backups.
+            progress: called with the bytes done and the total.
+
+        Raises:
+            ConfigurationError: the target or key is wrong.
+            StorageError: the target failed, or holds another database.
+        """
+        from memoradb.backup.api import Backup
+
+        path, position = self._prepare_backup()
+        backup = target if isinstance(target, Backup) else Backup(target)
+        return backup.update(path, keep=keep, progress=progress, committed=position)
+
+    def _prepare_backup(self) -> tuple[str | None, Callable[[], int]]:
+        """Return the absolute data directory, and the source of the committed position."""
+        self._check_open()
+        self.question_log.flush()
+        return self.storage.path, lambda: self.storage.position
+
     @property
     def path(self) -> str | None:
         """The data directory as passed to ``open``, or None for an in-memory database."""
@@ -408,6 +443,12 @@ def _memory_procedures(log: QuestionLog, embedder: Callable[[], Embedder | Chose
     from memoradb.memory.layer import MemoryLayer
 
     return MemoryLayer(embedder(), log).procedures()
+
+
+def _backup_procedures(engine: Engine, log: QuestionLog, offers: Sequence[Offer]) -> Iterable[Procedure]:
+    from memoradb.backup.procedures import procedures
+
+    return procedures(engine, log, offers)
 
 
 def options_of(

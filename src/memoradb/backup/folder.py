@@ -2,12 +2,23 @@
 
 from __future__ import annotations
 
+import errno
 import os
+import time
 import uuid
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from glob import iglob
+from typing import Final
 
+from memoradb.core.errors import DatabaseLocked, ForeignDirectory, TargetUnavailable
 from memoradb.storage.disk.vfs import RealVfs, sync_descriptor, translate
+
+STALE_SECONDS: Final = 3_600
+"""Age at which a temporary file is taken to be left by a killed process."""
+
+_FOLDERS: Final = frozenset(("keys", "manifests", "objects"))
+_NO_LINKS: Final = (errno.EPERM, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EINVAL)
 
 
 class Folder:
@@ -16,6 +27,15 @@ class Folder:
     def __init__(self, path: str) -> None:
         self.location = path
         self._vfs = RealVfs()
+        self._is_prepared = False
+
+    def refuse_foreign(self) -> None:
+        """Raise ``ForeignDirectory`` if the folder is in use for something else, such as a database."""
+        names = [name for name in self._vfs.list(self.location) if name[0] != "." and name != "lost+found"]
+        if names and _FOLDERS.isdisjoint(names):
+            raise ForeignDirectory(
+                f"{self.location} is not a backup: it holds `{names[0]}`.", hint="A backup needs a folder of its own."
+            )
 
     def read(self, name: str) -> bytes | None:
         try:
@@ -30,9 +50,47 @@ class Folder:
         self._store(name, data, os.replace)
 
     def create(self, name: str, data: bytes) -> bool:
-        return self._store(name, data, os.link)
+        if os.path.isdir(objects := f"{self.location}/objects"):
+            self._vfs.sync_directory(objects)  # once for all writes, including those of an interrupted backup
+        is_created = self._store(name, data, self._link)
+        self._vfs.sync_directory(os.path.dirname(f"{self.location}/{name}"))
+        return is_created
+
+    def _link(self, temporary: str, path: str) -> None:
+        """Give a file its name, or raise ``FileExistsError``. FAT and some network disks have no hard links."""
+        try:
+            return os.link(temporary, path)
+        except OSError as error:
+            if error.errno not in _NO_LINKS:
+                raise
+        try:
+            lock = self._vfs.lock(f"{self.location}/.lock")
+        except DatabaseLocked:
+            raise TargetUnavailable(f"Another backup is writing to {self.location}.", hint="Try again.") from None
+        try:
+            if os.path.exists(path):
+                raise FileExistsError(path)
+            os.replace(temporary, path)
+        finally:
+            lock.release()
+
+    def _prepare(self) -> None:
+        """Create the folder for its owner only, and remove stale temporary files."""
+        if not os.path.isdir(self.location):
+            self._vfs.make_directory(self.location)
+            with suppress(OSError):
+                os.chmod(self.location, 0o700)
+        for name in iglob(f"*/.{'[0-9a-f]' * 32}.tmp", root_dir=self.location):
+            with suppress(OSError):
+                if os.path.getmtime(path := f"{self.location}/{name}") < time.time() - STALE_SECONDS:
+                    os.remove(path)
+        self._is_prepared = True
 
     def _store(self, name: str, data: bytes | memoryview, publish: Callable[[str, str], None]) -> bool:
+        if not self._is_prepared:
+            self._prepare()
+        elif not os.path.isdir(self.location):
+            raise TargetUnavailable(f"{self.location} has disappeared.", hint="Is its disk still mounted?")
         folder = os.path.dirname(path := f"{self.location}/{name}")
         self._vfs.make_directory(folder)
         temporary = f"{folder}/.{uuid.uuid4().hex}.tmp"
@@ -49,7 +107,6 @@ class Folder:
         finally:
             with suppress(OSError):
                 os.remove(temporary)
-        self._vfs.sync_directory(folder)
         return True
 
     def list(self, folder: str) -> list[str]:

@@ -58,9 +58,8 @@ def config(settings: Settings, as_json: bool) -> None:
     from memoradb.database import open_here
     from memoradb.sharing.store import directory
 
-    values = {
-        name: "(hidden)" if value and SETTINGS[name].is_secret else value for name, value in settings.values.items()
-    }
+    hidden = [name for name, setting in SETTINGS.items() if setting.is_secret or setting.metavar == "COMMAND"]
+    values = {name: "(hidden)" if value and name in hidden else value for name, value in settings.values.items()}
     values["data"] = directory(values["data"], make=False)
     # Reject what `serve` would reject later.
     settings.server_config()

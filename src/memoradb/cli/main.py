@@ -10,6 +10,7 @@ from memoradb.core.printable import printable
 from memoradb.core.version import __version__
 from memoradb.server.settings import SETTINGS, Settings
 
+from .backup import backup, restore
 from .cluster import cluster
 from .config import config, with_settings
 from .fuzz import fuzz
@@ -233,6 +234,8 @@ def calibrate(data: str | None, out: str | None) -> None:
     calibrated(data, out)
 
 
+commands.add_command(backup)
+commands.add_command(restore)
 commands.add_command(cluster)
 commands.add_command(config)
 commands.add_command(token_command)

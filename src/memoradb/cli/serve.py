@@ -23,6 +23,7 @@ from memoradb.core.garbage import short_collections
 from memoradb.core.printable import printable
 from memoradb.database import open_here
 from memoradb.server.app import Server, listening_sockets
+from memoradb.server.backup import following
 from memoradb.server.config import ServerConfig
 from memoradb.server.proxy import Contents, contents_of, forward
 from memoradb.server.settings import Settings
@@ -167,7 +168,8 @@ async def serve_until_stopped(
             holder = printable(str(holder_of(data) or "another process"), keep="")
             config = configure()
             config.check(Tokens(data).required)
-            failure = await forward(place, config, listeners, partial(tell, holder=holder), stopped)
+            async with following(data, config) as status:
+                failure = await forward(place, config, listeners, partial(tell, holder=holder), stopped, status)
         if failure is not None:
             raise StorageError(failure)
 
@@ -203,6 +205,8 @@ def announcement(config: ServerConfig, data: str, contents: Contents) -> list[st
         "MCP": (config.mcp_port, f"http://{host}:{config.mcp_port}/mcp"),
     }
     lines += [f"  {name:<5} {address}" for name, (port, address) in addresses.items() if port]
+    if config.backup is not None:
+        lines.append(f"Backing up to {config.backup}, {'encrypted' if config.backup_key else 'not encrypted'}.")
     needs_token = Tokens(data, config.token).required
     if not needs_token:
         lines.append("Authentication is off: only this machine can connect. Set MEMORADB_TOKEN to change that.")

@@ -284,6 +284,14 @@ class JoinedDatabase(Database):
     def checkpoint(self) -> None:
         self.execute("CALL db.checkpoint()")
 
+    def _prepare_backup(self) -> tuple[str | None, Callable[[], int]]:
+        def there(client: WireClient, _: Origin) -> int:
+            client.execute("RETURN 1")
+            return client.bookmark
+
+        self._check_open()
+        return self._absolute, partial(self._ask, lambda database: database.storage.position, there)
+
     @property
     def path(self) -> str | None:
         return self._directory

@@ -1,0 +1,55 @@
+"""``serve --backup``: keep a target in step with the database, and offer it to clients."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncGenerator, Callable, Generator
+from contextlib import asynccontextmanager, contextmanager, suppress
+from functools import partial
+
+from memoradb.backup.api import Backup, on_disk
+from memoradb.backup.follower import Follower, Status
+from memoradb.backup.procedures import Offer
+from memoradb.core.errors import DiskFull, TargetUnavailable
+from memoradb.database import Database
+from memoradb.storage.opening.directory import refuse_inside
+
+from .config import ServerConfig
+
+
+@asynccontextmanager
+async def following(
+    directory: str | None, config: ServerConfig, committed: Callable[[], int] | None = None
+) -> AsyncGenerator[Callable[[], Status] | None]:
+    """Back up continuously during the block, and once more at its end. Yield the source of the status, if any.
+
+    Raises:
+        MemoraDBError: a setting, such as the key, is wrong. A target that is away or full is only retried.
+    """
+    if config.backup is None:
+        yield None
+        return
+    path = on_disk(directory)
+    if config.restore_directory:
+        refuse_inside(path, config.restore_directory)
+    connect = partial(Backup(config.backup, key=config.backup_key).connect, path)
+    follower = Follower(path, connect, committed, keep=config.backup_keep)
+    with suppress(TargetUnavailable, DiskFull):
+        await asyncio.to_thread(connect, retries=False)
+    follower.start()
+    try:
+        yield follower.status
+    finally:
+        await asyncio.to_thread(follower.stop)
+
+
+@contextmanager
+def offering(database: Database, config: ServerConfig) -> Generator[None]:
+    """Let the ``backup`` procedures use the configured target during the block."""
+    assert config.backup is not None
+    offer = Offer(Backup(config.backup, key=config.backup_key), config.restore_directory)
+    database.backup_offers.append(offer)
+    try:
+        yield
+    finally:
+        database.backup_offers.remove(offer)

@@ -1,0 +1,127 @@
+"""``memoradb.Backup``, on which the commands, procedures and routes are built."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from datetime import datetime
+from typing import Any, TypeAlias
+
+import msgspec
+
+from memoradb.core.clock import SystemClock
+from memoradb.core.errors import BackupError, ForeignDirectory
+from memoradb.memql.past import time_of
+from memoradb.storage.opening.directory import IDENTITY, refuse_inside
+
+from .encryption import change_key, unlock
+from .keep import Keep
+from .keys import read_key
+from .location import locate, target_at
+from .repository import Repository
+from .restore import Restored, restore
+from .sender import BackedUp, back_up
+from .target import Target
+from .verify import Verified, verify
+from .work import Progress
+
+PathLike: TypeAlias = "str | os.PathLike[str]"
+
+
+class Span(msgspec.Struct, frozen=True, order=True):
+    """Log positions and times, all of which can be restored. A span from position 0 has no first time."""
+
+    first_position: int
+    first_time_us: int | None
+    last_position: int
+    last_time_us: int
+
+
+class Backup:
+    """The backup of one database, in a folder or an object store.
+
+    Args:
+        target: a folder, ``s3://BUCKET/PREFIX``, ``gs://BUCKET/PREFIX`` or ``az://CONTAINER/PREFIX``.
+        key: the key that encrypts it. By default it comes from the environment; without any, the backup is plain.
+        key_file: a file with the key.
+        key_command: a shell command that prints the key.
+
+    Raises:
+        ConfigurationError: the target or key is invalid. The methods raise it for a wrong key, and ``StorageError``
+            if the target fails or holds no usable backup.
+    """
+
+    def __init__(
+        self,
+        target: PathLike,
+        *,
+        key: str | bytes | None = None,
+        key_file: PathLike | None = None,
+        key_command: str | None = None,
+    ) -> None:
+        self.location = locate(target)
+        self._key = read_key(key, key_file, key_command)
+
+    def __repr__(self) -> str:
+        return f"<Backup {self.location}>"
+
+    def connect(self, source: str | None = None, retries: bool = True) -> Target:
+        """Open the target for reading or, given a data directory, for receiving its backup."""
+        if source is not None:
+            if not os.path.exists(os.path.join(source, IDENTITY)):
+                raise ForeignDirectory(f"There is no database at {source}.")
+            if os.path.isabs(self.location):
+                refuse_inside(source, self.location)
+        return unlock(target_at(self.location, retries), self._key, create=source is not None)
+
+    def update(
+        self,
+        directory: PathLike | None,
+        *,
+        keep: str | int | None = None,
+        progress: Progress | None = None,
+        committed: Callable[[], int] | None = None,
+        gentle: bool = False,
+    ) -> BackedUp:
+        """Send what is new in a data directory, open or not. ``sender.back_up`` describes the arguments."""
+        path = on_disk(directory)
+        if keep is not None:
+            Keep(keep, SystemClock())  # reject a bad value before the target is created
+        return back_up(path, self.connect(path), keep=keep, progress=progress, committed=committed, gentle=gentle)
+
+    def restore(
+        self, directory: PathLike, *, to: int | datetime | str | None = None, progress: Progress | None = None
+    ) -> Restored:
+        """Create a database in a new or empty directory, as of a log position or time; by default the latest."""
+        return restore(self.connect(), os.fspath(directory), to=to, progress=progress)
+
+    def verify(self, directory: PathLike | None = None, *, progress: Progress | None = None) -> Verified:
+        """Read and check everything. Given a data directory, also compare the state hashes."""
+        return verify(self.connect(), None if directory is None else os.fspath(directory), progress=progress)
+
+    def list(self) -> Sequence[Span]:
+        """Return the spans of the log that can be restored, oldest first."""
+        stretches = Repository.open(self.connect()).catalog.stretches.values()
+        return sorted(Span(s.first.position, s.first.time_us or None, s.end.position, s.end.time_us) for s in stretches)
+
+    def change_key(self, key: str | bytes) -> None:
+        """Replace the key. Nothing is copied again."""
+        new = read_key(key or b"")
+        assert new is not None
+        change_key(target_at(self.location), self._key, new)
+        self._key = new
+
+
+def fields_of(result: msgspec.Struct) -> dict[str, Any]:
+    """Return the fields of a result, with its times as temporal values."""
+    return {
+        name.removesuffix("_us"): time_of(value) if name.endswith("_us") and value is not None else value
+        for name, value in msgspec.structs.asdict(result).items()
+    }
+
+
+def on_disk(directory: PathLike | None) -> str:
+    """Return the path of a database, or raise ``BackupError`` if it has none."""
+    if directory is None:
+        raise BackupError("A database in memory cannot be backed up.", hint="Open it in a directory, or export it.")
+    return os.fspath(directory)

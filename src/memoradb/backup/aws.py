@@ -1,0 +1,52 @@
+"""Find the credentials, region and endpoint for S3 as the AWS tools do. obstore alone knows no profiles."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Generator
+from contextlib import contextmanager
+
+from memoradb.core.errors import ConfigurationError
+from memoradb.core.extras import import_extra
+
+_HINT = "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or check AWS_PROFILE with `aws configure list`."
+
+
+class AwsSettings:
+    """The settings of the environment and the current profile."""
+
+    def __init__(self) -> None:
+        session = import_extra("botocore.session", "objects", "A backup in S3").Session()
+        from botocore.configprovider import ConfiguredEndpointProvider
+
+        with _reading():
+            self._credentials = session.get_credentials()
+            region = os.environ.get("AWS_REGION") or session.get_config_variable("region")
+            endpoint = ConfiguredEndpointProvider(session.full_config, session.get_scoped_config(), "s3").provide()
+        if self._credentials is None:
+            raise ConfigurationError("No AWS credentials were found.", hint=_HINT)
+        endpoint = endpoint or os.environ.get("AWS_ENDPOINT")
+        # obstore panics on a URL that it cannot parse.
+        if endpoint and not re.fullmatch(r"https?://[\w.:\[\]/-]+", endpoint, re.ASCII):
+            raise ConfigurationError("The S3 endpoint must have the form https://HOST:PORT.")
+        if region and not re.fullmatch(r"[\w-]+", region, re.ASCII):
+            raise ConfigurationError(f"There is no AWS region {region!r}.")
+        self._place = {"region": region, "endpoint": endpoint}
+
+    def __call__(self) -> dict[str, str]:
+        """Return obstore's configuration, renewing credentials that expire soon."""
+        with _reading():
+            key, secret, token, *_ = self._credentials.get_frozen_credentials()
+        found = {**self._place, "access_key_id": key, "secret_access_key": secret, "session_token": token}
+        return {name: value.strip() for name, value in found.items() if value}
+
+
+@contextmanager
+def _reading() -> Generator[None]:
+    from botocore.exceptions import BotoCoreError, ClientError
+
+    try:
+        yield
+    except (BotoCoreError, ClientError, OSError, RuntimeError, ValueError) as error:  # its text may quote a secret
+        raise ConfigurationError(f"The AWS settings cannot be used: {type(error).__name__}.", hint=_HINT) from None

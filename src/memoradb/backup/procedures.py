@@ -1,0 +1,143 @@
+"""The ``backup.*`` procedures, and who may call them with what.
+
+A statement never carries a key, since statements are logged, nor a key command, since they must not start programs.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from memoradb.core.errors import ArgumentError, ConfigurationError, MemQLError
+from memoradb.core.origin import MODEL_TOOL
+from memoradb.memory.question_log import QuestionLog
+from memoradb.memql.exec.runtime.context import Context
+from memoradb.memql.procedures.registry import Procedure, Rows, make_procedure
+from memoradb.storage.engine import Engine
+
+from .api import Backup, fields_of
+from .location import locate
+
+_MOMENT: Final = [("position", "INTEGER"), ("transaction", "INTEGER"), ("time", "DATETIME")]
+_CREATED: Final = [("target", "STRING"), *_MOMENT, ("sent_bytes", "INTEGER"), ("total_bytes", "INTEGER")]
+_VERIFIED: Final = [
+    ("ok", "BOOLEAN"),
+    ("problems", "LIST"),
+    *_MOMENT,
+    ("state_hash", "STRING"),
+    ("source_hash", "STRING"),
+]
+_SPAN: Final = [
+    ("first_position", "INTEGER"),
+    ("first_time", "DATETIME?"),
+    ("last_position", "INTEGER"),
+    ("last_time", "DATETIME"),
+]
+
+
+class Offer(NamedTuple):
+    """What a server's operator lets its clients use."""
+
+    backup: Backup
+    restore_directory: str | None
+
+
+class _Options(msgspec.Struct, forbid_unknown_fields=True):
+    key_file: str | None = None
+
+
+class _CreateOptions(_Options):
+    keep: str | int | None = None
+
+
+class _RestoreOptions(_Options):
+    to: Any = None
+
+
+def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) -> Iterator[Procedure]:
+    """Yield the procedures of a database, given the offers of its running servers."""
+
+    def choose(context: Context, target: str | None, options: _Options) -> Offer:
+        location = None if target is None else locate(target)
+        offer = next((offer for offer in offers if location in (None, offer.backup.location)), None)
+        if offer and options.key_file is None:
+            return offer
+        if _is_remote(context):
+            raise _forbidden("use only the target and key that `memoradb serve --backup` was given")
+        if location is None:
+            raise ArgumentError("Name the backup's target.")
+        return Offer(Backup(location, key_file=options.key_file), None)
+
+    def create(context: Context, target: str | None = None, given: object = None) -> Rows:
+        options = _admit(context, given, _CreateOptions)
+        if options.keep is not None and _is_remote(context):
+            raise _forbidden("not drop old backups")
+        backup = choose(context, target, options).backup
+        questions.flush()
+        done = backup.update(engine.path, keep=options.keep, committed=lambda: engine.position, gentle=True)
+        yield {"target": backup.location, **fields_of(done)}
+
+    def restore(context: Context, target: str | None, directory: str, given: object = None) -> Rows:
+        options = _admit(context, given, _RestoreOptions)
+        backup, parent = choose(context, target, options)
+        if _is_remote(context):
+            if parent is None or not re.fullmatch(r"\w[\w.-]*", directory):
+                raise _forbidden("restore only to a plain name in the server's --restore-directory")
+            directory = os.path.join(parent, directory)
+        to = None if options.to is None else str(options.to).partition("[")[0]  # the offset suffices without its zone
+        yield fields_of(backup.restore(directory, to=to))
+
+    def verify(context: Context, target: str | None = None, given: object = None) -> Rows:
+        found = choose(context, target, _admit(context, given)).backup.verify(engine.path)
+        yield {"ok": found.ok, **fields_of(found)}
+
+    def spans(context: Context, target: str | None = None, given: object = None) -> Rows:
+        return map(fields_of, choose(context, target, _admit(context, given)).backup.list())
+
+    make = partial(make_procedure, wants_context=True, optional=2)
+    inputs = target, options = ("target", "STRING?"), ("options", "MAP?")
+    yield make("backup.create", inputs, _CREATED, create, description="Send what is new. Options: `keep`, `key_file`.")
+    yield make("backup.verify", inputs, _VERIFIED, verify, description="Check a backup against this database.")
+    yield make("backup.list", inputs, _SPAN, spans, description="List the spans of the log that a backup can restore.")
+    yield make(
+        "backup.restore",
+        [target, ("directory", "STRING"), options],
+        [("directory", "STRING"), *_MOMENT],
+        restore,
+        description="Restore a backup into a new directory. Options: `to`, `key_file`.",
+        optional=1,
+    )
+
+
+def _admit(context: Context, given: object, kind: type[_Options] = _Options) -> Any:
+    """Raise unless the statement may work with backups; return its options as a ``kind``."""
+    options = context.options
+    if options and options.origin and options.origin.tool == MODEL_TOOL:
+        message = "A model cannot work with backups."
+    elif options and options.read_only:
+        message = "Working with backups needs write access."
+    elif context.overlay is not None:  # a rollback could not undo it, and it may hold the writer lock
+        message = "A statement that works with backups cannot write or be part of a transaction."
+    else:
+        try:
+            return msgspec.convert(given or {}, kind)
+        except msgspec.ValidationError as error:
+            raise ArgumentError(f"{error}.", hint=f"The options are {', '.join(kind.__struct_fields__)}.") from None
+    raise MemQLError(message, phase="runtime", code="Neo.ClientError.Statement.AccessMode", gqlstatus="25G02")
+
+
+def _is_remote(context: Context) -> bool:
+    return context.options is None or context.options.is_remote
+
+
+def _forbidden(rule: str) -> ConfigurationError:
+    return ConfigurationError(
+        f"A client of a server may {rule}.",
+        hint="Run `memoradb backup` or `memoradb restore` on the server's machine. The server can keep running.",
+        code="Neo.ClientError.Security.Forbidden",
+    )

@@ -1,0 +1,111 @@
+"""Object stores on loopback: moto, and a small imitation of S3 that fails on request."""
+
+from __future__ import annotations
+
+import logging
+import os
+import threading
+from collections.abc import Generator, Iterator
+from contextlib import closing, contextmanager, suppress
+from http.client import HTTPConnection
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.parse import parse_qsl, urlsplit
+from xml.etree import ElementTree
+
+KEY_ID, SECRET, TOKEN = "dummy-key-id", "dummy-secret", "dummy-session-token"
+
+
+def environment(port: int) -> dict[str, str]:
+    """Return this process's variables, changed so that no library looks for credentials or a store elsewhere."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("AWS_")} | {
+        "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}",
+        "AWS_ACCESS_KEY_ID": KEY_ID,
+        "AWS_SECRET_ACCESS_KEY": SECRET,
+        "AWS_SESSION_TOKEN": TOKEN,
+        "AWS_CONFIG_FILE": os.devnull,
+        "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
+        "AWS_EC2_METADATA_DISABLED": "true",
+        "AWS_METADATA_ENDPOINT": f"http://127.0.0.1:{port}",
+        "NO_PROXY": "127.0.0.1",
+    }
+
+
+@contextmanager
+def moto() -> Generator[int]:
+    """Run moto with an empty bucket named ``bucket``, and yield its port."""
+    from moto.server import create_backend_app
+    from werkzeug.serving import make_server
+
+    logging.getLogger("werkzeug").setLevel(logging.ERROR)
+    with running(make_server("127.0.0.1", 0, create_backend_app("s3"), threaded=True)) as server:
+        with closing(HTTPConnection("127.0.0.1", server.server_port)) as connection:
+            connection.request("PUT", "/bucket")
+            assert connection.getresponse().status == 200
+        yield server.server_port
+
+
+@contextmanager
+def running(server):
+    with server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        try:
+            yield server
+        finally:
+            server.shutdown()
+
+
+class FaultyStore(ThreadingHTTPServer):
+    """Each request takes the next of ``faults``: a status, ``silent``, or ``lost`` for a 503 after the effect."""
+
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.objects: dict[str, bytes] = {}
+        self.faults: Iterator[int | str] = iter(())
+        self.overwrites = False
+        self.authorization = ""
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: FaultyStore
+
+    def answer(self) -> None:
+        sent, fault = self.rfile.read(int(self.headers["Content-Length"] or 0)), next(self.server.faults, None)
+        self.server.authorization = self.headers["Authorization"]
+        if fault == "silent":
+            self.rfile.read()
+            return
+        if isinstance(fault, int):  # S3 quotes the request too, with its token
+            status, body = fault, f"<Error><Code>Fault</Code><Request>{self.headers}</Request></Error>".encode()
+        else:
+            status, body = self.effect(sent)
+        self.send_response(503 if fault == "lost" else status)
+        self.send_header("Content-Length", str(len(body)))
+        self.send_header("ETag", '"1"')
+        self.send_header("Last-Modified", self.date_time_string())
+        with suppress(ConnectionError):
+            self.end_headers()
+            self.wfile.write(body)
+
+    def effect(self, sent: bytes) -> tuple[int, bytes]:
+        url, objects = urlsplit(self.path), self.server.objects
+        name = url.path.removeprefix("/bucket").lstrip("/")
+        if self.command == "PUT":
+            if name in objects and self.headers["If-None-Match"] and not self.server.overwrites:
+                return 412, b""
+            objects[name] = sent
+            return 200, b""
+        if self.command == "POST":
+            name = ElementTree.fromstring(sent).findtext(".//{*}Key", "")
+            objects.pop(name, None)
+            return 200, f"<DeleteResult><Deleted><Key>{name}</Key></Deleted></DeleteResult>".encode()
+        if name:
+            return (200, objects[name]) if name in objects else (404, b"")
+        prefix = dict(parse_qsl(url.query)).get("prefix", "")
+        entry = "<Contents><Key>{}</Key><Size>{}</Size><LastModified>2025-01-01T00:00:00Z</LastModified></Contents>"
+        entries = (entry.format(key, len(data)) for key, data in sorted(objects.items()) if key.startswith(prefix))
+        return 200, f"<ListBucketResult>{''.join(entries)}</ListBucketResult>".encode()
+
+    do_GET = do_PUT = do_POST = answer
+
+    def log_message(self, *_: object) -> None:
+        pass

@@ -1,0 +1,151 @@
+"""Backups through the commands, Python, procedures, HTTP and a server's settings."""
+
+import json
+import os
+import re
+import shlex
+from itertools import repeat
+from pathlib import Path
+from unittest.mock import patch
+from urllib.request import ProxyHandler, build_opener
+
+import pytest
+
+import memoradb
+from memoradb.backup import follower, object_store
+from memoradb.core.errors import ArgumentError, BackupError, ConfigurationError, MemQLError
+from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.memql.options import Options
+from tests.backup.stores import FaultyStore, environment, running
+from tests.cli.command import memoradb as command
+from tests.end_to_end.processes import Ports, served
+from tests.server.served import eventually, serve
+
+PAGE = (Path(__file__).parents[2] / "docs/operations/backup.md").read_text()
+
+
+@pytest.fixture(autouse=True)
+def in_scratch(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def db():
+    with memoradb.open("db") as database:
+        database.execute("CREATE (:Allergy {to: 'peanuts'})")
+        yield database
+
+
+def nodes(path):
+    with memoradb.open(path, create=False) as database:
+        return database.execute("MATCH (n) RETURN count(n)").value()
+
+
+def test_the_commands_copy_a_database_in_use(db, monkeypatch):
+    monkeypatch.setattr("memoradb.cli.backup.QUIET_SECONDS", 0)
+    first = command("backup", "--data", "db", "vault", "--json")
+    assert "100 %" in first.stderr
+    with memoradb.open("db") as joined:
+        joined.execute("CREATE ()")
+        assert joined.backup("vault").position == 2
+    command("restore", "vault", "copy", "--to", json.loads(first.stdout)["time"])
+    assert nodes("copy") == 1
+    assert "as in the database" in command("backup", "verify", "vault", "--data", "db").output
+    for file in Path("vault/objects").iterdir():
+        file.unlink()
+    assert command("backup", "verify", "vault").exit_code == 1
+
+
+def test_mistaken_arguments_create_nothing(db):
+    for line, text in {
+        "backup vault --data missing": "no database",
+        "backup db/vault --data db": "inside",
+        "backup . --data db": "not a backup",
+        "backup vault --data db --keep soon": "soon",
+        "restore vault copy": "no backup",
+        "backup list vault": "no backup",
+    }.items():
+        assert text in str(command(*line.split()).exception)
+    with memoradb.open(None) as volatile, pytest.raises(BackupError, match="in memory"):
+        volatile.backup("vault")
+    assert os.listdir() == ["db"]
+
+
+def test_the_scheduled_commands_run_and_an_encrypted_backup_shows_nothing(db):
+    Path("key").write_text("dummy")
+    db.checkpoint()
+    for name, line in zip(("plain", "sealed"), re.findall(r"/usr/local/bin/memoradb ([^>\n]*)", PAGE), strict=True):
+        local = line.replace("/mnt/vault/notes", name).replace("/srv/notes", "db").replace("%d/", "")
+        assert command(*shlex.split(local)).exit_code == 0
+    assert not set(os.listdir("plain/objects")) & set(os.listdir("sealed/objects"))
+    for file in Path("sealed").glob("*/*"):
+        assert re.fullmatch("[-0-9a-f]+", file.name)
+        assert not re.search(f"peanuts|Allergy|dummy|{db.storage.uuid}".encode(), file.read_bytes())
+    assert "dummy" not in command("config", "--backup", "sealed", "--backup-key-command", "echo dummy").output
+    with pytest.raises(ConfigurationError, match="wrong key"), serve(path="other", backup="sealed", backup_key=b"x"):
+        pass
+
+
+def test_procedures_work_for_the_owner_only(db):
+    time = db.execute("CALL backup.create('vault') YIELD time").value()
+    db.execute("CREATE ()")
+    db.execute("CALL backup.create('vault', {keep: '7d'})")
+    db.execute("CALL backup.restore('vault', 'copy', {to: $time})", {"time": time})
+    assert nodes("copy") == 1
+    with pytest.raises(ArgumentError, match="key_file"):
+        db.execute("CALL backup.list('vault', {key_command: 'true'})")
+    for call in ("create('vault')", "list('vault')", "verify('vault')", "restore('vault', 'other')"):
+        for options in (Options(read_only=True), Options(origin=Origin(tool=MODEL_TOOL)), Options(is_remote=True)):
+            with pytest.raises((MemQLError, ConfigurationError), match=r"AccessMode|Forbidden"):
+                db.execute(f"CALL backup.{call}", options=options)
+
+
+def test_clients_use_only_what_the_operator_configured():
+    with serve(path="db", backup="vault", restore_directory="out", query_timeout_ms=0) as server:
+
+        def post(path, **body):
+            return server.request("POST", f"/api/v1/backup{path}", body).json()
+
+        server.database.execute("CREATE ()")
+        assert post("")["position"] == 1 and post("/verify")["ok"]
+        assert server.request("GET", "/api/v1/backup").json()["spans"][0]["last_position"] == 1
+        assert post("/restore", directory="copy", to=1)["position"] == nodes("out/copy") == 1
+        assert post("/restore", directory="copy")["status"] == 409
+        assert post("/restore")["status"] == post("", typo=1)["status"] == 400
+        for answer in (
+            post("", target="x"),
+            post("", keep=1),
+            post("", key_file="k"),
+            post("/restore", directory="../x"),
+        ):
+            assert answer["code"].endswith("Forbidden")
+        server.database.execute("CREATE ()")
+    assert memoradb.Backup("vault").restore("last").position == 2
+
+
+def test_a_server_outlasts_a_failing_store_and_says_so(monkeypatch, caplog):
+    monkeypatch.setattr(object_store, "RETRY_SECONDS", 0)
+    monkeypatch.setattr(follower, "RETRY_SECONDS", 0.01)
+    with running(FaultyStore()) as store, patch.dict(os.environ, environment(store.server_port), clear=True):
+        store.faults = repeat(503)
+        with serve(path="db", backup="s3://bucket") as server:
+            server.query("CREATE ()")
+            eventually(lambda: server.request("GET", "/api/v1/health").json()["backup"]["state"] == "failing")
+            store.faults = iter(())
+            eventually(lambda: server.request("GET", "/metrics").json()["backup_position"] == 1, 60)
+            text = server.request("GET", "/metrics", headers={"Accept": "text/plain"}).body.decode()
+    for name, kind in re.findall(r"TYPE memoradb_(backup\w+) (\w+)", text):
+        assert re.search(rf"`{name}`[^|]*\| {kind} ", PAGE)
+    assert "503" in caplog.text and "dummy" not in caplog.text
+
+
+def test_a_server_backs_up_a_database_that_another_process_holds(db):
+    def health():
+        with build_opener(ProxyHandler({})).open(f"http://127.0.0.1:{ports.http}/api/v1/health") as answer:
+            return json.load(answer)["backup"]
+
+    with served(Path("db"), ports := Ports(), "--backup", "vault") as process:
+        eventually(lambda: health()["position"] == 1, 60)
+        db.execute("CREATE ()")
+        assert process.terminate() == 0
+    assert memoradb.Backup("vault").restore("copy").position == 2
