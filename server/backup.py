@@ -12,7 +12,6 @@ from memoradb.backup.follower import Follower, Status
 from memoradb.backup.procedures import Offer
 from memoradb.core.errors import DiskFull, TargetUnavailable
 from memoradb.database import Database
-from memoradb.storage.opening.directory import refuse_inside
 
 from .config import ServerConfig
 
@@ -30,8 +29,6 @@ async def following(
         yield None
         return
     path = on_disk(directory)
-    if config.restore_directory:
-        refuse_inside(path, config.restore_directory)
     connect = partial(Backup(config.backup, key=config.backup_key).connect, path)
     follower = Follower(path, connect, committed, keep=config.backup_keep)
     with suppress(TargetUnavailable, DiskFull):

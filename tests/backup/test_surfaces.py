@@ -63,6 +63,8 @@ def test_mistaken_arguments_create_nothing(db):
         "backup . --data db": "not a backup",
         "backup vault --data db --keep soon": "soon",
         "restore vault copy": "no backup",
+        "restore vault db/copy": "inside",
+        "backup list db/lock": "is a file",
         "backup list vault": "no backup",
     }.items():
         assert text in str(command(*line.split()).exception)

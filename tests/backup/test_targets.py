@@ -5,6 +5,7 @@ import os
 import shutil
 import sys
 import traceback
+from contextvars import copy_context
 from functools import partial
 from itertools import repeat
 from unittest.mock import Mock, patch
@@ -17,8 +18,10 @@ from memoradb.backup.encryption import Encrypted, change_key, unlock
 from memoradb.backup.folder import Folder
 from memoradb.backup.keys import read_key
 from memoradb.backup.object_store import ObjectStore
+from memoradb.backup.work import in_threads
+from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import BackupError, ConfigurationError, DiskFull, MissingExtra, TargetUnavailable
+from memoradb.core.errors import BackupError, Cancelled, ConfigurationError, DiskFull, MissingExtra, TargetUnavailable
 from tests.backup.stores import FaultyStore, environment, moto, running
 
 
@@ -109,6 +112,13 @@ def test_a_store_that_is_silent_or_away_is_given_up(store):
     store.shutdown()
     store.server_close()
     fails(TargetUnavailable, "cannot be reached", lambda: bucket().list("keys"))
+
+
+def test_cancelling_does_not_wait_for_a_silent_store(store):
+    token, context = Cancellation(ManualClock()), copy_context()
+    store.faults = iter(lambda: token.cancel() or "silent", None)
+    context.run(CURRENT.set, token)
+    fails(Cancelled, "cancelled", lambda: context.run(list, in_threads(bucket().read, ["objects/a", "objects/b"])))
 
 
 def test_a_store_that_overwrites_is_refused_before_it_does(store):

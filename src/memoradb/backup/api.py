@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from datetime import datetime
+from pathlib import Path
 from typing import Any, TypeAlias
 
 import msgspec
@@ -29,10 +30,10 @@ PathLike: TypeAlias = "str | os.PathLike[str]"
 
 
 class Span(msgspec.Struct, frozen=True, order=True):
-    """Log positions and times, all of which can be restored. A span from position 0 has no first time."""
+    """Log positions and times, all of which can be restored. Before the first commit, the time is 0."""
 
     first_position: int
-    first_time_us: int | None
+    first_time_us: int
     last_position: int
     last_time_us: int
 
@@ -71,7 +72,7 @@ class Backup:
             if not os.path.exists(os.path.join(source, IDENTITY)):
                 raise ForeignDirectory(f"There is no database at {source}.")
             if os.path.isabs(self.location):
-                refuse_inside(source, self.location)
+                _refuse_in_database(self.location)
         return unlock(target_at(self.location, retries), self._key, create=source is not None)
 
     def update(
@@ -93,6 +94,7 @@ class Backup:
         self, directory: PathLike, *, to: int | datetime | str | None = None, progress: Progress | None = None
     ) -> Restored:
         """Create a database in a new or empty directory, as of a log position or time; by default the latest."""
+        _refuse_in_database(os.fspath(directory))
         return restore(self.connect(), os.fspath(directory), to=to, progress=progress)
 
     def verify(self, directory: PathLike | None = None, *, progress: Progress | None = None) -> Verified:
@@ -102,7 +104,7 @@ class Backup:
     def list(self) -> Sequence[Span]:
         """Return the spans of the log that can be restored, oldest first."""
         stretches = Repository.open(self.connect()).catalog.stretches.values()
-        return sorted(Span(s.first.position, s.first.time_us or None, s.end.position, s.end.time_us) for s in stretches)
+        return sorted(Span(s.first.position, s.first.time_us, s.end.position, s.end.time_us) for s in stretches)
 
     def change_key(self, key: str | bytes) -> None:
         """Replace the key. Nothing is copied again."""
@@ -112,10 +114,17 @@ class Backup:
         self._key = new
 
 
+def _refuse_in_database(path: str) -> None:
+    """Reject a place inside any data directory, which could then no longer be opened."""
+    for parent in Path(os.path.realpath(path)).parents:
+        if os.path.exists(parent / IDENTITY) and os.path.isdir(parent / "log"):
+            refuse_inside(str(parent), path)
+
+
 def fields_of(result: msgspec.Struct) -> dict[str, Any]:
-    """Return the fields of a result, with its times as temporal values."""
+    """Return the fields of a result, with its times as temporal values; None before the first commit."""
     return {
-        name.removesuffix("_us"): time_of(value) if name.endswith("_us") and value is not None else value
+        name.removesuffix("_us"): (time_of(value) if value else None) if name.endswith("_us") else value
         for name, value in msgspec.structs.asdict(result).items()
     }
 

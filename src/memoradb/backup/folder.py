@@ -31,6 +31,8 @@ class Folder:
 
     def refuse_foreign(self) -> None:
         """Raise ``ForeignDirectory`` if the folder is in use for something else, such as a database."""
+        if os.path.isfile(self.location):
+            raise ForeignDirectory(f"{self.location} is a file, and a backup is a folder.")
         names = [name for name in self._vfs.list(self.location) if name[0] != "." and name != "lost+found"]
         if names and _FOLDERS.isdisjoint(names):
             raise ForeignDirectory(

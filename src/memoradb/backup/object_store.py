@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import os
 import re
+import threading
 from collections.abc import Callable, Sequence
+from concurrent.futures import Future, wait
 from datetime import timedelta
 from functools import cache, lru_cache, partial
 from itertools import count
@@ -36,6 +38,9 @@ RETRY_SECONDS: Final = 12.0
 
 FIRST_PAUSE_NS: Final = 100_000_000
 """The pause before the first retry. It doubles with each further one."""
+
+CHECK_SECONDS: Final = 0.05
+"""Interval at which the caller of a request checks for cancellation."""
 
 PROBE: Final = "probe"
 """An empty object that shows whether the store refuses to create a name twice."""
@@ -117,13 +122,13 @@ class ObjectStore:
         while True:
             check_cancelled()
             try:
-                return request(self._client(silences * SILENCE_SECONDS, **self._settings()))
+                return _interruptibly(partial(request, self._client(silences * SILENCE_SECONDS, **self._settings())))
             except (self._obstore.exceptions.BaseError, OSError, NotImplementedError) as error:
                 failure = self._translated(error)
             end_ns = end_ns or self._clock.monotonic_ns() + self._retry_ns
             if not failure.retryable or self._clock.monotonic_ns() >= end_ns:
                 raise failure
-            self._clock.sleep(pause_ns)
+            _interruptibly(partial(self._clock.sleep, pause_ns))
             pause_ns *= 2
 
     def _connect(self, silence_seconds: float, **settings: str) -> Any:
@@ -159,3 +164,19 @@ class ObjectStore:
         if status >= 500 or status in (408, 409, 412, 429) or code == "RequestTimeout":
             return TargetUnavailable(message, hint=again)
         return BackupError(message, hint="Check that the bucket exists, and the credentials and their rights.")
+
+
+def _interruptibly(call: Callable[[], T]) -> T:
+    """Run a blocking call in a thread that is abandoned on a signal or cancellation, both of which obstore ignores."""
+    outcome = Future[T]()
+
+    def run() -> None:
+        try:
+            outcome.set_result(call())
+        except BaseException as error:
+            outcome.set_exception(error)
+
+    threading.Thread(target=run, name="memoradb-object-store", daemon=True).start()
+    while not wait([outcome], CHECK_SECONDS).done:
+        check_cancelled()
+    return outcome.result()

@@ -23,7 +23,7 @@ from memoradb.storage.engine import Engine
 from .api import Backup, fields_of
 from .location import locate
 
-_MOMENT: Final = [("position", "INTEGER"), ("transaction", "INTEGER"), ("time", "DATETIME")]
+_MOMENT: Final = [("position", "INTEGER"), ("transaction", "INTEGER"), ("time", "DATETIME?")]
 _CREATED: Final = [("target", "STRING"), *_MOMENT, ("sent_bytes", "INTEGER"), ("total_bytes", "INTEGER")]
 _VERIFIED: Final = [
     ("ok", "BOOLEAN"),
@@ -36,7 +36,7 @@ _SPAN: Final = [
     ("first_position", "INTEGER"),
     ("first_time", "DATETIME?"),
     ("last_position", "INTEGER"),
-    ("last_time", "DATETIME"),
+    ("last_time", "DATETIME?"),
 ]
 
 

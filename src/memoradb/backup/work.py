@@ -8,7 +8,8 @@ from collections.abc import Callable, Generator, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Final, TypeAlias, TypeVar
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
+from memoradb.core.clock import SystemClock
 
 Progress: TypeAlias = Callable[[int, int], None]
 """Receives the finished and the total bytes, in the caller's thread. It may raise to cancel the work."""
@@ -27,7 +28,8 @@ def in_threads(function: Callable[[_T], _R], items: Iterable[_T], threads: int =
     if min(threads, len(items)) <= 1:
         yield from map(function, items)
         return
-    pool, ahead = ThreadPoolExecutor(threads, "memoradb-backup"), deque[Future[_R]]()
+    stop = Cancellation(SystemClock(), others=[outer] if (outer := CURRENT.get()) else [])
+    pool, ahead = ThreadPoolExecutor(threads, "memoradb-backup", CURRENT.set, (stop,)), deque[Future[_R]]()
     try:
         for item in items:
             ahead.append(pool.submit(function, item))
@@ -36,6 +38,7 @@ def in_threads(function: Callable[[_T], _R], items: Iterable[_T], threads: int =
         while ahead:
             yield ahead.popleft().result()
     finally:
+        stop.cancel()
         pool.shutdown(cancel_futures=True)
 
 

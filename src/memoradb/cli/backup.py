@@ -146,7 +146,8 @@ def _show(result: Any, as_json: bool, template: str, **more: object) -> None:
     from memoradb.backup.api import fields_of
 
     fields = more | fields_of(result)
-    click.echo(json.dumps(fields, default=str) if as_json else printable(template.format(**fields)))
+    shown = {name: "an empty database" if value is None else value for name, value in fields.items()}
+    click.echo(json.dumps(fields, default=str) if as_json else printable(template.format(**shown)))
 
 
 @contextmanager
