@@ -17,6 +17,7 @@ PARTS: dict[str, tuple[str, dict[str, str]]] = {
     "facts": ("Facts in time, and corrections", {"atise": "soledad921/ATISE"}),
     "review": ("Texts and proposals", {"cannot": "dmlls/cannot-dataset", "locomo": "snap-research/LoCoMo"}),
     "provenance": ("Why, impact and stale decisions", {}),
+    "lifecycle": ("Fading and summaries", {"locomo": "snap-research/LoCoMo"}),
 }
 """The title of each module ``beliefs_PART``, and the repositories whose clones it needs, by flag.
 

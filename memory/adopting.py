@@ -27,7 +27,8 @@ _DOCUMENTS: Final = "UNWIND $ids AS id MATCH (d:ImportedDocument {id: id}) RETUR
 _RECORD: Final = "UNWIND $rows AS row MERGE (d:ImportedDocument {id: row.id}) SET d = row"
 _HELD: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key})
-RETURN key, m.space, m.id, m.status, m.checked_at IS NULL AND m.ended_by IS NULL AND m.locked IS NULL"""
+RETURN key, m.space, m.id, m.status,
+  m.checked_at IS NULL AND m.ended_by IS NULL AND coalesce(m.locked, m.held) IS NULL"""
 _TITLE: Final = "UNWIND $rows AS row MATCH (s:Session {id: row[0]}) SET s.title = row[1]"
 
 _Key: TypeAlias = tuple[str, str | None]

@@ -7,6 +7,7 @@ from itertools import product
 from typing import Any, Final, cast
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value
 
 from .call import Call
@@ -15,11 +16,12 @@ from .fields import to_value
 from .predicates import Predicate
 from .rejection import KEYS, claims, retraction
 from .schema import CURRENT, MEDIUM, STALE_VECTORS, MemoryType
+from .selection import has_passed
 from .sources import inherit_links, revision_of
 from .storing import TIMES, Stored, check, keys_of, store_items
 from .telling import Item
 from .withholding import check_not_withheld, policy_of
-from .writes import Writes, check_lock, no_memory
+from .writes import Writes, check_hold, check_lock, no_memory
 
 _MEMORY: Final = """\
 MATCH (m:Memory {id: $id})
@@ -27,7 +29,8 @@ RETURN m {.*}, labels(m), [(m)-[:ABOUT]->(e:Entity) | e.name], [(m)-[:ABOUT]->(c
 _SET: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
 _UNLINK: Final = "MATCH (:Memory {{id: $id}})-[r:ABOUT]->(n:{}) WHERE NOT n.key IN $keys DELETE r"
 _HELD: Final = """\
-MATCH (m:Memory {id: $id}) RETURN m {.status, .locked, .ended_by, .content, .subject, .predicate, .object, .space}"""
+MATCH (m:Memory {id: $id})
+RETURN m {.status, .locked, .held, .ended_by, .content, .subject, .predicate, .object, .space}"""
 _HAND_OVER: Final = """\
 MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'ended'}), (next:Memory {id: $next})
 WHERE NOT coalesce(old.locked, false) AND next <> old
@@ -93,6 +96,12 @@ class Known:
         """Whether the memory is neither ended nor forgotten."""
         return self.values.get("status", "active") in CURRENT
 
+    @property
+    def expiry(self) -> DateTime | None:
+        """Its ``valid_to``, unless another memory ends it."""
+        end = self.values.get("valid_to")
+        return end if isinstance(end, DateTime) and "ended_by" not in self.values else None
+
     def check(self, expected: int | None, overrides_lock: bool) -> None:
         """Raise ``ArgumentError`` if the memory is not current at the ``expected`` version, or is locked."""
         if expected is not None and expected != self.version:
@@ -113,6 +122,13 @@ class Known:
                 return tuple(filter(None, names))
         return None
 
+    def key_for(self, values: dict[str, Any], further_times: Iterable[str] = ()) -> Value:
+        """Return the key that the memory has with these properties."""
+        if (times := self.named_times()) is None:
+            return self.values.get("key")
+        said = ("speaker", "space", *times, *further_times)
+        return keys_of(cast("Item", {name: values.get(name) for name in said}), values["content"])[0]
+
 
 def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
     """Update a memory in place, keeping its id."""
@@ -123,10 +139,7 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
     check(cast("Item", values | {"valid_to": None} if has_derived_end else values))
     if values.get("status") == "retracted":
         values |= claims(values)
-    times = known.named_times()
-    if times is not None:
-        said = {"speaker", "space", *times, *(name for name in TIMES if name in given)}
-        values["key"] = keys_of(cast("Item", {name: values.get(name) for name in said}), values["content"])[0]
+    values["key"] = known.key_for(values, given.keys() & TIMES)
     if values["content"] != known.values["content"]:
         values |= STALE_VECTORS
     if given.keys() & {"content", "object"} and (revision := revision_of(values)) != revision_of(known.values):
@@ -136,6 +149,7 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
     if call.is_by_model:
         values["reviewed"] = False
     if "valid_to" in given:
+        check_hold(known.id, values.get("held"))
         values["ended_by"] = None
     values |= {"version": known.version + 1, "checked_at": call.now}
     changed = {name: value for name, value in values.items() if value != known.values.get(name)}
@@ -232,6 +246,7 @@ def forget_all(call: Call, ids: Iterable[str], mode: str) -> dict[str, tuple[str
             raise no_memory(id)
         ((memory,),) = found
         check_lock(id, memory["locked"])
+        check_hold(id, memory["held"])
         if memory["status"] in ("retracted", mode):
             outcomes[id] = memory["status"], []
             continue
@@ -249,13 +264,16 @@ def forget_all(call: Call, ids: Iterable[str], mode: str) -> dict[str, tuple[str
 
 def revive_one(call: Call, known: Known) -> bool:
     """Make a memory current, and end those it had superseded. Return False if it is current already."""
-    if known.is_current:
+    has_expired = known.is_current and has_passed(known.expiry, call.context.now_ns)
+    if known.is_current and not has_expired:
         return False
     check_lock(known.id, known.values.get("locked"))
     if known.values.get("withheld"):
         admit(call, known)
     values: dict[str, Value] = {"status": "active", "version": known.version + 1, "checked_at": call.now}
-    if known.values["status"] == "ended" or "ended_by" in known.values:
+    if has_expired:
+        values |= {"valid_to": None, "key": known.key_for(known.values | {"valid_to": None})}
+    elif known.values["status"] == "ended" or "ended_by" in known.values:
         values |= {"ended_by": None, "valid_to": None}
     call.rows(_SET, id=known.id, values=values | dict.fromkeys(KEYS))
     call.rows(_DETACH_SUCCESSORS, id=known.id)
@@ -277,8 +295,18 @@ def set_flag(call: Call, ids: Iterable[str], name: str, is_set: bool) -> list[Kn
     return changed
 
 
+def set_end(call: Call, changes: list[tuple[Known, dict[str, Any]]]) -> None:
+    """Write each memory's new ``valid_to`` or hold, and settle the facts among them."""
+    for known, given in changes:
+        check(cast("Item", values := known.values | given))
+        call.rows(_SET, id=known.id, values=given | {"key": known.key_for(values), "version": known.version + 1})
+    settle_again(call, [known.topic for known, _ in changes if known.topic])
+
+
 def merge_into(call: Call, kept: Known, others: list[Known], content: str | None) -> None:
     """Fold ``others`` into ``kept``. They are archived, since ended ones would return if it were retracted."""
+    for known in others:
+        check_hold(known.id, known.values.get("held"))
     memories = [kept, *others]
     given: dict[str, Any] = {kind: [name for known in memories for name in known.names[kind]] for kind in kept.names}
     given["importance"] = max(known.values.get("importance", MEDIUM) for known in memories)

@@ -132,6 +132,6 @@ def _digest(view: GraphView, commit: Commit) -> Digest:
 
 
 def _effect(key: str, value: object) -> str:
-    if key in ("pinned", "locked"):
+    if key in ("pinned", "locked", "held"):
         return key if value else f"un{key}"
     return str(value) if key == "status" else key

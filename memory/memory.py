@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from .operation import Operation
 from .operations.activity import activity, undoSince, undoSpan
-from .operations.browse import concepts, explore, recent, statistics
+from .operations.browse import concepts, explore, recent
 from .operations.change import approve, forget, undo, update
 from .operations.curate import lock, merge, pin, revive, split
 from .operations.facts import declare, facts
+from .operations.insight import statistics
 from .operations.inspecting import history, inspect
+from .operations.lifecycle import expire, hold, lifecycle
 from .operations.listing import browse
 from .operations.policy import policy, setPolicy
 from .operations.provenance import impact, markChecked, recipients, stale, why
@@ -20,6 +22,7 @@ from .operations.recall import context, recall, similar
 from .operations.review import decide, keepAll, review
 from .operations.sessions import timeline, undoSession
 from .operations.store import store, storeAll
+from .operations.summaries import summarise
 from .operations.topics import topics
 
 if TYPE_CHECKING:
@@ -81,6 +84,10 @@ class Memory:
     stale = stale
     markChecked = markChecked
     recipients = recipients
+    expire = expire
+    hold = hold
+    lifecycle = lifecycle
+    summarise = summarise
 
     def __init__(self, execute: Callable[[str, Mapping[str, Any]], Result]) -> None:
         self._execute = execute

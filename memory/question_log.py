@@ -75,6 +75,8 @@ class QuestionLog:
         """The time of the latest question since the database was opened."""
         self._clients: dict[bytes, set[bytes]] = {}
         """The encoded names of the clients in each file, by its content."""
+        self._given: dict[bytes, set[str]] = {}
+        """The ids of the memories in the answers of each file, by its content."""
 
     @property
     def is_on(self) -> bool:
@@ -128,6 +130,22 @@ class QuestionLog:
             if (upto is None or asked.number <= upto) and client in (None, asked.client):
                 if memory is None or memory in dict(asked.given):
                     yield asked
+
+    def oldest(self) -> Asked | None:
+        """Return the first question that is still recorded."""
+        with self._lock:
+            first = next(filter(None, self._files.values()), b"")
+        return min(_newest({0: first}), key=lambda asked: asked.number, default=None)
+
+    def given(self) -> set[str]:
+        """Return the ids of the memories in the recorded answers."""
+        self.flush()
+        with self._lock:
+            known, files = self._given, list(self._files.values())
+        self._given = found = {
+            file: known.get(file) or {id for asked in _newest({0: file}) for id, _ in asked.given} for file in files
+        }
+        return set[str]().union(*found.values())
 
     def clients(self) -> set[str]:
         """Return the names of the clients in the record."""

@@ -27,6 +27,7 @@ class MemoryType(Choice):
         "skill",
         "intention",
         "emotion",
+        "summary",
     )
 
 

@@ -33,12 +33,14 @@ class Selection(TypedDict, total=False):
     ]
 
 
-_HAS_LAPSED: Final = f"m.valid_to <= datetime() AND m.status IN {list(CURRENT)}"
+HAS_LAPSED: Final = f"m.valid_to IS NOT NULL AND m.valid_to <= datetime() AND m.status IN {list(CURRENT)}"
 IN_STATUSES: Final = f"""\
-(m.status IN $statuses AND (m.valid_to IS NULL OR NOT coalesce({_HAS_LAPSED}, false))
-  OR 'ended' IN $statuses AND {_HAS_LAPSED})"""
+(m.status IN $statuses AND (m.valid_to IS NULL OR NOT coalesce({HAS_LAPSED}, false))
+  OR 'ended' IN $statuses AND {HAS_LAPSED})"""
 """The MemQL predicate on ``m`` for ``statuses``; see ``has_passed``."""
-_CONDITIONS: Final = {
+STATUS: Final = f"CASE WHEN {HAS_LAPSED} THEN 'ended' ELSE m.status END"
+"""The status of ``m`` as it is shown. Over all memories, grouping by ``HAS_LAPSED`` is much faster."""
+CONDITIONS: Final = {
     "speaker": "toLower(m.speaker) = toLower($speaker)",
     "session": "EXISTS { (m)-[:IN_SESSION]->(:Session {id: $session}) }",
     "since": "m.at >= $since",
@@ -109,8 +111,8 @@ def conditions(selection: Selection) -> tuple[str, dict[str, Any]]:
     """Return a selection's WHERE condition on ``m``, and its parameters."""
     check_period(selection)
     given: dict[str, Any] = {name: value for name, value in selection.items() if value is not None}
-    parts = [text for name, text in _CONDITIONS.items() if name in given]
-    parameters = {name: to_value(given[name]) for name in _CONDITIONS if name in given}
+    parts = [text for name, text in CONDITIONS.items() if name in given]
+    parameters = {name: to_value(given[name]) for name in CONDITIONS if name in given}
     parameters |= {name: bound(given[name]) for name in ("since", "until") if name in given}
     if types := given.get("types"):
         parts.append(f"m:{'|'.join(sorted({type.capitalize() for type in types}))}")

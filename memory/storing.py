@@ -158,7 +158,7 @@ class _Storing:
         waits = self._withhold or self._policy.withholds(self._call, item)
         # The key of a dated fact has its dates, so repeating one that has ended does not begin it again.
         is_history = item.get("subject") and item.get("valid_from") and not item.get("key") and not superseded
-        for id, status, text in self._known(key, item.get("space")):
+        for id, status, text in self._known(key, item):
             is_same = texts.is_same(text, item["content"])
             if not is_same and not item.get("key"):
                 continue
@@ -187,16 +187,18 @@ class _Storing:
             self._supersede(stored.id, superseded, item)
         return stored
 
-    def _known(self, key: str, space: str | None) -> list[tuple[str, str, str]]:
-        """Return the id, status and text of each memory with this key and space."""
+    def _known(self, key: str, item: Item) -> list[tuple[str, str, str]]:
+        """Return the id, status and text of each memory with this key in the item's space."""
+        space, now_ns = item.get("space"), self._call.context.now_ns
         if (key, space) in self._keys:
             new = self._new[self._keys[key, space]]
             return [(new["id"], new["status"], new["content"])]
         found: list[tuple[str, str, str]] = []
         for id, status, text, ended_by, end in self._existing.get((key, space), ()):
             status = str(self._changed.get(id, {}).get("status", status))
-            is_over = status == "archived" or (status in CURRENT and has_passed(end, self._call.context.now_ns))
-            found.append((id, "ended" if ended_by and is_over else status, text))
+            is_over = status == "archived" or (status in CURRENT and has_passed(end, now_ns))
+            is_outlived = has_passed(end, now_ns) and not has_passed(item.get("valid_to"), now_ns)
+            found.append((id, "ended" if is_over and (ended_by or is_outlived) else status, text))
         return found
 
     def _similar(self, id: str, why: str) -> Similar:

@@ -26,7 +26,7 @@ from .log_tail import LogTail
 from .rejection import retraction
 from .schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, STALE_VECTORS, MemoryType, Relation
 from .withholding import POLICY, check_not_withheld
-from .writes import check_lock
+from .writes import check_hold, check_lock
 
 NOTE: Final = "memory.undoes"
 """Name of the graph note in which an undo records the number of the transaction it reverts, or a list of them."""
@@ -246,6 +246,11 @@ class _Undoing:
         if all(view.item(Element.NODE, slot, name) == after.get(name) for name in _VALIDITY):
             names |= _different(before, after)  # settling alone would not make a fact a proposal again
         values = {name: before.get(name) for name in sorted(names - {TYPE})}
+        if "held" in values:
+            if self._call.is_by_model:
+                raise ArgumentError("Only a person can place or release a hold.")
+        elif values.get("status") in FORGOTTEN or (values.get("valid_to") and not values.get("ended_by")):
+            check_hold(after["id"], view.item(Element.NODE, slot, "held"))
         if "trust" in values:
             values["own_trust"] = None
         if TYPE in names:

@@ -144,6 +144,12 @@ def check_lock(id: str, locked: Value) -> None:
         raise ArgumentError(f"Memory `{id}` is locked.", hint="Its owner can unlock it in `memoradb window`.")
 
 
+def check_hold(id: str, held: Value) -> None:
+    """Raise ``ArgumentError`` if a memory that is about to be forgotten or to get an expiry is on hold."""
+    if held:
+        raise ArgumentError(f"Memory `{id}` is on hold.", hint="Its owner can release it in `memoradb window`.")
+
+
 @lru_cache(256)
 def _creation(labels: str, keys: tuple[str, ...], shape: _Shape) -> str:
     lines = ["UNWIND $rows AS row", *(f"MATCH (n{i}) WHERE id(n{i}) = row.id{i}" for i in range(len(shape)))]

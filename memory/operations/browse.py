@@ -1,18 +1,12 @@
-"""``recent``, ``concepts``, ``explore`` and ``statistics``: browse memories without a search query."""
+"""``recent``, ``concepts`` and ``explore``: browse memories without a search query."""
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Annotated, Unpack
-
-import msgspec
-
-from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..exploring import Connection, connections, named_nodes
 from ..operation import Limit, Skip, operation
-from ..schema import CURRENT
 from ..selection import SHOWN, Remembered, Selection, conditions, shown
 
 
@@ -65,47 +59,3 @@ def explore(
     ends = (end for connection in found for end in (connection.source, connection.target))
     call.given = list({end.id: end.text for end in ends if end.id and end.kind == "memory"}.items())
     return found
-
-
-class Statistics(msgspec.Struct):
-    """The result of ``statistics``."""
-
-    memories: Annotated[int, "Number of current memories."]
-    types: Annotated[dict[str, int], "Number of current memories by type."]
-    statuses: Annotated[dict[str, int], "Number of memories by status, including those no longer current."]
-    sessions: Annotated[int, "Number of conversations."]
-    entities: Annotated[int, "Number of people, places and things."]
-    concepts: Annotated[int, "Number of topics."]
-    spaces: Annotated[list[str], "Names of the spaces in use."]
-    oldest: Annotated[DateTime | None, "Time of the oldest memory."] = None
-    newest: Annotated[DateTime | None, "Time of the newest memory."] = None
-
-
-@operation()
-def statistics(call: Call) -> Statistics:
-    """Count the memories, sessions, entities and concepts in all spaces."""
-    rows = call.rows(
-        "MATCH (m:Memory) WHERE m.status IS NOT NULL\n"
-        "RETURN [label IN labels(m) WHERE label <> 'Memory'], m.status, m.space, count(*), min(m.at), max(m.at)"
-    )
-    types: Counter[str] = Counter()
-    statuses: Counter[str] = Counter()
-    for labels, status, _, count, _, _ in rows:
-        statuses[status] += count
-        if status in CURRENT:
-            types.update(dict.fromkeys(map(str.lower, labels), count))
-    labels = ("Session", "Entity", "Concept")
-    sessions, entities, concepts = (call.rows(f"MATCH (n:{label}) RETURN count(n)")[0][0] for label in labels)
-    times = [time for *_, first, last in rows for time in (first, last) if time is not None]
-    call.given = []
-    return Statistics(
-        sum(statuses[status] for status in CURRENT),
-        dict(types),
-        dict(statuses),
-        sessions,
-        entities,
-        concepts,
-        sorted({row[2] for row in rows if row[2] is not None}),
-        min(times, key=DateTime.utc_ns, default=None),
-        max(times, key=DateTime.utc_ns, default=None),
-    )

@@ -115,5 +115,5 @@ def lock(call: Call, ids: _Ids, *, locked: Annotated[bool, "False unlocks."] = T
 
 @operation(writes=True)
 def revive(call: Call, ids: _Ids, *, reason: Reason = None) -> Marked:
-    """Make archived, retracted or superseded memories current again."""
+    """Make archived, retracted, expired or superseded memories current again."""
     return Marked([id for id in ids if revive_one(call, Known(call, id))])

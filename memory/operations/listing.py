@@ -15,7 +15,7 @@ from ..exploring import named_nodes
 from ..fields import Choice, to_value
 from ..operation import Limit, Skip, operation
 from ..schema import CURRENT, TEXT_INDEX, Grade, MemoryType, Status
-from ..selection import bound
+from ..selection import HAS_LAPSED, STATUS, bound
 from ..telling import Moment
 
 EXCERPT: Final = 300
@@ -35,7 +35,8 @@ _ORDERS: Final = {
     "trust": "coalesce(m.trust, 3), id(m) DESC",
 }
 LISTED: Final = f"""\
-m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at, m.status AS status,
+m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at,
+  {STATUS} AS status,
   m.source AS source, m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role,
   m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version"""
 """The columns that ``listed`` expects, for memories bound to ``m``."""
@@ -131,7 +132,7 @@ def browse(
         conditions.append("toLower(toStringOrNull(m.content)) CONTAINS toLower($search)")
     distinct = "DISTINCT " * ("about" in given)  # an entity and a concept may share a name
     keys = ", ".join(f"m.{name}" for name in ("status", "pinned", "locked", *_FACETS))
-    counting = f"{match}\nWHERE {' AND '.join(conditions)}\nRETURN count({distinct}m), {keys}"
+    counting = f"{match}\nWHERE {' AND '.join(conditions)}\nRETURN count({distinct}m), {HAS_LAPSED}, {keys}"
     groups: list[tuple[Any, ...]] = []
     for text in searches or [search]:
         parameters["search"] = text
@@ -145,7 +146,11 @@ def browse(
             conditions.append(f"(m.{name} IS NULL OR {equal})" if given[name] == null else equal)
     if state in ("pinned", "locked"):
         conditions.append(f"m.{state} = true")
+    elif state == "ended":
+        conditions.append(f"(m.status = 'ended' OR {HAS_LAPSED})")
     elif state != "all":
+        if any(has_lapsed for _, has_lapsed, *_ in groups):
+            conditions.append(f"NOT coalesce({HAS_LAPSED}, false)")
         conditions.append(f"{_STATUS} IN {list(CURRENT) if state == 'current' else [state]}")
     where = "\n  AND ".join(conditions)
     ordering = _ORDERS["newest" if order == "best" and not searches else order]
@@ -169,8 +174,8 @@ def _searches(call: Call, search: str) -> list[str]:
 def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, dict[str, int]]:
     """Count each filter's values among the groups that pass all the other filters."""
     counts = {name: Counter[str]() for name in ("state", *_FACETS)}
-    for count, status, pinned, locked, *facets in groups:
-        status = str(status or "active")
+    for count, has_lapsed, status, pinned, locked, *facets in groups:
+        status = "ended" if has_lapsed else str(status or "active")
         states = {"all": True, status: True, "current": status in CURRENT, "pinned": pinned, "locked": locked}
         values = {"state": [state for state, holds in states.items() if holds is True]}
         values |= {name: [str(value or null)] for (name, null), value in zip(_FACETS.items(), facets, strict=True)}

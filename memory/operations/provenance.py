@@ -110,7 +110,7 @@ def stale(
     call: Call,
     since: Annotated[Moment | None, "Ignore sources that ended or changed before this time."] = None,
     *,
-    types: Annotated[list[MemoryType] | list[str] | str | None, "The types to list; by default decision."] = None,
+    types: Annotated[list[MemoryType] | list[str] | str | None, "By default decision and summary."] = None,
     space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
     all_spaces: Annotated[bool, "Search all spaces instead."] = False,
     limit: Limit = 20,
@@ -120,7 +120,9 @@ def stale(
     from ..explaining import stale_memories
 
     assert since is None or isinstance(since, DateTime)
-    found = stale_memories(call, types or ["decision"], ... if all_spaces else space, since, skip + limit)[skip:]
+    found = stale_memories(call, types or ["decision", "summary"], ... if all_spaces else space, since, skip + limit)[
+        skip:
+    ]
     call.given = list({one.id: one.content for memory in found for one in (memory, *memory.because)}.items())
     return found
 

@@ -8,7 +8,8 @@ as reviewed if it or a later memory has ``reviewed_earlier``, so that keeping an
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterator
+from itertools import islice
 from typing import Annotated, Any, Final
 
 from msgspec import Struct
@@ -31,10 +32,8 @@ from .listing import IS_MEMORY, LISTED, Listed, listed, with_values
 
 COMPARED_MIN: Final = 200
 """The newest waiting memories that are compared with the store, unless the limit is higher."""
-PROPOSED_MAX: Final = 5
-"""The most cases of each of the ``PROPOSERS``."""
-PROPOSERS: Final[dict[str, Callable[[Call, int], Iterable[tuple[str, str]]]]] = {}
-"""Further kinds of cases. Each function returns the id and the reason for up to a number of memories."""
+FADED_MAX: Final = 5
+"""The most proposals to archive a faded memory."""
 
 _SEEN: Final = "MATCH (m:Memory) WHERE m.reviewed_earlier = true RETURN coalesce(max(id(m)), -1)"
 _OLDEST: Final = f"MATCH (m:Memory) WHERE m.id >= $id RETURN coalesce(min(id(m)), {2**63 - 1})"
@@ -85,7 +84,7 @@ _KINDS: Final = ("conflict", "pending", "contradiction", "proposal", "due", "dup
 class Case(Struct):
     """One decision to make."""
 
-    kind: Annotated[str, "conflict, pending, contradiction (by wording), proposal, due, duplicate, changed or new."]
+    kind: Annotated[str, "conflict, pending, contradiction (by text), proposal, due, duplicate, changed, new or faded."]
     memories: Annotated[list[Listed], "The memory, or both of a pair, older first."]
     why: Annotated[str | None, "The evidence, or what keeping it would do."] = None
 
@@ -124,7 +123,7 @@ def review(
         rows += call.rows(f"{_UNDECIDED} AND m.id = $id\n{_SHOWN}", id=including, **parameters)
     cases = sorted(_cases(call, [(kind, listed(row)) for kind, *row in rows]), key=lambda case: _KINDS.index(case.kind))
     if limit and not expired:
-        cases += _proposed(call, {memory.id for case in cases for memory in case.memories})
+        cases += _faded(call, {memory.id for case in cases for memory in case.memories})
     cases[limit:] = [case for case in cases[limit:] if any(memory.id == including for memory in case.memories)]
     _add_consequences(call, {case.memories[0].id: case for case in cases if case.kind in ("pending", "proposal")})
     return Review(
@@ -161,9 +160,10 @@ def _cases(call: Call, waiting: list[tuple[str, Listed]]) -> Iterator[Case]:
         yield Case(kind, sorted(memories, key=lambda one: one.id), why)
 
 
-def _proposed(call: Call, taken: set[str]) -> list[Case]:
-    found = ((kind, *one) for kind, propose in PROPOSERS.items() for one in propose(call, PROPOSED_MAX))
-    return [Case(kind, [_read(call, id)], why) for kind, id, why in found if id not in taken]
+def _faded(call: Call, taken: set[str]) -> list[Case]:
+    from ..fading import unused  # loads NumPy
+
+    return [Case("faded", [_read(call, id)]) for id in islice(unused(call), FADED_MAX) if id not in taken]
 
 
 def _add_consequences(call: Call, cases: dict[str, Case]) -> None:

@@ -111,7 +111,8 @@ def _weeks(call: Call, zone: str) -> dict[str, int]:
 
 _STORED: Final = """\
 MATCH (:Session {id: $session})<-[:IN_SESSION]-(m:Memory) WHERE m.status <> 'retracted'
-RETURN m.id, m.locked OR EXISTS { (m)-[:FROM]->(e:Episode) WHERE e.session <> $session } ORDER BY m.id DESC"""
+RETURN m.id, m.locked OR m.held OR EXISTS { (m)-[:FROM]->(e:Episode) WHERE e.session <> $session }
+ORDER BY m.id DESC"""
 _REPEATED: Final = "MATCH (e:Episode {session: $session})<-[r:FROM]-(m:Memory)"
 _REOPEN: Final = f"""\
 {_REPEATED} WHERE m.ended_by IS NULL
@@ -127,7 +128,7 @@ class UndoneSession(Written):
 
     retracted: Annotated[list[str], "Ids of the session's memories that were retracted."]
     restored: Annotated[list[str], "Ids of the memories that are current again."]
-    kept: Annotated[list[str], "Ids of those that stay, because they are locked or another session repeated them."]
+    kept: Annotated[list[str], "Ids of those that stay, being locked, held or repeated by another session."]
 
 
 @operation(writes=True)
@@ -148,7 +149,7 @@ def undoSession(
         restored.append(id)
         topics.append(tuple(topic))
     if not call.rows(_UNREPEAT, session=session) and not retracted:
-        hint = "Memories stay if they are locked or another session repeated them." if stored else None
+        hint = "Memories stay if they are locked or held, or another session repeated them." if stored else None
         raise ArgumentError(f"Session `{session}` has nothing left to take back.", hint=hint)
     restored += settle_again(call, dict.fromkeys(topic for topic in topics if topic[0] is not None))
     return UndoneSession(retracted, sorted({*restored} - {*retracted}), [id for id, stays in stored if stays])

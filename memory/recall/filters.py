@@ -10,10 +10,12 @@ import numpy as np
 from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, IntArray, Kind, TypedColumn
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Element
 
+from ..call import Call
 from ..schema import CURRENT, MEDIUM
+from ..staleness import Staleness
 from .sessions import sessions_of
 from .space import Space
 from .times import on_side
@@ -36,7 +38,7 @@ def filters_of(space: Space, selection: Mapping[str, Any]) -> Iterator[Filter]:
             yield lambda rows, name=name: on_side(space.property(rows, "at"), selection[name], before=name == "until")
     for name in ("importance", "confidence"):
         if selection.get(name) is not None:
-            yield lambda rows, name=name: _levels(space.property(rows, name)) >= selection[name]
+            yield lambda rows, name=name: levels(space.property(rows, name)) >= selection[name]
     if (session := selection.get("session")) is not None:
         yield lambda rows: _in_session(space, rows, session)
 
@@ -65,20 +67,26 @@ def are_not_withheld(space: Space, rows: IntArray) -> BoolArray:
     return np.zeros(len(rows), np.bool_) if nulls is None else nulls
 
 
-def have_lapsed(space: Space, now: DateTime, rows: IntArray) -> BoolArray:
-    """Return a mask of the passages whose status is current although their ``valid_to`` has been reached."""
-    ends = space.property(rows, "valid_to")
+def have_lapsed(space: Space, call: Call, rows: IntArray) -> BoolArray:
+    """Return a mask of the passages whose status is current although they have expired, or are of a stale summary."""
+    view, slots = space.view, space.version.slots.take(rows)
+    ends = view.property(Element.NODE, slots, "valid_to")
     if (nulls := ends.nulls()) is not None and nulls.all():
-        return ~nulls
-    return on_side(ends, at_instant(now.utc_ns() + 1, 0), before=True) & space.have_status(rows, CURRENT)
-
-
-def _levels(column: Column) -> IntArray:
-    if isinstance(column, TypedColumn) and column.kind is Kind.INTEGER and column.mask is None:
-        levels = column.data
+        found = ~nulls
     else:
-        levels = np.array([value if type(value) is int else 0 for value in column.values()])
-    return np.where((levels >= 1) & (levels <= 5), levels, int(MEDIUM))
+        found = on_side(ends, at_instant(call.now.utc_ns() + 1, 0), before=True)
+    if view.nodes_with_label("Summary") and (is_summary := view.has_label(slots, "Summary")).any():
+        found = found | is_summary & np.isin(slots, list(Staleness(call, distinct(slots[is_summary])).stale))
+    return found & space.have_status(rows, CURRENT) if found.any() else found
+
+
+def levels(column: Column) -> IntArray:
+    """Apply ``schema.level_of`` to a column."""
+    if isinstance(column, TypedColumn) and column.kind is Kind.INTEGER and column.mask is None:
+        found = column.data
+    else:
+        found = np.array([value if type(value) is int else 0 for value in column.values()])
+    return np.where((found >= 1) & (found <= 5), found, int(MEDIUM))
 
 
 def _in_session(space: Space, rows: IntArray, name: str) -> BoolArray:

@@ -1,6 +1,6 @@
 """Rank memories by relevance to a question, and estimate whether the store knows anything about it.
 
-    score = 1.0 text + 0.6 session + 0.5 speaker + 0.9 date + 0.4 time + 0.2 standing - 0.8 assistant
+    score = 1.0 text + 0.6 session + 0.5 speaker + 0.9 date + 0.4 time + 0.2 standing - 0.8 assistant - 0.01 faded
 
 Before weighting, every component except ``meaning`` is between 0 and 1:
 
@@ -14,6 +14,7 @@ date       Closeness to a date in the question. People mention events on the day
 time       The question asks when or how long, and the passage contains a time expression.
 standing   A person states a lasting habit, preference or instruction.
 assistant  The assistant said it and the question is not about its replies. Most questions concern what people said.
+faded      One minus the strength in ``fading``, unless the question names a date. It decides only close calls.
 meaning    With an embedder only: z-score of the cosine similarity, with weight 0.1.
 =========  =========================================================================================================
 
@@ -40,6 +41,7 @@ from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
 from memoradb.storage.text.scoring import Scorer
 
+from ..fading import strengths
 from ..schema import CURRENT
 from .candidates import candidates
 from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed
@@ -72,6 +74,7 @@ WEIGHTS: Final = {
     "standing": 0.2,
     "assistant": -0.8,
     "meaning": 0.1,
+    "faded": -0.01,
 }
 """Weights of the score components, tuned on conversations between people and with assistants."""
 COVERED: Final = 0.7
@@ -90,7 +93,7 @@ class Hit(Struct, frozen=True):
     """The weighted contribution of each component to the score."""
     why: str
     has_lapsed: bool = False
-    """Whether its ``valid_to`` has been reached while its status is current."""
+    """Whether it counts as ended although its status is current; see ``have_lapsed``."""
 
 
 class Recalled(Struct, frozen=True):
@@ -118,7 +121,7 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     if not statuses.issubset(CURRENT):
         filters.append(partial(are_not_withheld, space))
     if searched != statuses:
-        filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call.now, rows))
+        filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call, rows))
     return Ranking(call, space, question, lap).best(k, filters, with_lapsed="ended" in statuses)
 
 
@@ -133,7 +136,8 @@ class Ranking:
         lap: Lap | None = None,
         narrow: Callable[[Question], Question] | None = None,
     ) -> None:
-        self._lap, self._have_lapsed = lap, partial(have_lapsed, space, call.now)
+        self._lap, self._have_lapsed = lap, partial(have_lapsed, space, call)
+        self._today = call.now.days
         self.rows: dict[int, int] = {}
         """The index row of each hit's passage, by slot."""
         self._space, self._calendar = space, Calendar(space)
@@ -239,6 +243,8 @@ class Ranking:
             parts["standing"] = has_sign & ~self._assistants.take(space.group_of(rows))
         if self.asked.wants_time:
             parts["time"] = np.ones(len(rows))
+        if not self.asked.dates:
+            parts["faded"] = 1 - strengths(space.view, space.version.slots.take(rows), self._today)
         return parts
 
     def _hits(

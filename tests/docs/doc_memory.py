@@ -176,6 +176,21 @@ RETURN size(ids) AS checked""",
 MATCH (m:Memory {content: 'Leave at five'})
 CALL memory.recipients(m.id) YIELD client, times
 RETURN client, times""",
+    "expire": """\
+MATCH (m:Memory {content: 'Leave at five'})
+CALL memory.expire(m.id, '2099-01-01') YIELD ids
+RETURN size(ids) AS changed""",
+    "hold": """\
+MATCH (m:Memory {content: 'Leave at five'})
+CALL memory.hold(m.id) YIELD ids
+RETURN size(ids) AS held""",
+    "lifecycle": """\
+MATCH (m:Memory {content: 'Leave at five'})
+CALL memory.lifecycle(m.id) YIELD strength, held, expires
+RETURN strength, held, expires""",
+    "summarise": """\
+CALL memory.summarise({topic: 'office'}) YIELD status, sources
+RETURN status, size(sources) AS quoted""",
 }
 """One example per operation, in declaration order."""
 

@@ -1,0 +1,161 @@
+"""``statistics``: how many memories there are, and what became of those of each period, source or session."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Annotated, Any, Final, TypedDict, Unpack
+
+import msgspec
+
+from memoradb.core.pieces import paced
+from memoradb.core.temporal import Date, DateTime, at_instant
+
+from ..call import Call
+from ..fields import Choice, to_value
+from ..operation import Limit, operation
+from ..schema import CURRENT, Source
+from ..selection import CONDITIONS, HAS_LAPSED, bound, check_period
+from ..telling import Moment
+
+_PERIODS: Final = ("day", "week", "month")
+_GROUPS: Final = {"source": "m.source", "client": "m.client", "session": "s.id", "space": "m.space"}
+_QUARTER_HOUR: Final = "floor(m.at.epochSeconds / 900.0)"
+"""The days of every time zone consist of these, and converting each memory's time to a zone is slow."""
+_KINDS: Final = f"""\
+MATCH (m:Memory) WHERE m.status IS NOT NULL
+RETURN labels(m), m.status, m.space, count(*),
+  {HAS_LAPSED}"""
+_FIRST: Final = """\
+MATCH (m:Memory) WHERE m.at IS NOT NULL AND m.status IS NOT NULL
+WITH m.at AS at ORDER BY at {} LIMIT 1 RETURN max(at)"""
+_CONDITIONS: Final = CONDITIONS | {"source": "m.source = $source", "space": "m.space = $space"}
+_DISPUTED: Final = "MATCH (m:Memory)-[:CONTRADICTS]-(:Memory) RETURN collect(DISTINCT id(m))"
+_USED: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN collect(id(m))"
+_FATES: Final = """\
+count(*) AS learned, id(m) IN $used AS used, m.revision IS NOT NULL AS corrected,
+  id(m) IN $disputed AS disputed, m.status AS status"""
+
+
+class Grouping(Choice):
+    """What ``statistics`` groups by."""
+
+    NAMES = (*_PERIODS, *_GROUPS)
+
+
+class Scope(TypedDict, total=False):
+    """The memories that ``total`` and ``groups`` count."""
+
+    since: Annotated[Moment | None, "Only memories from this time or later."]
+    until: Annotated[Moment | None, "Only memories from before this time."]
+    source: Annotated[Source | str | None, "Only this source."]
+    session: Annotated[str | None, "Only this session."]
+    space: Annotated[str | None, "Only this space."]
+
+
+class Group(msgspec.Struct):
+    """The memories learned in a period or from an origin, and what has become of them until now."""
+
+    name: Annotated[str | None, "The origin, or the period's first day."]
+    learned: int = 0
+    used: int = 0
+    never_recalled: int = 0
+    corrected: int = 0
+    contradicted: int = 0
+    replaced: int = 0
+    retracted: int = 0
+
+
+class Statistics(msgspec.Struct):
+    """The result of ``statistics``."""
+
+    memories: Annotated[int, "Number of current memories."]
+    types: Annotated[dict[str, int], "Number of current memories by type."]
+    statuses: Annotated[dict[str, int], "Number of memories by status, including those no longer current."]
+    sessions: Annotated[int, "Number of conversations."]
+    entities: Annotated[int, "Number of people, places and things."]
+    concepts: Annotated[int, "Number of topics."]
+    spaces: Annotated[list[str], "Names of the spaces in use."]
+    oldest: Annotated[DateTime | None, "Time of the oldest memory."] = None
+    newest: Annotated[DateTime | None, "Time of the newest memory."] = None
+    total: Annotated[Group | None, "With `by` or a filter: the sum of all groups."] = None
+    groups: Annotated[list[Group], "Periods, newest first; or origins, largest first."] = []
+    recorded_since: Annotated[DateTime | None, "The oldest recorded question. Earlier use is unknown."] = None
+
+
+@operation()
+def statistics(
+    call: Call,
+    by: Annotated[Grouping | str | None, "What to group by."] = None,
+    *,
+    zone: Annotated[str, "The time zone of the periods."] = "Z",
+    limit: Limit = 30,
+    **scope: Unpack[Scope],
+) -> Statistics:
+    """Count the memories, sessions, entities and concepts in all spaces.
+
+    With `by` or a filter, also count those learned, used, never recalled, corrected and contradicted.
+    """
+    rows = call.rows(_KINDS)
+    types: Counter[str] = Counter()
+    statuses: Counter[str] = Counter()
+    for labels, status, _, count, has_lapsed in rows:
+        statuses["ended" if has_lapsed else status] += count
+        if status in CURRENT and not has_lapsed:
+            types.update({label.lower(): count for label in labels if label != "Memory"})
+    labels = ("Session", "Entity", "Concept")
+    sessions, entities, concepts = (call.rows(f"MATCH (n:{label}) RETURN count(n)")[0][0] for label in labels)
+    oldest, newest = (call.rows(_FIRST.format(order))[0][0] for order in ("ASC", "DESC"))
+    call.given = []
+    found = Statistics(
+        sum(statuses[status] for status in CURRENT),
+        dict(types),
+        dict(statuses),
+        sessions,
+        entities,
+        concepts,
+        sorted({row[2] for row in rows if row[2] is not None}),
+        oldest,
+        newest,
+    )
+    if (given := {name: value for name, value in scope.items() if value is not None}) or by:
+        found.total, groups = _groups(call, by, zone, given)
+        found.groups, first = groups[:limit], call.layer.question_log.oldest()
+        found.recorded_since = at_instant(first.time_us * 1_000, 0) if first else None
+    return found
+
+
+def _groups(call: Call, by: str | None, zone: str, scope: dict[str, Any]) -> tuple[Group, list[Group]]:
+    """Return the total, and the groups: periods newest first, others largest first."""
+    check_period(scope)
+    parameters = {name: bound(one) if isinstance(one, DateTime) else to_value(one) for name, one in scope.items()}
+    parameters["used"] = call.rows(_USED, ids=sorted(call.layer.question_log.given()))[0][0]
+    where = ["m.status IS NOT NULL", "m.withheld IS NULL", *map(_CONDITIONS.__getitem__, scope)]
+    key = _QUARTER_HOUR if by in _PERIODS else _GROUPS.get(by or "", "null")
+    ((now,),) = call.rows("RETURN datetime({timezone: $zone})", zone=zone)
+    lines = [
+        f"MATCH (m:Memory) WHERE {' AND '.join(where)}",
+        *["OPTIONAL MATCH (m)-[:IN_SESSION]->(s)"] * (by == "session"),
+        f"RETURN {key}, {_FATES}",
+    ]
+    total, groups = Group(None), dict[Any, Group]()
+    rows = call.rows("\n".join(lines), **parameters, disputed=call.rows(_DISPUTED)[0][0])
+    for value, count, is_used, is_corrected, is_disputed, status in paced(rows):
+        name = None if value is None else str(value)
+        if name and by in _PERIODS:
+            name = _first_day(by, at_instant(int(value) * 900 * 10**9, now.zone or now.offset))
+        for group in (total, groups.setdefault(name, Group(name))):
+            group.learned += count
+            group.used += count * is_used
+            group.never_recalled += count * (not is_used)
+            group.corrected += count * is_corrected
+            group.contradicted += count * (is_disputed or status == "conflict")
+            group.replaced += count * (status == "ended")
+            group.retracted += count * (status == "retracted")
+    ordered = sorted(groups.values() if by else (), key=lambda group: group.name or "")
+    return total, ordered[::-1] if by in _PERIODS else sorted(ordered, key=lambda group: -group.learned)
+
+
+def _first_day(period: str, time: DateTime) -> str:
+    """Return the date on which the day, week or month of a time begins. Weeks begin on Monday."""
+    past = time.day - 1 if period == "month" else (time.days + 3) % 7 if period == "week" else 0
+    return str(Date(time.days - past))

@@ -1,0 +1,108 @@
+"""``summarise``: propose a summary that quotes the memories of a session or topic."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+from memoradb.core.errors import ArgumentError
+
+from ..call import Call
+from ..changing import forget_one
+from ..exploring import named_nodes
+from ..operation import Range, Written, operation
+from ..schema import CURRENT, level_of
+from ..selection import IN_STATUSES
+from ..storing import store_items
+from ..telling import Item
+from ..texts import fold
+from .curate import Reason
+from .listing import IS_MEMORY
+
+SOURCES_MAX: Final = 1_000
+"""The newest memories that are considered."""
+TEXT_MAX: Final = 500_000
+"""Their characters in total. A memory that does not fit after the newer ones is left out."""
+
+_SESSION: Final = "MATCH (n:Session {id: $name})<-[:IN_SESSION]-(m:Memory)"
+_TOPIC: Final = "UNWIND $nodes AS node MATCH (n) WHERE id(n) = node\nMATCH (n)<-[:ABOUT]-(m:Memory)"
+_SOURCES: Final = f"""\
+WHERE {IN_STATUSES} AND NOT m:Summary
+  AND {IS_MEMORY} AND m.at IS NOT NULL AND coalesce(m.space, '') = coalesce($space, '')
+WITH m, min(coalesce(n.title, n.name, n.id)) AS title ORDER BY m.at DESC, m.id DESC LIMIT {SOURCES_MAX}
+RETURN m {{.id, .at, .speaker, .importance, title, day: toString(date(m.at)), node: id(m)}}"""
+_EARLIER: Final = f"""\
+MATCH (m:Memory {{key: $key}}) WHERE coalesce(m.space, '') = coalesce($space, '')
+  AND (m.status IN {[*CURRENT, "pending"]} OR m.status = 'archived' AND m.withheld IS NULL)
+RETURN m.id, m.status, m.content = $content AND m.status <> 'archived' AND coalesce(m.valid_to > datetime(), true)"""
+
+
+class Summarised(Written):
+    """The result of ``summarise``."""
+
+    id: Annotated[str, "The summary's id."]
+    status: Annotated[str, "pending (waits in `review`), unchanged (already approved) or rejected (retracted before)."]
+    content: Annotated[str, "Its text."]
+    sources: Annotated[list[str], "Ids of the memories that it quotes."]
+
+
+@operation(writes=True)
+def summarise(
+    call: Call,
+    *,
+    session: Annotated[str | None, "The session to summarise."] = None,
+    topic: Annotated[str | None, "The topic, person or thing to summarise."] = None,
+    space: Annotated[str | None, "The space of the memories and of the summary."] = None,
+    sentences: Annotated[int, "Maximum number of quotations.", Range(1, 50)] = 5,
+    reason: Reason = None,
+) -> Summarised:
+    """Propose a summary of a session or topic, made of dated quotations from its active memories.
+
+    It is recalled once a person keeps it, and until a quoted memory changes. The memories stay as they are.
+    """
+    from ..derivation import slots_of  # loads NumPy
+    from ..staleness import Staleness
+
+    if bool(session) == bool(topic):
+        raise ArgumentError("`memory.summarise` needs either a `session` or a `topic`.")
+    quoted = _quotations(call, session, topic, space, sentences)
+    (first, _), (last, _) = quoted[0], quoted[-1]
+    lines = [f"Summary of {last['title']}, {' to '.join(dict.fromkeys((first['day'], last['day'])))}"]
+    lines += [f"{one['day']} {one['speaker'] or ''}".strip() + f": {sentence}" for one, sentence in quoted]
+    content, sources = "\n".join(lines), list(dict.fromkeys(one["id"] for one, _ in quoted))
+    key = f"summary:topic:{fold(last['title'])}" if topic else f"summary:session:{session}"
+    earlier: list[str] = []
+    for id, status, is_same in call.rows(_EARLIER, key=key, space=space, content=content):
+        slots = slots_of(call, [id])
+        if is_same and slots.item(0) not in Staleness(call, slots).stale:
+            return Summarised(id, "pending" if status == "pending" else "unchanged", content, sources)
+        if status == "pending":
+            forget_one(call, id, "archived")
+        else:
+            earlier.append(id)
+    item = Item(content=content, type="summary", source="computed", trust=5, key=key, space=space, at=last["at"])
+    item |= {"based_on": sources, "supersedes": earlier}
+    (stored,) = store_items(call, [item], with_similar=False, withhold=True)
+    return Summarised(stored.id, stored.status, content, sources)
+
+
+def _quotations(
+    call: Call, session: str | None, topic: str | None, space: str | None, count: int
+) -> list[tuple[dict[str, Any], str]]:
+    """Return the chosen sentences, oldest first, each after the properties of its memory."""
+    from memoradb.storage.view import Element
+
+    from ..extracting import extract  # loads NumPy
+
+    match, nodes = (_TOPIC, named_nodes(call, topic)) if topic else (_SESSION, [])
+    view, memories, room = call.context.view, list[Any](), TEXT_MAX
+    for (one,) in call.rows(f"{match}\n{_SOURCES}", name=session, nodes=nodes, space=space, statuses=["active"]):
+        text = str(view.item(Element.NODE, view.slot_of_id(Element.NODE, one["node"]), "content"))
+        if len(text) <= room:
+            memories.insert(0, one | {"text": text})
+            room -= len(text)
+    chosen = extract(call, space, [(one["text"], level_of(one["importance"])) for one in memories], count)
+    if not chosen:
+        raise ArgumentError(
+            f"`{session or topic}` has no active memory to quote.", hint="If it is in a space, give `space`."
+        )
+    return [(memories[place], sentence) for place, sentence in chosen]
