@@ -7,5 +7,6 @@ export const views = [
   { name: 'timeline', label: 'Timeline', key: 't', load: () => import('./views/timeline/Timeline.svelte') },
   { name: 'concepts', label: 'Topics', key: 'o', load: () => import('./views/concepts/Concepts.svelte') },
   { name: 'activity', label: 'Activity', key: 'a', load: () => import('./views/activity/Activity.svelte') },
+  { name: 'insight', label: 'Insight', key: 'i', load: () => import('./views/lifecycle/Insight.svelte') },
   { name: 'console', label: 'Console', key: 'c', load: () => import('./views/console/Console.svelte') },
 ] as const;

@@ -21,7 +21,7 @@ export const clock = formatter({ timeStyle: 'short' });
 export const date = formatter({ dateStyle: 'long' });
 const shortDate = formatter({ day: 'numeric', month: 'short' });
 const shortMonth = formatter({ month: 'short', year: 'numeric' });
-const month = formatter({ month: 'long', year: 'numeric' });
+export const month = formatter({ month: 'long', year: 'numeric' });
 const weekday = formatter({ weekday: 'long', day: 'numeric', month: 'short' });
 
 const daysAgo = (at: string) => Math.round((new Date().setHours(0, 0, 0, 0) - parse(at).setHours(0, 0, 0, 0)) / 864e5);

@@ -66,6 +66,8 @@ const BY_OPERATION = new Map(
     impact: 'asked what rests on a memory',
     stale: 'listed stale decisions',
     markChecked: 'checked',
+    expire: 'changed the expiry of',
+    summarise: 'summarised',
     merge: 'merged',
     decide: 'decided on',
     keepAll: 'kept everything up to',
@@ -80,6 +82,8 @@ const BY_EFFECT = Object.entries({
   deleted: 'deleted',
   pinned: 'pinned',
   unpinned: 'unpinned',
+  held: 'put on hold',
+  unheld: 'released',
   locked: 'locked',
   unlocked: 'unlocked',
 });

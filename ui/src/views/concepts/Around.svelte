@@ -8,6 +8,7 @@
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
   import { count, figure, when } from '../../lib/words';
+  import { summarise } from '../lifecycle/summarise';
   import { who, type Page } from '../memories/memory';
   import { graphOf, STEP, type Topics } from './topics';
 
@@ -52,6 +53,7 @@
       <div class="actions">
         {#if hidden}<button onclick={grow}>Show {Math.min(hidden, STEP)} more</button>{/if}
         {#if shown}<button onclick={fold}>Hide what it opened</button>{/if}
+        <button onclick={() => summarise({ topic: chosen })}>Summarise</button>
         <Query text={near.value.memql} />
       </div>
       <ul>

@@ -24,7 +24,9 @@
   import { sourceWords, STATES, TRUST, who, type Page } from './memory';
 
   const TYPING_MS = 60;
-  const TYPES = 'Concept Context Decision Emotion Experience Fact Intention Observation Preference Skill'.split(' ');
+  const TYPES = 'Concept Context Decision Emotion Experience Fact Intention Observation Preference Skill Summary'.split(
+    ' ',
+  );
   const DAYS = {
     1: 'Last 24 hours',
     7: 'Last 7 days',

@@ -28,7 +28,18 @@
     active: 'put it into use',
   };
   /** Properties whose changes are told in words, or as a difference. */
-  const TOLD = ['content', 'status', 'ended_by', 'checked', 'pinned', 'locked', 'reviewed', 'reviewed_earlier'];
+  const TOLD = [
+    'content',
+    'status',
+    'ended_by',
+    'checked',
+    'held',
+    'held_expiry',
+    'pinned',
+    'locked',
+    'reviewed',
+    'reviewed_earlier',
+  ];
 
   let { id, fingerprint }: { id: string; fingerprint: string } = $props();
   let limit = $state(10);
@@ -49,6 +60,7 @@
     if (change === 'created') return 'stored it';
     if (tool === 'memory.merge') return 'merged it with another';
     if (tool === 'memory.markChecked') return 'checked it against its sources';
+    if (tool === 'memory.hold') return after.held ? 'put it on hold' : 'released the hold';
     const flags = ['pinned', 'locked'].filter((flag) => !before[flag] !== !after[flag]);
     const deeds = [
       tool?.startsWith('memory.undo') && 'undid a change',

@@ -8,6 +8,7 @@
   import { address, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { exact, moment } from '../../lib/words';
+  import Life from '../lifecycle/Life.svelte';
   import Provenance from '../provenance/Provenance.svelte';
   import Conversation from './Conversation.svelte';
   import { drafts } from './drafts.svelte';
@@ -172,6 +173,7 @@
         {/if}
         <h2>Who was given it</h2>
         <Given {id} />
+        <Life {id} isCurrent={isCurrent(memory)} />
         <h2>How it changed</h2>
         <History {id} fingerprint={JSON.stringify([memory, details, text.length])} />
         {#if found.neighbours}

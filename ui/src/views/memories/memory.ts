@@ -66,7 +66,7 @@ export const STATES: Record<string, string> = {
   locked: 'Locked',
   archived: 'Put away',
   retracted: 'Marked wrong',
-  ended: 'Replaced',
+  ended: 'Replaced or expired',
   all: 'Everything',
 };
 export const TRUST = ['', 'Very low trust', 'Low trust', 'Medium trust', 'High trust', 'Very high trust'];

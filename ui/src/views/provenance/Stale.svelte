@@ -4,7 +4,7 @@
   import { change } from '../../lib/changes.svelte';
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
-  import { moment } from '../../lib/words';
+  import { date } from '../../lib/words';
   import Path from './Path.svelte';
   import { markChecked, type Answer } from './provenance';
 
@@ -17,14 +17,14 @@
 {#if stale.error?.status}<p class="error" role="alert">{stale.error.message}</p>{/if}
 {#if decisions.length}
   <header class="top">
-    <h1>Stale decisions</h1>
-    <p class="lead">Each rests on something that has changed. Assistants are still given them.</p>
+    <h1>Stale decisions and summaries</h1>
+    <p class="lead">Each rests on something that has changed. Assistants are still given the decisions.</p>
   </header>
   <div class="decisions">
     {#each decisions.slice(0, limit) as { id, content, at, because = [] } (id)}
       <article>
         <h2 class="said"><bdi>{content}</bdi></h2>
-        <small>Decided {moment(at)}, resting on</small>
+        <small>Dated {date(at)}, resting on</small>
         <Path memories={because} />
         <p>
           <a class="button" href={address('memories', id)}>See why</a>

@@ -37,6 +37,11 @@ export const KINDS = {
     question: 'Is this right?',
     why: 'An assistant is not sure, and asks you. Until then, it is in use as a guess.',
   },
+  faded: {
+    label: 'Faded',
+    question: 'Do you still need this?',
+    why: 'It is old, and no assistant is on record as using it.',
+  },
   due: { label: 'Due', question: 'Is this still right?', why: 'The day set for checking it has come.' },
   duplicate: { label: 'Twice', question: 'Is this the same?', why: 'They are worded much alike.' },
   changed: { label: 'Changed', question: 'Is this right?', why: 'An assistant changed it since your last review.' },

@@ -20,6 +20,7 @@
   import { load } from '../../lib/load.svelte';
   import { clock, count, figure } from '../../lib/words';
   import Mentions from '../activity/Mentions.svelte';
+  import { summarise } from '../lifecycle/summarise';
 
   const STEP = 100;
   let { conversation, zone }: { conversation: Conversation; zone: string } = $props();
@@ -59,6 +60,7 @@
       {#if session === undefined}Outside a conversation{:else}<bdi>{title ?? session}</bdi>{/if}
     </h3>
     {#if session !== undefined}
+      <button class="quiet" onclick={() => summarise({ session })}>Summarise</button>
       <button class="quiet" title="Take back all that it stored, on any day" onclick={undoSession}>
         <Icon name="undo" /> Undo conversation
       </button>
@@ -81,14 +83,15 @@
   header {
     display: flex;
     align-items: center;
-    gap: 12px;
+    flex-wrap: wrap;
+    gap: 0 12px;
     min-height: 32px;
   }
   time {
     font-variant-numeric: tabular-nums;
   }
   h3 {
-    flex: 1;
+    flex: 1 240px;
     font-size: 14px;
     font-weight: 550;
     overflow: hidden;

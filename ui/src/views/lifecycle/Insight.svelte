@@ -1,0 +1,144 @@
+<!-- @component What was learned in each period or from each origin, and what became of it. -->
+<script lang="ts">
+  import { call } from '../../lib/api';
+  import { load } from '../../lib/load.svelte';
+  import Query from '../../lib/Query.svelte';
+  import { address, go, route } from '../../lib/route.svelte';
+  import { date, figure, month } from '../../lib/words';
+  import { sourceWords, who } from '../memories/memory';
+
+  const COLUMNS = {
+    learned: 'Learned',
+    used: 'Used',
+    never_recalled: 'Never recalled',
+    corrected: 'Corrected',
+    contradicted: 'Contradicted',
+    retracted: 'Marked wrong',
+  };
+  const columns = Object.keys(COLUMNS) as (keyof typeof COLUMNS)[];
+  type Group = Record<keyof typeof COLUMNS, number> & { name?: string };
+  const GROUPINGS = [
+    { by: 'day', label: 'Day', words: date },
+    { by: 'week', label: 'Week', words: (name?: string) => name && `From ${date(name)}` },
+    { by: 'month', label: 'Month', words: month },
+    { by: 'source', label: 'Source', words: (name?: string) => sourceWords(name)[0], isFilter: true },
+    { by: 'session', label: 'Conversation', words: (name?: string) => name, isFilter: true },
+    { by: 'client', label: 'Assistant', words: who, isFilter: true },
+  ];
+  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+  const chosen = $derived(GROUPINGS.find(({ by }) => by === route.params.by) ?? GROUPINGS[1]);
+  let limit = $state(15);
+  type Statistics = { total: Group; groups?: Group[]; recorded_since?: string };
+  const answer = load(async () => ({
+    ...chosen,
+    ...(await call<Statistics>('statistics', { by: chosen.by, zone, limit: limit + 1 })),
+  }));
+</script>
+
+{#snippet counts(group: Group)}
+  {#each columns as column}
+    <td class={{ none: !group[column] }}>{figure(group[column])}</td>
+  {/each}
+{/snippet}
+
+<header class="top">
+  <h1>Insight</h1>
+  <p class="lead">What your assistants learned, and what has become of it since.</p>
+  <div class="filters">
+    <div class="tabs" role="group" aria-label="Group by">
+      {#each GROUPINGS as { by, label }}
+        <button aria-pressed={by === chosen.by} onclick={() => go('insight', '', { by }, true)}>{label}</button>
+      {/each}
+    </div>
+  </div>
+  {#if answer.error?.status}<p class="error" role="alert">{answer.error.message}</p>{/if}
+</header>
+
+{#if answer.value?.groups}
+  {const { by, label, words, isFilter, groups, total, recorded_since } = $derived(answer.value)}
+  {const most = $derived(Math.max(...groups.map(({ learned }) => learned)))}
+  <section aria-label="Counts">
+    <table>
+      <thead>
+        <tr>
+          {#each [label, ...Object.values(COLUMNS)] as heading}<th scope="col">{heading}</th>{/each}
+        </tr>
+      </thead>
+      <tbody>
+        {#each groups.slice(0, limit) as group (group.name)}
+          <tr>
+            <th scope="row">
+              {#if isFilter && group.name}
+                <a href={address('memories', '', { [by]: group.name, state: 'all' })}><bdi>{words(group.name)}</bdi></a>
+              {:else}{words(group.name) || 'None'}{/if}
+              <div class="bar" style:width="{(group.learned / most) * 100}%">
+                <div style:width="{(group.used / group.learned) * 100}%"></div>
+              </div>
+            </th>
+            {@render counts(group)}
+          </tr>
+        {/each}
+      </tbody>
+      <tfoot><tr><th scope="row">All</th>{@render counts(total)}</tr></tfoot>
+    </table>
+    <p class="none">
+      A bar shows what was learned, and its blue part what an assistant was given.
+      {recorded_since ? `The record of that begins on ${date(recorded_since)}.` : 'No question is on record.'}
+    </p>
+    {#if groups.length > limit}<button onclick={() => (limit *= 4)}>More rows</button>{/if}
+    <Query text={`CALL memory.statistics('${by}', {zone: '${zone}'}) YIELD groups`} />
+  </section>
+{:else if answer.value}
+  <div class="empty"><p>Nothing has been learned yet.</p></div>
+{/if}
+
+<style>
+  .tabs {
+    flex-wrap: wrap;
+  }
+  section {
+    padding: 0 24px 96px;
+    overflow-x: auto;
+  }
+  table {
+    width: 100%;
+    max-width: 980px;
+    border-collapse: collapse;
+    text-align: right;
+    font-variant-numeric: tabular-nums;
+  }
+  th,
+  td {
+    padding: 7px 0 7px 14px;
+    border-bottom: 1px solid var(--line);
+    font-weight: inherit;
+  }
+  th:first-child {
+    width: 34%;
+    min-width: 150px;
+    padding-left: 0;
+    text-align: left;
+    overflow-wrap: anywhere;
+  }
+  thead,
+  tfoot {
+    font-weight: 600;
+  }
+  .bar {
+    margin-top: 4px;
+    background: color-mix(in srgb, var(--edge) 40%, transparent);
+  }
+  .bar div {
+    height: 5px;
+    background: var(--link);
+  }
+  section p {
+    margin: 12px 0;
+  }
+  @media (max-width: 720px) {
+    section {
+      padding-inline: 16px;
+    }
+  }
+</style>

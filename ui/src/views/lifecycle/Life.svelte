@@ -1,0 +1,56 @@
+<!-- @component How long one memory lasts: its strength, expiry and hold. -->
+<script lang="ts">
+  import { call } from '../../lib/api';
+  import { change } from '../../lib/changes.svelte';
+  import { load } from '../../lib/load.svelte';
+  import { exact, instant } from '../../lib/words';
+
+  let { id, isCurrent }: { id: string; isCurrent: boolean } = $props();
+  const life = load(() => call<{ strength: number; held: boolean; expires?: string }>('lifecycle', { id }));
+  let day = $state('');
+
+  const apply = (operation: string, inputs: object, summary: string) =>
+    change(operation, { ids: [id], reason: 'Decided in the window', ...inputs }, summary);
+  async function expire(event: SubmitEvent) {
+    event.preventDefault();
+    if (await apply('expire', { at: instant(`${day}T00:00`) }, 'Expiry set.')) day = '';
+  }
+</script>
+
+{#if life.value && (isCurrent || life.value.held)}
+  {const { strength, held, expires } = $derived(life.value)}
+  <h2>How long it lasts</h2>
+  <p class="lead">
+    {#if held}
+      <b>On hold.</b> It does not fade or expire, and cannot be put away or marked wrong.
+      {#if expires}Once released, it is valid until {exact(expires)}.{/if}
+    {:else}
+      <b>Strength {Math.round(strength * 100)} %.</b> Of two equally good answers, the stronger comes first.
+      {#if expires}It expires on {exact(expires)}.{/if}
+    {/if}
+  </p>
+  <form class="fields" onsubmit={expire}>
+    {#if !held}
+      <input type="date" aria-label="Day of expiry" required bind:value={day} />
+      <button>Set expiry</button>
+      {#if expires}
+        <button type="button" onclick={() => apply('expire', { never: true }, 'Expiry removed.')}>Never expire</button>
+      {/if}
+    {/if}
+    <button type="button" onclick={() => apply('hold', { held: !held }, held ? 'Released.' : 'Put on hold.')}>
+      {held ? 'Release the hold' : 'Put on hold'}
+    </button>
+  </form>
+{/if}
+
+<style>
+  h2 {
+    margin: 32px 0 6px;
+    font-size: 13px;
+    font-weight: 650;
+  }
+  form {
+    gap: 6px;
+    margin-top: 10px;
+  }
+</style>
