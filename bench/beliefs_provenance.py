@@ -10,7 +10,7 @@ import argparse
 import random
 import statistics
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -40,7 +40,7 @@ def fill(db: memoradb.Database, count: int, chance: random.Random) -> tuple[list
     return ids, [ids[i] for i in decisions]
 
 
-def timed(name: str, work: Callable[[Any], Sequence[object]], inputs: Sequence[object], target_ms: float) -> Row:
+def timed(name: str, work: Callable[[Any], Sequence[object]], inputs: Iterable[object], target_ms: float) -> Row:
     times, sizes = list[float](), list[int]()
     for one in inputs:
         started = time.thread_time()
@@ -63,3 +63,7 @@ def rows(given: argparse.Namespace) -> Iterator[Row]:
         yield timed("stale, by the last ten days", memory.stale, [now - timedelta(10)] * 30, 4.5)
         memory.markChecked(decisions)
         yield timed("stale, after all were checked", memory.stale, [None] * 30, 4.5)
+        unrelated = (memory.store(f"Later memory {i}") and None for i in range(30))
+        yield timed("the same, after each new memory", memory.stale, unrelated, 4.5)
+        edits = (memory.update(id, f"Corrected {id}") and None for id in ids[-30:])
+        yield timed("the same, after each correction", memory.stale, edits, 4.5)

@@ -43,13 +43,11 @@ def strengths(view: GraphView, slots: IntArray, today: int) -> FloatArray:
     renewed, fresh = _days(view, slots, "at"), today - FRESH_DAYS
     if not (renewed < fresh).any():
         return np.ones(len(slots))
-    keys = view.property_keys()
-    if "checked_at" in keys:
-        renewed = np.fmax(renewed, _days(view, slots, "checked_at"))
+    renewed = np.fmax(renewed, _days(view, slots, "checked_at"))
     if len((episodes := view.expand(slots, ("FROM",), Direction.OUT)).node):
         np.fmax.at(renewed, episodes.source_position, _days(view, episodes.node, "at"))
     for key in ("pinned", "held"):
-        if key in keys and any(flags := view.property(_NODE, slots, key).values()):
+        if any(flags := view.property(_NODE, slots, key).values()):
             renewed[list(map(bool, flags))] = today
     return np.exp2(np.fmin(0, renewed - fresh) / HALF_LIVES.take(levels(view.property(_NODE, slots, "importance"))))
 
@@ -60,6 +58,8 @@ def _days(view: GraphView, slots: IntArray, key: str) -> FloatArray:
     if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
         days = np.floor(times.arrays[0] / 86_400)
         return days if times.mask is None else np.where(times.mask, np.nan, days)
+    if (nulls := times.nulls()) is not None and nulls.all():
+        return np.full(len(slots), np.nan)
     return np.array([at.utc_ns() // DAY_NS if type(at) is DateTime else np.nan for at in times.values()], np.float64)
 
 

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from .log_tail import LogTail
     from .recall.kept import Kept
     from .recall.stand_in import StandIn
+    from .staleness import Traced
 
 
 class MemoryLayer:
@@ -45,6 +46,8 @@ class MemoryLayer:
         """The temporary index of the last state that was searched, if that state has no index of its own."""
         self.kept: dict[str, Kept] = {}
         """What recall computed from properties, by purpose: a day per passage, and a sample of under 256 vectors."""
+        self.traced: Traced | None = None
+        """The last large result of ``staleness``, with all that it depends on."""
         self.log_tails: dict[str, LogTail] = {}
         """What the last undo read from the log, by the graph's id. An undo takes it out while it runs."""
         self.ids = Ids()

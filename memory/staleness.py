@@ -11,18 +11,24 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache
 from operator import eq
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import IntArray, StringColumn
+from memoradb.core.columns import BoolArray, IntArray, StringColumn
 from memoradb.core.errors import HistoryUnavailable
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal import DateTime, at_instant
+from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element
 
 from .call import Call
 from .derivation import SOURCES, grouped, read, spread, walk
+from .recall.times import on_side
 from .sources import Mark, marks_in
+
+KEPT_MIN: Final = 64
+"""From this many changed sources, a result is kept until a link or one of the properties that it read changes."""
+_STATE: Final = ("id", "status", "valid_to", "ended_by", "revision")
 
 
 class Cause(NamedTuple):
@@ -35,6 +41,9 @@ class Cause(NamedTuple):
     def problem(self) -> str:
         """Ended, expired, retracted or corrected."""
         return self.mark.lapse or "corrected"
+
+
+Traced: TypeAlias = tuple[object, dict[int, int], list[Cause]]
 
 
 def lapse_of(call: Call, status: Any, valid_to: Any, ended_by: Any) -> str:
@@ -59,11 +68,16 @@ class Staleness:
         """The dependant and the source of each link that was followed."""
         changed = self._changed(reached)
         if since is not None:
-            changed = self._since(changed, since.utc_ns())
-        if len(changed):
+            changed = self._since(changed, since)
+        inputs = self._inputs(changed) if len(changed) >= KEPT_MIN else None
+        if inputs and (last := call.layer.traced) and last[0] == inputs:
+            _, self.stale, self._causes = last
+        elif len(changed):
             here, there = (call.context.view.property(Element.NODE, ends, "space").values() for ends in (near, far))
             within = slice(None) if here == there else np.array(list(map(eq, here, there)))
             self._trace(changed, grouped(far[within], near[within]))
+            if inputs:
+                call.layer.traced = inputs, self.stale, self._causes
 
     def causes(self, slot: int) -> Iterator[Cause]:
         """Yield the sources that make a memory stale."""
@@ -72,32 +86,42 @@ class Staleness:
             yield self._causes[(bits & -bits).bit_length() - 1]
             bits &= bits - 1
 
+    def _inputs(self, changed: IntArray) -> object:
+        """Return a value that is equal only if tracing gives the same result, or None if that cannot be known."""
+        view = self._call.context.view
+        if type(view) is not Snapshot:
+            return None
+        stamp = view.property_stamp([key for key in view.keys_of(Element.NODE) if key in (*_STATE, "checked", "space")])
+        return stamp and (stamp, [array.tobytes() for array in (*self.links, changed, self._have_passed(changed))])
+
+    def _have_passed(self, slots: IntArray) -> BoolArray:
+        ends = self._call.context.view.property(Element.NODE, slots, "valid_to")
+        return on_side(ends, at_instant(self._call.context.now_ns + 1, 0), before=True)
+
+    def _have_status(self, slots: IntArray, name: str) -> BoolArray:
+        status = self._call.context.view.property(Element.NODE, slots, "status")
+        if isinstance(status, StringColumn):
+            return (status.codes == status.dictionary.code(name)) & (status.codes >= 0)
+        return np.array([value == name for value in status.values()], np.bool_)
+
     def _changed(self, slots: IntArray) -> IntArray:
         """Leave out the memories that are active, have no end and were never edited, which most are."""
-        status, *others = (
-            self._call.context.view.property(Element.NODE, slots, key) for key in ("status", "valid_to", "version")
-        )
-        if isinstance(status, StringColumn):
-            is_plain = (status.codes == status.dictionary.code("active")) | (status.codes < 0)
-        else:
-            is_plain = np.array([value in ("active", None) for value in status.values()], np.bool_)
-        for column in others:
-            is_plain &= False if (nulls := column.nulls()) is None else nulls
+        is_plain = self._have_status(slots, "active")
+        for key in ("valid_to", "version"):
+            nulls = self._call.context.view.property(Element.NODE, slots, key).nulls()
+            is_plain &= False if nulls is None else nulls
         return slots[~is_plain]
 
-    def _since(self, slots: IntArray, since_ns: int) -> IntArray:
+    def _since(self, slots: IntArray, since: DateTime) -> IntArray:
         """Keep the memories that ended, or were retracted or corrected, since a time or beyond the history's reach."""
         context, node = self._call.context, Element.NODE
-        now_ns, kept, undated = context.now_ns, list[int](), list[int]()
-        for slot, status, end in read(self._call, slots, "status", "valid_to"):
-            if status == "retracted" or type(end) is not DateTime or (end_ns := end.utc_ns()) > now_ns:
-                undated.append(slot)
-            elif end_ns >= since_ns:
-                kept.append(slot)
+        is_dated = self._have_passed(slots) & ~self._have_status(slots, "retracted")
+        is_recent = on_side(context.view.property(node, slots, "valid_to"), since, before=False)
+        kept, undated = slots[is_dated & is_recent].tolist(), slots[~is_dated].tolist()
         if undated and context.past is not None:
             with suppress(HistoryUnavailable):
                 history, slots = context.past.history, np.array(undated)
-                then = history.at(min(history.position_at(since_ns // 1_000 - 1), context.position))
+                then = history.at(min(history.position_at(since.utc_ns() // 1_000 - 1), context.position))
                 earlier = then.slots_of_ids(node, context.view.ids(node, slots)).tolist()
                 undated = [
                     slot
@@ -110,8 +134,7 @@ class Staleness:
         """Assign each changed source to the direct dependants that have not accepted it, then pass it on."""
         item, places = self._call.context.view.item, dict[Mark, int]()
         marks = cache(lambda slot: marks_in(item(Element.NODE, slot, "checked")))
-        keys = "id", "status", "valid_to", "ended_by", "revision"
-        for source, id, status, end, successor, revision in read(self._call, changed, *keys):
+        for source, id, status, end, successor, revision in read(self._call, changed, *_STATE):
             self._call.context.check()
             mark = Mark(str(id), lapse_of(self._call, status, end, successor), str(revision or ""))
             place = places[mark] = len(self._causes)

@@ -66,7 +66,7 @@ class AdjacencyState(Struct):
         if not len(more[0]):
             return found
         positions, nodes, relationships = (np.concatenate(pair) for pair in zip(found, more, strict=True))
-        order = np.lexsort((relationships, positions))
+        order = (positions << 32 | relationships).argsort(kind="stable")  # fast on sorted runs
         return positions.take(order), nodes.take(order), relationships.take(order)
 
     def neighbours(self, node: int, outgoing: bool, top: int, dead: BitMap) -> BitMap | None:

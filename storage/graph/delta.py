@@ -25,6 +25,8 @@ COUNTED_MIN = 1_024
 
 SCANNED_MAX = 16
 """Maximum number of long lists that ``walk`` finishes by one scan each, instead of following their links."""
+FEW = 32
+"""Up to this many sources and edges, following links one by one is faster than with arrays."""
 
 
 class Chains:
@@ -65,6 +67,21 @@ class Chains:
             self.next = grown(self.next, edge + 1, edge, -1)
         self.next[edge] = self.head[key]
         self.head[key] = edge
+
+    def few_edges(self, keys: IntArray) -> tuple[list[int], list[int]] | None:
+        """Return the key's position and the number of each edge in some lists, or None if they are not ``FEW``."""
+        if len(keys) > FEW:
+            return None
+        head, positions, edges = self.head, list[int](), list[int]()
+        for position, key in enumerate(keys.tolist()):
+            edge = head.item(key) if key < len(head) else -1
+            while edge >= 0:
+                if len(edges) == FEW:
+                    return None
+                positions.append(position)
+                edges.append(edge)
+                edge = self.next.item(edge)
+        return positions, edges
 
 
 class Delta:
@@ -138,14 +155,18 @@ class Delta:
     def walk(self, sources: IntArray, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
         """Follow the sources' lists and return unordered (source position, neighbour, relationship) arrays."""
         chains = self.outgoing if outgoing else self.incoming
+        if few := chains.few_edges(sources):
+            if not few[0]:
+                return _NONE, _NONE, _NONE
+            return self._with_ends(np.array(few[0], np.int64), np.array(few[1], np.int64), outgoing)
         head = chains.head
-        inside = np.flatnonzero(sources < len(head))
+        inside = (sources < len(head)).nonzero()[0]
         edges = head.take(sources.take(inside))
         following = chains.next
         positions: list[IntArray] = []
         found: list[Int32Array] = []
         while True:
-            live = np.flatnonzero(edges >= 0)
+            live = (edges >= 0).nonzero()[0]
             if not len(live):
                 break
             if len(live) != len(edges):
@@ -163,10 +184,8 @@ class Delta:
                     break
         if not found:
             return _NONE, _NONE, _NONE
-        all_edges = np.concatenate(found)
+        return self._with_ends(np.concatenate(positions), np.concatenate(found), outgoing)
+
+    def _with_ends(self, positions: IntArray, edges: IntArray, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
         ends = self.target if outgoing else self.source
-        return (
-            np.concatenate(positions),
-            ends.take(all_edges).astype(np.int64),
-            self.relationship.take(all_edges).astype(np.int64),
-        )
+        return positions, ends.take(edges).astype(np.int64), self.relationship.take(edges).astype(np.int64)

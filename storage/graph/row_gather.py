@@ -67,7 +67,8 @@ def gather_rows_slowly(
 ) -> tuple[IntArray, IntArray]:
     """Compute ``gather_rows`` in plain numpy."""
     count = int(ends[-1]) if len(ends) else 0
-    lengths = np.diff(ends, prepend=0)
-    places = np.repeat(starts - (ends - lengths), lengths)
+    lengths = ends.copy()
+    lengths[1:] -= ends[:-1]
+    places = (starts - (ends - lengths)).repeat(lengths)
     places += np.arange(count)
     return first.take(places).astype(np.int64), second.take(places).astype(np.int64)

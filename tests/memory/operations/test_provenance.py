@@ -7,6 +7,7 @@ from itertools import pairwise
 import pytest
 
 import memoradb
+from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, EntityNotFound
 
 STEPS = [{"tool": "fetch", "arguments": {"page": [1]}, "result": "21:40", "ok": True}, {"thought": "Late enough"}]
@@ -189,3 +190,19 @@ def test_random_graphs_with_cycles_agree_with_path_queries(db, seed):
         assert (sorted(row.id for row in rows), rows[0].trust) == (sorted(sources), min(map(own.get, sources)))
         assert set(found.get(id, ())) == (set() if id in gone else {*sources} & {*gone})
     assert list(stale(db, skip=1, limit=1)) == list(found)[1:2]
+
+
+def test_a_kept_result_follows_links_properties_and_time(monkeypatch):
+    monkeypatch.setattr("memoradb.memory.staleness.KEPT_MIN", 1)
+    with memoradb.open(clock=(clock := ManualClock(10**18))) as db:
+        source, _, decision = chain(db)
+        db.memory.expire(source, days=1)
+        for change, problem in (
+            (lambda: None, None),
+            (lambda: clock.advance(10**14), "expired"),
+            (lambda: db.memory.markChecked(decision), None),
+            (lambda: db.memory.forget(source), "retracted"),
+            (lambda: db.execute("MATCH ()-[r:BASED_ON]->() DELETE r"), None),
+        ):
+            change()
+            assert stale(db) == stale(db) == ({decision: {source: problem}} if problem else {})
