@@ -89,7 +89,7 @@ class Staleness:
     def _inputs(self, changed: IntArray) -> object:
         """Return a value that is equal only if tracing gives the same result, or None if that cannot be known."""
         view = self._call.context.view
-        if type(view) is not Snapshot:
+        if not isinstance(view, Snapshot):
             return None
         stamp = view.property_stamp([key for key in view.keys_of(Element.NODE) if key in (*_STATE, "checked", "space")])
         return stamp and (stamp, [array.tobytes() for array in (*self.links, changed, self._have_passed(changed))])

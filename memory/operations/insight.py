@@ -141,7 +141,7 @@ def _groups(call: Call, by: str | None, zone: str, scope: dict[str, Any]) -> tup
     rows = call.rows("\n".join(lines), **parameters, disputed=call.rows(_DISPUTED)[0][0])
     for value, count, is_used, is_corrected, is_disputed, status in paced(rows):
         name = None if value is None else str(value)
-        if name and by in _PERIODS:
+        if value is not None and by in _PERIODS:
             name = _first_day(by, at_instant(int(value) * 900 * 10**9, now.zone or now.offset))
         for group in (total, groups.setdefault(name, Group(name))):
             group.learned += count

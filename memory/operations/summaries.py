@@ -80,7 +80,7 @@ def summarise(
         else:
             earlier.append(id)
     item = Item(content=content, type="summary", source="computed", trust=5, key=key, space=space, at=last["at"])
-    item |= {"based_on": sources, "supersedes": earlier}
+    item["based_on"], item["supersedes"] = sources, earlier
     (stored,) = store_items(call, [item], with_similar=False, withhold=True)
     return Summarised(stored.id, stored.status, content, sources)
 

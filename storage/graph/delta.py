@@ -158,7 +158,7 @@ class Delta:
         if few := chains.few_edges(sources):
             if not few[0]:
                 return _NONE, _NONE, _NONE
-            return self._with_ends(np.array(few[0], np.int64), np.array(few[1], np.int64), outgoing)
+            return self._with_ends(np.array(few[0], np.int64), np.array(few[1], np.int32), outgoing)
         head = chains.head
         inside = (sources < len(head)).nonzero()[0]
         edges = head.take(sources.take(inside))
@@ -186,6 +186,6 @@ class Delta:
             return _NONE, _NONE, _NONE
         return self._with_ends(np.concatenate(positions), np.concatenate(found), outgoing)
 
-    def _with_ends(self, positions: IntArray, edges: IntArray, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
+    def _with_ends(self, positions: IntArray, edges: Int32Array, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
         ends = self.target if outgoing else self.source
         return positions, ends.take(edges).astype(np.int64), self.relationship.take(edges).astype(np.int64)

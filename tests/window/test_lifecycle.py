@@ -13,7 +13,7 @@ def test_a_session_is_summarised_and_a_source_expires(db, window, axe) -> None:
     page.get_by_role("button", name="Yes, keep it").click()
     expect(page.get_by_text("Kept").first).to_be_visible()
 
-    page.evaluate(f"location.hash = '#/memories/{ferry}'")
+    page = window(f"memories/{ferry}")
     page.get_by_role("button", name="Put on hold").click()
     page.get_by_role("button", name="Release the hold").click()
     page.get_by_label("Day of expiry").fill("2025-06-01")

@@ -56,7 +56,7 @@
 </header>
 
 {#if answer.value?.groups}
-  {const { by, label, words, isFilter, groups, total, recorded_since } = $derived(answer.value)}
+  {const { by, label, words, isFilter, groups = [], total, recorded_since } = $derived(answer.value)}
   {const most = $derived(Math.max(...groups.map(({ learned }) => learned)))}
   <section aria-label="Counts">
     <table>

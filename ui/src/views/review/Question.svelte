@@ -16,6 +16,7 @@
   const [first, second] = $derived(memories);
   const isEditing = $derived(memories.some(({ id }) => drafts[id]));
   const isTwice = $derived(kind === 'duplicate');
+  const [main, others] = $derived(kind === 'faded' ? ['ya', 'ens'] : ['yn', 'eas']);
 
   const answers = $derived.by((): Bindings => {
     if (!second)
@@ -61,10 +62,10 @@
 {#if why}<p class="lead said" dir="auto">{why}</p>{/if}
 <div class="cards">
   {#each memories as memory, place (memory.id)}
-    <Card {memory} other={memories[1 - place]}>{@render buttons(second ? `${place + 1}` : 'yn')}</Card>
+    <Card {memory} other={memories[1 - place]}>{@render buttons(second ? `${place + 1}` : main)}</Card>
   {/each}
 </div>
-{@render buttons(second ? 'rbns' : 'eas')}
+{@render buttons(second ? 'rbns' : others)}
 <p class="none">
   {#if second}If you choose one, the other is {isTwice ? 'merged into it' : 'marked wrong'}.{/if}
   You can undo every decision.

@@ -76,7 +76,7 @@
   <div class="review">
     <header class="top">
       <h1>Review</h1>
-      <p class="lead">{count(review.value.total, 'memory waits', 'memories wait')} for you</p>
+      <p class="lead">{count(review.value.total || cases.length, 'memory waits', 'memories wait')} for you</p>
       {@render links()}
     </header>
     <section aria-label="The question" aria-live="polite">
