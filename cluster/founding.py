@@ -9,6 +9,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.log.record import RecordKind
 from memoradb.storage.log.writer import LogWriter
 from memoradb.storage.opening.recovery import recover
+from memoradb.storage.opening.replicated import set_replaceable
 from memoradb.storage.transactions.sequencer import LocalSequencer
 
 from .roster import Membership
@@ -23,10 +24,12 @@ def found(vfs: Vfs, path: str, uuid: str, membership: Membership) -> None:
         StorageError: the directory is damaged, or the disk failed.
     """
     vfs.make_directory(f"{path}/log")
+    set_replaceable(vfs, path, False)
     store, reader, _ = recover(vfs, path, uuid)
     with closing(LogWriter(vfs, f"{path}/log", uuid, reader, superblock=path)) as writer:
         writer.append(b"", RecordKind.EMPTY, term=writer.group().term)  # so even an empty graph is ahead of a joiner
         writer.sync()
+        writer.append(writer.group().hard_state, RecordKind.HARD_STATE)  # shows readers that the entry is committed
         store.keep_requests()
         Engine(store, LocalSequencer(writer), vfs, path, log=writer, members=membership.encode).checkpoint()
         # No entry names these members, so recovery must never start from an older checkpoint.

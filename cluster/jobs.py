@@ -19,7 +19,7 @@ class Lane(Enum):
     FILES = "files"
     """Reads old entries, and reads, writes and verifies checkpoint files."""
     UPKEEP = "upkeep"
-    """Preallocates, compresses and removes log segments."""
+    """Preallocates, compresses and removes log segments, and reads and writes history for ``backfill``."""
 
 
 class Job:

@@ -31,6 +31,7 @@ from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.directory import read_seat
 
+from .management.anchor import doubt_if_copied
 from .management.operator import Operator
 from .peers.addresses import Purpose, dial, split_address
 from .peers.authority import Authority, renew
@@ -42,6 +43,7 @@ from .processes.link import Link, VoterChild
 from .processes.locks import lock_directory
 from .replica import Replica
 from .roster import Contact, Listing
+from .words import Cramped
 
 JOINERS_MAX: Final = 8
 """Maximum join requests in progress."""
@@ -109,6 +111,8 @@ class RunningMember:
         self.cluster, self.number = seat.cluster, seat.number
         self.address = advertise or listen or seat.public_address
         split_address(self.address)
+        if doubt_if_copied(path):
+            _log.warning("%s was copied or moved. It votes again once a leader has brought it up to date.", path)
         self._renew()
         self.credentials = Credentials(path, self.cluster, self.number)
 
@@ -149,7 +153,7 @@ class RunningMember:
         self._resigned.clear()
         self._link.child.tell(Leave())
         if self.leader == self.number and len(self.replica.status.membership.configuration.voters) > 1:
-            self._resigned.wait(HANDOVER_SECONDS)
+            self._resigned.wait(2 * HANDOVER_SECONDS)  # open transactions may use up the first half
 
     # --- state
 
@@ -173,6 +177,17 @@ class RunningMember:
     @property
     def committed(self) -> int:
         return self.replica.committed
+
+    @property
+    def is_handing_over(self) -> bool:
+        return self.replica.is_handing_over
+
+    def delay_handover(self, is_busy: Callable[[], object]) -> None:
+        self.replica.busy_checks.append(is_busy)
+
+    def make_way(self) -> bool:
+        self.replica.manage(Cramped())
+        return self.operator.has_successor
 
     def gather(self, is_on: bool) -> None:
         self.replica.gather(is_on)

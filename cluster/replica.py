@@ -92,6 +92,10 @@ class Replica:
         self.on_words: Callable[[], None] = lambda: None
         """Called by any thread when ``take`` has something. It must send what it takes in order, and not raise."""
         self.on_managed: Callable[[words.Managed], None] = lambda _: None
+        self.busy_checks: list[Callable[[], object]] = []
+        """Each says whether clients have transactions open, for which a planned handover waits briefly."""
+        self.is_handing_over = False
+        """Whether the grant is about to end, so that no transaction should begin."""
         self.status = words.Status()
         self.ready: Future[int] = Future()
         """Done once the graph has what its voter knew to be committed when they first met."""
@@ -157,7 +161,8 @@ class Replica:
         self.disconnect()
         with self._lock:
             self._log.takes_checkpoints = False  # a restarted voter may have lost part of its log
-            self._session, self._words = session, [words.Hello(session, self.committed)]
+            hello = words.Hello(session, self.committed, self._checkpointer.retention.is_all)
+            self._session, self._words = session, [hello]
             self._asked, self._unasked = [], self._asked + self._unasked
             self._ask()
             if self._comparing:
@@ -177,8 +182,8 @@ class Replica:
             said, self._words = self._words, []
             return [] if self._session is None else said
 
-    def manage(self, word: words.Manage | words.Describe) -> None:
-        """Send a word to the voter's management, which answers through ``on_managed``."""
+    def manage(self, word: words.Manage | words.Describe | words.Cramped) -> None:
+        """Send a command or a report to the voter, which answers through ``on_managed``."""
         self._say(word)
 
     def _say(self, word: Word) -> None:
@@ -224,6 +229,9 @@ class Replica:
             case words.Lead():
                 self._lead(word)
             case words.Pause():
+                self.is_handing_over = word.can_wait
+                if word.can_wait and any(is_busy() for is_busy in self.busy_checks):
+                    return
                 with self._lock:
                     self._propose()
                     self._grant = None
@@ -281,7 +289,7 @@ class Replica:
             self._say(words.Paused(grant.grant))
             return
         self.engine.not_before(self._log.tail.time_us)
-        self._grant = grant
+        self.is_handing_over, self._grant = False, grant
 
     @property
     def _is_ahead(self) -> bool:

@@ -36,16 +36,18 @@ from memoradb.consensus.raft.messages import (
     Snapshot,
 )
 from memoradb.consensus.raft.ready import HardState, Role
-from memoradb.consensus.transfer import Ask, Piece
+from memoradb.consensus.transfer import Ask, AskPast, PastEntries, Piece
 from memoradb.core.clock import Clock
 from memoradb.core.errors import ConsensusError, NotLeader, RemoteProtocolError
 from memoradb.storage.disk.vfs import Vfs
-from memoradb.storage.opening.replicated import Recovered, adopt, recover
+from memoradb.storage.opening.past import Past
+from memoradb.storage.opening.replicated import Recovered, adopt, is_replaceable, recover, set_replaceable
 
 from . import words
 from .jobs import Job
 from .management.machine import Management
 from .roster import Membership, Roster
+from .voting.backfill import Backfill
 from .voting.catch_up import Receiver, Sender, manifest_of
 from .voting.commit_notices import CommitNotices
 from .voting.comparison import Comparison
@@ -58,6 +60,10 @@ REST_TICKS: Final = 100
 """Time between rounds of housekeeping, and between attempts to hand over. A tick is 10 ms."""
 RELUCTANCE: Final = 6
 """Election timeouts for which a member that should not lead leaves the election to others."""
+GRACE_TICKS: Final = 100
+"""Time that a planned handover gives open transactions to finish."""
+CRAMPED_TICKS: Final = 1_000
+"""Time for which a member avoids leading after a write did not fit on its disk."""
 
 
 class Voter:
@@ -94,7 +100,7 @@ class Voter:
         self.is_leaving = False
         """Set by the driver when this member is about to stop, and so should not lead."""
 
-        found = recover(vfs, path, uuid, loss=self._loss_number())
+        found = recover(vfs, path, uuid, loss=self._loss_number(), mends=is_replaceable(vfs, path))
         self.log = found.writer
         self.membership = Membership.decode(found.checkpoint.members if found.checkpoint else "")
         for record in found.memberships:
@@ -116,6 +122,7 @@ class Voter:
         self.member = Member(self.core, self._queue, self)
         self._sender = Sender(vfs, path, self.member, self._start)
         self._receiver = Receiver(vfs, path, self.member, self._start)
+        self._backfill = Backfill(Past(vfs, path, uuid), self.member, self._start, self._is_near)
         self._comparison = Comparison(self.member, self._say)
         self.management = Management(self)
         self._notices = CommitNotices(self.core)
@@ -139,17 +146,21 @@ class Voter:
         self._drafts: list[Entry] = []
         self._change: Change | None = None
         self._successor = NOBODY
-        self._leave_at = 0
+        self._leave_at = self._cramped_until = 0
+        self._grace: tuple[int, int] | None = None
+        """When the engine was first and last asked whether its transactions have ended."""
 
         self._files: type[words.Thaw | words.Freeze | words.Frozen] | None = None
         """The latest word about the engine's right to write checkpoints."""
         self._checkpoints = (0, found.base.index)
         """The positions of the two newest checkpoints. A member behind both is sent a checkpoint."""
         self._horizon = 0
+        set_replaceable(vfs, path, self._is_replaceable)
 
     def close(self) -> None:
         """Close the log, once no job is running. Skipping this loses nothing."""
         self._sender.close()
+        self._backfill.close()
         self.log.close()
 
     def _say(self, word: Word) -> None:
@@ -191,6 +202,11 @@ class Voter:
         return "It has no intact checkpoint to send." if self._sender.has_failed else ""
 
     @property
+    def _is_replaceable(self) -> bool:
+        members = self.membership.configuration
+        return all(self.core.id not in voters or len(voters) > 2 for voters in (members.voters, members.outgoing))
+
+    @property
     def is_changing(self) -> bool:
         """Whether a membership change or a transfer is under way on this leader."""
         core = self.core
@@ -200,7 +216,7 @@ class Voter:
     def ticks_left(self) -> int:
         """Ticks until the next turn is due, unless something arrives."""
         core = self.core
-        due = min(self._rest_at, self._notices.due or NEVER)
+        due = min(self._rest_at, self._notices.due or NEVER, core.clock + 1 if self._grace else NEVER)
         gathering = self._feed.gathers_for if self._feed else 0
         return min(core.ticks_left, self.management.ticks_left, due - core.clock, gathering or NEVER)
 
@@ -224,6 +240,8 @@ class Voter:
 
     def receive(self, message: PeerMessage) -> None:
         """Take a message from another member."""
+        if self.leads and not self._is_near(message.sender):
+            self._backfill.greet(message.sender)
         self._heard[message.sender] = self.core.clock
         match message:
             case AppendEntries() | InstallSnapshot() if self._queue.is_full:
@@ -237,6 +255,10 @@ class Voter:
                 self._sender.serve(message)
             case Piece():
                 self._receiver.take(message)
+            case AskPast():
+                self._backfill.serve(message)
+            case PastEntries():
+                self._backfill.take(message)
             case Note():
                 self.management.receive(message)
             case StateHash():
@@ -259,6 +281,7 @@ class Voter:
             if isinstance(word, words.Hello):
                 self.engine_gone()
                 self._feed = Feed(self.core, self._say, word.session, word.applied)
+                self._backfill.keeps_all, self._backfill.must_look = word.keeps_all, True
                 self._say(words.Welcome(word.session, self.core.log.applied))
             elif self._feed is not None:
                 self._hear(word, self._feed)
@@ -270,6 +293,8 @@ class Voter:
                     self._drafts += word.entries
             case words.Pong():
                 feed.pong(word.is_disk_low)
+            case words.Cramped():
+                self._cramped_until = self.core.clock + CRAMPED_TICKS
             case words.AskRead():
                 self._read = word.number, b"%x %x %x" % (self._life, feed.session, word.number)
                 self._read_asked = (NOBODY, 0)
@@ -285,6 +310,7 @@ class Voter:
                 if word.position > self._checkpoints[1]:
                     self._checkpoints = self._checkpoints[1], word.position
                 self._horizon = max(self._horizon, word.horizon)
+                self._backfill.must_look = True
                 self._compact()
             case words.Frozen():
                 self._files = words.Frozen
@@ -301,7 +327,7 @@ class Voter:
 
     def engine_gone(self) -> None:
         """End the engine's session. A leader hands over, unless another session begins."""
-        self._feed = self._grant = self._read = None
+        self._feed = self._grant = self._grace = self._read = None
         self._drafts, self._told, self._leave_at = [], (), 0
         if self._files is not words.Frozen:
             self._files = None
@@ -348,7 +374,7 @@ class Voter:
         """Carry out what the inputs of this turn call for."""
         core, member, feed = self.core, self.member, self._feed
         self._propose()
-        self._receiver.work(self._files is words.Frozen)
+        self._receiver.work(self._files is words.Frozen and not self._backfill.is_feeding(core.leader))
         core.reluctance = self._reluctance()
         core.tick(0)
         if self._read is not None:
@@ -360,6 +386,8 @@ class Voter:
             self._queue.queue(self.log.trust)
         if feed is not None:
             self._tell(feed)
+            if not feed.is_disk_low:
+                self._backfill.work()
         self._queue.work()
         self._notices.sift(
             member.outbox, self.outbox, may_delay=self._grant is not None and self._grant.index < core.log.last_index
@@ -435,7 +463,18 @@ class Voter:
 
     def _revoke(self) -> None:
         self._pause()
-        self._grant = None
+        self._grant = self._grace = None
+
+    def _gives_grace(self) -> bool:
+        """Ask the engine each tick to pause if it has no transaction open. Return whether a handover can still wait."""
+        now = self.core.clock
+        since, asked = self._grace or (now, -1)
+        if self._grant is None or self.trouble or not self._cramped_until <= now < since + GRACE_TICKS:
+            return False
+        if asked < now:
+            self._grace = since, now
+            self._say(words.Pause(self._grant.grant, can_wait=True))
+        return True
 
     def _steer(self) -> None:
         """Get the grant back if the leader needs the log for itself, and then use it."""
@@ -448,6 +487,8 @@ class Voter:
         if core.reluctance and core.clock >= self._leave_at and not (self._successor or core.transferee):
             self._successor = self._fittest(or_reluctant=self._feed is None)
         if not (self._change or self._successor or requests or self._queue.is_full):
+            return
+        if self._successor and self._gives_grace():
             return
         self._pause()
         if self._feed is not None and self._feed.is_silent:
@@ -475,7 +516,8 @@ class Voter:
         listing = self.roster.members.get(self.core.id)
         is_behind = self._feed is None or (self._grant is None and self._feed.is_behind)
         is_unfit = is_behind or self.is_leaving or self.trouble or (listing is not None and listing.drained)
-        return RELUCTANCE * self.core.config.election_ticks if is_unfit else 0
+        is_cramped = self.core.clock < self._cramped_until
+        return RELUCTANCE * self.core.config.election_ticks if is_unfit or is_cramped else 0
 
     def _is_near(self, member: int) -> bool:
         return self.core.clock - self._heard.get(member, -NEVER) <= self.core.config.election_ticks
@@ -526,16 +568,22 @@ class Voter:
         self._old.add(entries)
         for entry in entries:
             if entry.kind is EntryKind.MEMBERSHIP:
-                self.membership = Membership(configuration, self.roster.after(Change.decode(entry.payload)))
+                self._set_membership(Membership(configuration, self.roster.after(Change.decode(entry.payload))))
             elif entry.kind is EntryKind.EMPTY:
                 self._comparison.logged(entry.payload)
 
     def restore(self, snapshot: Snapshot) -> None:
         """Queue the installation of a checkpoint whose files have arrived."""
         manifest = manifest_of(snapshot)
-        self.membership = Membership.decode(manifest.members)
+        self._set_membership(Membership.decode(manifest.members))
+        self._backfill.must_look = True
         self._old.dropped = snapshot.index
         self._queue.restart(snapshot.index, partial(adopt, self._vfs, self._path, manifest, self.log))
+
+    def _set_membership(self, membership: Membership) -> None:
+        was_replaceable, self.membership = self._is_replaceable, membership
+        if self._is_replaceable != was_replaceable:
+            self._queue.queue(partial(set_replaceable, self._vfs, self._path, self._is_replaceable))
 
 
 def _remembered(found: Recovered) -> HardState:

@@ -29,6 +29,8 @@ class Hello(_Word, frozen=True):
 
     session: int
     applied: int
+    keeps_all: bool = True
+    """Whether it retains all history."""
 
 
 class Loaded(_Word, frozen=True):
@@ -66,6 +68,10 @@ class Pong(_Word, frozen=True):
     """Answers ``Ping``: all earlier words are carried out."""
 
     is_disk_low: bool
+
+
+class Cramped(_Word, frozen=True):
+    """A write was refused for lack of disk space, so another member should lead."""
 
 
 class Checkpointed(_Word, frozen=True):
@@ -138,6 +144,8 @@ class Pause(_Word, frozen=True):
     """Ends a grant."""
 
     grant: int
+    can_wait: bool = False
+    """If so, an engine with open transactions only stops beginning new ones, and is asked again."""
 
 
 class Status(_Word, frozen=True):
@@ -193,6 +201,7 @@ EngineWord: TypeAlias = (
     | AskRead
     | Want
     | Pong
+    | Cramped
     | Checkpointed
     | Frozen
     | Compare

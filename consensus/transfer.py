@@ -11,7 +11,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-from .raft.messages import InstallSnapshot
+from .raft.messages import Entry, InstallSnapshot
 
 PIECE_BYTES: Final = 1 << 20
 
@@ -36,7 +36,24 @@ class Piece(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=21):
     size: int = 0
 
 
-Transferred: TypeAlias = Ask | Piece
+class AskPast(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=22):
+    """A request for committed entries that a snapshot has skipped. They serve only as history."""
+
+    sender: int
+    to: int
+    first: int
+    last: int
+
+
+class PastEntries(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=23):
+    """The first of the entries that ``AskPast`` names."""
+
+    sender: int
+    to: int
+    entries: tuple[Entry, ...]
+
+
+Transferred: TypeAlias = Ask | Piece | AskPast | PastEntries
 
 
 class Download:

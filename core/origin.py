@@ -47,6 +47,9 @@ class Origin(Struct, frozen=True, omit_defaults=True):
 PARTIAL_ANSWER: Final = b"\xc1"
 """The ``answer`` of a transaction that is one of several of its request. MessagePack never uses this byte."""
 
+FINGERPRINT: Final = "\x1f"
+"""In a ``request``, separates the id from a hash of the parameters."""
+
 MODEL_TOOL: Final = "mcp"
 """The ``tool`` with which a model's statement starts. The operation that it calls then records its own name."""
 

@@ -61,13 +61,13 @@ class Journal:
         history, upto = call.context.past.history, min(upto, call.context.position)
         horizon = history.horizon
         while upto > horizon:
-            start = (upto - 1) // BLOCK * BLOCK
+            start = max((upto - 1) // BLOCK * BLOCK, horizon)  # on a cluster's member, the horizon can also move back
             block = self._blocks.get(start) or []
-            after = max(block[-1].position if block else start, horizon)
+            after = block[-1].position if block else start
             if after < upto:
                 block = block + [self._read(call.context.view, commit) for commit in history.changes(after, upto)]
                 self._blocks.put(start, block, _ITEM_BYTES * sum(len(digest.memories) + 1 for digest in block))
-            yield from (digest for digest in reversed(block) if horizon < digest.position <= upto)
+            yield from (digest for digest in reversed(block) if digest.position <= upto)
             upto = start
 
     def is_undone(self, transaction: int) -> bool:

@@ -295,8 +295,11 @@ class Session:
         asked = Asked(self._engine.clock.now_ns() // 1_000, self.principal, operation, inputs, reply=reply)
         self._core.database.question_log.add(asked)
 
-    async def perform(self, work: Callable[[Access], T]) -> T:
-        """Run a function that issues several statements in a worker. One time limit covers them all."""
+    async def perform(self, work: Callable[[Access], T], given: object = None) -> T:
+        """Run a function that issues several statements in a worker. One time limit covers them all.
+
+        A cluster compares ``given``, the request's data, when an idempotency key comes again.
+        """
         self._admit()
         task = self.task()
         return await self._in_worker(task, partial(work, Access(self, task)))

@@ -39,7 +39,7 @@ from .checkpoint.checkpointer import Checkpointer, CheckpointLog
 from .checkpoint.retention import Retention
 from .disk.vfs import Lock, RealVfs, Vfs
 from .history import Answered, History
-from .history.log_records import LogRecords
+from .history.joined_records import JoinedRecords
 from .history.memory_records import MemoryRecords
 from .log.durability import check_durability
 from .log.maintenance import IdleWatch
@@ -143,8 +143,9 @@ class Engine:
         in_memory = retention.bytes if retention is not None else None
         in_memory = HISTORY_MEMORY_BYTES if in_memory is None else in_memory
         self._past = MemoryRecords(store.uuid, store.position, in_memory) if path is None else None
-        self._log_records = None if path is None else LogRecords(vfs, path, store.uuid)
-        records = self._past or self._log_records
+        on_disk = None if path is None else JoinedRecords(vfs, path, store.uuid)
+        self._log_records = on_disk and on_disk.own
+        records = self._past or on_disk
         assert records is not None
         forgets = path is None or (retention is not None and not retention.is_all)
         self.history = History(

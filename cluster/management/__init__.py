@@ -3,5 +3,5 @@
 - In the voter, without I/O: ``machine`` routes commands and gathers reports, ``leader`` carries commands out,
   ``status`` interprets the reports, and ``messages`` is what they exchange.
 - In the engine: ``operator`` talks to the machine, and ``procedures`` offers that to clients.
-- On a directory: ``bootstrap`` starts or recovers a cluster, and ``admission`` joins one.
+- On a directory: ``bootstrap`` starts or recovers a cluster, ``admission`` joins one, and ``anchor`` notices a copy.
 """

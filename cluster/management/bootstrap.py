@@ -31,6 +31,7 @@ from ..peers.authority import Authority, fingerprint
 from ..peers.joining import has_member_at
 from ..processes.locks import lock_directory, lock_log
 from ..roster import Contact, Listing, Membership, Roster
+from .anchor import set_anchor, trust_copy
 from .status import named
 
 FOUNDER: Final = 1
@@ -97,15 +98,22 @@ def _refuse_member(vfs: Vfs, path: str) -> None:
 def _found(vfs: Vfs, path: str, uuid: str, seat: Seat, format: int) -> Seat:
     recovery.recover(vfs, path, uuid, postpones=True)  # report damage before anything is changed
     if (former := read_seat(vfs, path)) and former.number:
-        replicated.recover(vfs, path, uuid).writer.close()  # finishes the installation of a leader's checkpoint
+        replicated.recover(vfs, path, uuid, mends=False).writer.close()  # finishes installing a leader's checkpoint
     seat = replace(seat, cluster=str(uuid4()), number=0, ticket="", dismissal="")
     write_identity(vfs, path, uuid, seat)
     roster = Roster(format=format).listing(FOUNDER, Listing(Contact(seat.public_address, format=format)))
     found(vfs, path, uuid, Membership(Configuration((FOUNDER,)), roster))
     Authority.create(seat.cluster).install(path, FOUNDER)
+    set_anchor(path)
     seat = replace(seat, number=FOUNDER)
     write_identity(vfs, path, uuid, seat)
     return seat
+
+
+def trust(path: str) -> bool:
+    """Declare a stopped member's directory to be its latest state; see ``trust_copy``."""
+    with _locked(RealVfs(), path):
+        return trust_copy(path)
 
 
 class Remains(Struct, frozen=True):

@@ -129,6 +129,11 @@ class Operator:
         """Why this member must stop until it is upgraded, or empty."""
         return too_old(self._contact.format, self._member.replica.status.membership.roster)
 
+    @property
+    def has_successor(self) -> bool:
+        """Whether a follower is fit to lead."""
+        return bool(self._latest().successor())
+
     def health(self) -> dict[str, object]:
         """Return the cluster's part of the public health report."""
         status = self._latest()

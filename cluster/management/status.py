@@ -97,7 +97,9 @@ class Status(Struct, frozen=True):
         obstacles = {
             "No answer from {}.": [n for n in voters if n not in self.reports],
             "Its messages do not reach {}.": [n for n, r in self.reports.items() if n != me and me not in r.hears],
-            "Lost data keeps {} from voting.": [n for n, r in self.reports.items() if r.doubts],
+            "Lost data or a copied directory keeps {} from voting (see `memoradb cluster trust`).": [
+                n for n, r in self.reports.items() if r.doubts
+            ],
             "A failure stops {}.": [n for n, r in self.reports.items() if r.problem],
         }
         able, needed = len(set(voters).difference(*obstacles.values())), len(voters) // 2 + 1

@@ -19,6 +19,7 @@ from msgspec import Struct
 from memoradb.consensus import codec
 from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.raft.messages import AppendEntries, Heartbeat, HeartbeatReply, RequestVote, VoteReply
+from memoradb.consensus.transfer import PastEntries
 from memoradb.core.errors import AuthenticationError, ConfigurationError, RemoteProtocolError
 
 from ..roster import Roster
@@ -154,6 +155,8 @@ class Network:
                 if outbox.size and append == peer.last_append:
                     continue  # a probe is repeated at each heartbeat, and this one is still on its way
                 peer.last_append, message = append, outbox.detach(message)
+            elif type(message) is PastEntries:
+                message = outbox.detach(message)
             outbox.put(MESSAGE, codec.encode(message, self._roster.format), is_urgent)
             used[connection] = None
         for connection in used:

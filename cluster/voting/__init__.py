@@ -3,6 +3,6 @@
 - ``queued_log`` gathers writes to the log into jobs; ``old_entries`` reads entries that have left memory.
 - ``feed`` sends committed entries to the engine, and sees whether it keeps up.
 - ``commit_notices`` lets a new commit index travel with the next entries.
-- ``catch_up`` sends and receives checkpoints.
+- ``catch_up`` sends and receives checkpoints; ``backfill`` then fetches the history before them.
 - ``comparison`` collects the state hashes of all members at one position.
 """

@@ -151,15 +151,15 @@ class Receiver:
         self._has_job = True
         self._start(Job(Lane.FILES, keep, lambda _: self._continue(download), self._drop))
 
-    def work(self, is_frozen: bool) -> None:
-        """Take the next step. ``is_frozen`` says that the engine leaves the checkpoint files alone."""
+    def work(self, may_begin: bool) -> None:
+        """Take the next step. ``may_begin`` says that nobody else needs the checkpoint files or the log."""
         offer, download, core = self._offer, self._download, self._member.core
         if offer is None or self._has_job:
             return
         if not self._is_needed(offer) or self._asks > ASKS_MAX:
             self._drop()
         elif download is None:
-            if is_frozen and core.log.snapshot is None:  # installing an earlier one removes all other files
+            if may_begin and core.log.snapshot is None:  # installing an earlier one removes all other files
                 self._begin(offer)
         elif download.is_whole:
             self._drop()

@@ -25,7 +25,6 @@ REVIEW_SECONDS: Final = 0.02
 BARRIER_SECONDS: Final = 0.5
 """Time after which an unanswered read barrier is asked for again."""
 
-
 DETOUR_SECONDS: Final = 0.1
 """How long short writes wait for one that had to go to a worker."""
 
@@ -67,7 +66,19 @@ class Gateway:
         """The short writes that have lately gone to a worker, and are still there."""
         self._notes: object = None
         self._links: dict[int, Link] = {}
+        self._in_transit = 0
         self.member.watch(self._changed)
+        # Another thread asks this, so it looks in the order of a transaction's life.
+        self.member.delay_handover(lambda: self._in_transit or len(core.transactions) or self._in_transit)
+
+    @contextmanager
+    def in_transit(self) -> Generator[None]:
+        """Count a transaction as open while it begins or commits."""
+        self._in_transit += 1
+        try:
+            yield
+        finally:
+            self._in_transit -= 1
 
     def _changed(self) -> None:
         self._wake()

@@ -63,6 +63,19 @@ class Member(Protocol):
         """The position up to which the log is published here, including entries that do not change the graph."""
         ...
 
+    @property
+    def is_handing_over(self) -> bool:
+        """Whether this leader waits for its transactions to end, so that none should begin."""
+        ...
+
+    def delay_handover(self, is_busy: Callable[[], object]) -> None:
+        """Have planned handovers wait briefly while ``is_busy`` says that transactions are open."""
+        ...
+
+    def make_way(self) -> bool:
+        """Report that a write did not fit on the disk. Return whether another member is likely to take over."""
+        ...
+
     def gather(self, is_on: bool) -> None:
         """Hold new proposals back while more are about to follow, or stop doing so."""
         ...

@@ -41,6 +41,7 @@ from ..transport.decoding import ON_LOOP_BYTES
 from ..transport.runs import is_light, is_short
 from ..wire.frames import encode_frame
 from ..wire.messages import Begin, Client, Commit, Done, Rollback, Run, for_peer, from_frame, to_frame, to_wire
+from .fingerprints import fingerprint
 from .gateway import REVIEW_SECONDS, Gateway, Hold
 from .link import Link
 from .writes import OUTDATED, Write
@@ -122,11 +123,12 @@ class MemberSession(Session):
         await self._gateway.catch_up(self.task(), Hold(self.terms.hold_ms))
         return await self.call(partial(self._engine.storage.outcome, request, None))
 
-    async def perform(self, work: Callable[[Access], T]) -> T:
+    async def perform(self, work: Callable[[Access], T], given: object = None) -> T:
         self._admit()
         task, terms = self.task(), self.terms
         await self._freshen(task)
-        access = _MemberAccess(self, task, loop=asyncio.get_running_loop(), origin=self._identified(None), terms=terms)
+        origin = await self._identified(None, task, given)
+        access = _MemberAccess(self, task, loop=asyncio.get_running_loop(), origin=origin, terms=terms)
         self.terms = Terms(hold_ms=terms.hold_ms)  # the level is met, and the key belongs to the transaction
         try:
             return await self._in_worker(task, partial(work, access))
@@ -166,7 +168,8 @@ class MemberSession(Session):
         try:
             if transaction is None:
                 self._gateway.texts.add(query)
-                result = await self._write(query, parameters, task, self._identified(origin, query))
+                origin = await self._identified(origin, task, parameters or {}, query)
+                result = await self._write(query, parameters, task, origin)
             else:
                 run = Run(0, query, read_only=read_only, origin=self._claimed(origin), as_of=to_wire(as_of))
                 result = await self._held(task, self._run_remotely(transaction, run, parameters, task))
@@ -192,13 +195,16 @@ class MemberSession(Session):
         """Return what the client may add to the origin of a transaction on another member."""
         return structs.replace(origin, principal=None) if origin and self._token else origin
 
-    def _identified(self, origin: Origin | None, query: str = "") -> Origin:
+    async def _identified(self, origin: Origin | None, task: Task, given: object, query: str = "") -> Origin:
         """Add a request id. A key counts for one token and statement, so a client cannot get another's answer."""
         if origin is not None and origin.request is not None:
             return origin
         if key := self.terms.key:
             scope = f"{self._token and self._token.name}\0{key}\0{query}"
             request = blake2b(scope.encode(errors="replace"), digest_size=12).hexdigest()
+            if given is not None and self.terms.after is None:  # our clients send ``after``, and never reuse a key
+                hashing = partial(fingerprint, given)
+                request += hashing() if is_light(given) else await self._in_worker(task, hashing)
         else:
             request = os.urandom(12).hex()
         return Origin(request=request) if origin is None else structs.replace(origin, request=request)
@@ -323,9 +329,10 @@ class MemberSession(Session):
             if link is None:
                 # A transaction that only reads is never validated, so its snapshot must be current.
                 await self._gateway.catch_up(task, hold)
-                if not self._gateway.member.leading:
-                    raise self._gateway.not_leader()
-                return await Session.begin(self, name, isolation, timeout_ms, idle_ms)
+                with self._gateway.in_transit():
+                    if self._gateway.member.is_handing_over or not self._gateway.member.leading:
+                        raise self._gateway.not_leader()
+                    return await Session.begin(self, name, isolation, timeout_ms, idle_ms)
             remote = Remote(link, next(link.numbers))
             begin = Begin(remote.number, isolation, timeout_ms, Terms(hold_ms=self.terms.hold_ms), self._client())
             try:
@@ -355,8 +362,8 @@ class MemberSession(Session):
     async def commit(self, name: Hashable, origin: Origin | None = None) -> Committed:
         self._admit(continues=True)
         has_id = self.terms.key or (origin and origin.request)
-        origin, attempts, hold = self._identified(origin), Attempts(), Hold(self.terms.hold_ms)
-        task = self.task()
+        task, attempts, hold = self.task(), Attempts(), Hold(self.terms.hold_ms)
+        origin = await self._identified(origin, task, name if isinstance(name, str) else None)
         task.is_shielded, task.request = True, origin.request
         after = self.terms.after
         if not has_id or self._core.transactions.find(self._owner, name) is not None:
@@ -375,9 +382,10 @@ class MemberSession(Session):
         return await self._held(task, self._at_leader(settle, Attempts(is_in_doubt=True), task, hold, after))
 
     async def _commit_once(self, name: Hashable, origin: Origin, task: Task, hold: Hold) -> Committed:
-        transaction = self._core.transactions.end(self._owner, name)
         try:
-            return await self._held(task, self._commit(transaction, origin, task, hold))
+            with self._gateway.in_transit():
+                transaction = self._core.transactions.end(self._owner, name)
+                return await self._held(task, self._commit(transaction, origin, task, hold))
         except REFUSALS as error:
             raise lost_transaction() from error
 

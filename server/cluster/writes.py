@@ -16,7 +16,9 @@ from msgspec import structs
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock
 from memoradb.core.errors import (
+    ArgumentError,
     DeadlineExceeded,
+    DiskFull,
     DuplicateRequest,
     MemoraDBError,
     NotLeader,
@@ -34,10 +36,14 @@ from ..attempts import REFUSALS, VERDICTS, in_doubt, lost_transaction
 from ..retried import check_kept_error, kept_error, kept_result
 from ..scheduler import Task
 from ..session import LOOP_BUDGET_NS
+from .fingerprints import check_fingerprint
 from .gateway import CANCEL_SECONDS, Gateway, Hold
 
 OUTDATED: Final = "OutdatedRequest"
 """The ``detail`` of the refusal of a request whose ``after`` is older than the table of requests."""
+
+MAKE_WAY_SECONDS: Final = 2.0
+"""How long a write that does not fit on the disk waits for another member to take over."""
 
 QUORUM_SECONDS: Final = 60.0
 """Maximum wait for a majority while this member leads. A leader without one steps down much sooner."""
@@ -97,6 +103,9 @@ class Write:
             await self._committed(result.summary.position or 0)
         except DuplicateRequest as duplicate:
             return kept_result(await self._first(duplicate), query)
+        except DiskFull:
+            await self._make_way()
+            raise
         return result
 
     async def commit(self, transaction: Transaction | None) -> Committed:
@@ -111,8 +120,17 @@ class Write:
         except DuplicateRequest as duplicate:
             check_kept_error(first := await self._first(duplicate))
             return Committed(first.position, first.transaction, Counters())
+        except DiskFull:
+            await self._make_way()
+            raise
         await self._committed(committed.position)
         return committed
+
+    async def _make_way(self) -> None:
+        """Raise ``NotLeader`` if another member, which may have room, can take the write."""
+        if self._gateway.member.make_way() and not self._is_applied():
+            if await self._gateway.until(lambda: not self._leads(), MAKE_WAY_SECONDS):
+                raise NotLeader("The leader's disk is full, and it is handing over.")
 
     def _submit(self, transaction: Transaction) -> Committed:
         overlay = transaction.overlay
@@ -188,8 +206,12 @@ class Write:
     async def _first(self, duplicate: DuplicateRequest) -> Answered:
         """Return the commit of an earlier attempt."""
         await self._committed(duplicate.first)
+        request, storage = self._origin.request or "", self._storage
         try:
-            found = await self._in_worker(self._task, partial(self._storage.outcome, self._origin.request or "", None))
+            found = await self._in_worker(self._task, partial(storage.outcome, request, None))
+            await self._in_worker(self._task, partial(check_fingerprint, storage.history, request, duplicate.first))
+        except ArgumentError:
+            raise
         except MemoraDBError as error:
             raise in_doubt(error.message) from error
         if found is None:

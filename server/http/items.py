@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Any
 
 from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.values import INTEGER_MAX
@@ -14,9 +15,15 @@ from .base import DIGITS_MAX, Handler
 class ItemHandler(Handler):
     """Base class of the simple API's handlers."""
 
-    async def perform(self, work: Callable[[Items], object], status: int = 200) -> None:
+    async def perform(self, work: Callable[[Items], object]) -> None:
         """Run ``work`` in the request's session, and send its result as JSON."""
-        await self.send_json(await self.session.perform(lambda access: work(Items(access))), status)
+        await self.send_json(await self.session.perform(lambda access: work(Items(access))))
+
+    async def create(self, work: Callable[[Items, dict[str, Any]], object]) -> None:
+        """Like ``perform``, for a write that the request's body describes."""
+        body = await self.body()
+        given = {self.request.path: body}
+        await self.send_json(await self.session.perform(lambda access: work(Items(access), body), given), 201)
 
 
 def identity_of(text: str) -> int:
@@ -30,8 +37,7 @@ class NodesHandler(ItemHandler):
     """POST /api/v1/nodes."""
 
     async def post(self) -> None:
-        body = await self.body()
-        await self.perform(lambda items: items.insert_node(body), 201)
+        await self.create(Items.insert_node)
 
 
 class NodeHandler(ItemHandler):
@@ -53,16 +59,14 @@ class EdgesHandler(ItemHandler):
     """POST /api/v1/edges."""
 
     async def post(self) -> None:
-        body = await self.body()
-        await self.perform(lambda items: items.insert_edge(body), 201)
+        await self.create(Items.insert_edge)
 
 
 class VectorsHandler(ItemHandler):
     """POST /api/v1/vectors."""
 
     async def post(self) -> None:
-        body = await self.body()
-        await self.perform(lambda items: items.insert_vector(body), 201)
+        await self.create(Items.insert_vector)
 
 
 class SimilarHandler(ItemHandler):
@@ -77,8 +81,7 @@ class BatchHandler(ItemHandler):
     """POST /api/v1/batch."""
 
     async def post(self) -> None:
-        body = await self.body()
-        await self.perform(lambda items: items.batch(body), 201)
+        await self.create(Items.batch)
 
 
 class HybridHandler(ItemHandler):

@@ -423,7 +423,7 @@ class Checkpointer:
         """Return the oldest position to keep readable: 0 for the whole log, otherwise a checkpoint's position."""
         end = self._log_bytes + self._writer.bytes - self._bytes_counted
         points = [HistoryPoint(m.position, m.time_us, end - m.log_bytes) for m in manifests]
-        is_whole = self._writer.is_whole
+        is_whole = self._writer.is_whole and not any(m.is_foreign for m in manifests)
         if is_whole:
             points.insert(0, HistoryPoint(0, 0, end))
         found = self.retention.horizon(points, self._clock.now_ns() // 1_000)

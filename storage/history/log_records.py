@@ -22,6 +22,7 @@ from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader
 from ..log.record import RecordKind
 from ..log.segment import decode_header, segment_name, segment_numbers
+from ..opening.past import beginning
 from ..store.graph_store import GraphStore
 from ..store.replay import Replay
 from .records import Entry, Mark
@@ -41,9 +42,8 @@ class _Kept(Struct, frozen=True):
     @property
     def horizon(self) -> int:
         """The oldest log position whose state can be rebuilt."""
-        if self.first == 1 and not (self.manifests and self.manifests[0].is_foreign):
-            return 0
-        return self.manifests[0].position if self.manifests else 0
+        base = beginning(self.manifests, self.first)
+        return 0 if base is None else base.position
 
 
 class LogRecords:

@@ -3,6 +3,7 @@
 Start with ``directory`` (layout, identity and locking) and ``recovery`` (load a checkpoint, then replay the log).
 
 - ``replicated`` recovers a cluster member's directory, repairs it, and installs checkpoints from other members.
+- ``past`` keeps the history from before such a checkpoint.
 - ``copies`` holds a checkpoint and its log, and lists what a copy of a running database needs.
 - ``check`` verifies all files, and uses ``integrity`` to verify the graph's in-memory structures.
 - ``salvage`` copies the intact part of a damaged database to a new directory.

@@ -32,11 +32,12 @@ from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader
 from ..log.record import RecordKind
 from ..log.segment import decode_header, segment_name, segment_numbers
-from ..log.superblock import Superblock, read_superblocks
+from ..log.superblock import Superblock, read_superblock, read_superblocks
 from ..store.apply import apply
 from ..store.graph_store import GraphStore
 from .directory import UNLOCKED, read_directory
 from .integrity import inconsistencies
+from .past import PAST
 from .recovery import recover
 
 
@@ -162,7 +163,16 @@ class Check:
             self._describe(store)
             if whole:
                 self._check_opening(store)
+        self._check_past(f"{self._path}/{PAST}")
         return report
+
+    def _check_past(self, path: str) -> None:
+        try:
+            block = read_superblock(self._vfs, path)
+            for _ in LogReader(self._vfs, f"{path}/log", self._uuid, block, verify=True).stream():
+                pass
+        except MemoraDBError as error:
+            self._report.add(error)
 
     # --- checkpoints
 

@@ -9,6 +9,9 @@
     costs.json                              operator costs, if calibrated
     questions/                              what clients asked the memory layer
     tls/                                    a cluster member's certificates
+    seat.json                               a member's second copy of memoradb.json
+    anchor, anchor.json, replaceable        whether a member's directory is a copy, and whether others can repair it
+    past/                                   a member's history from before its own log
 
 MemoraDB never modifies files that it did not write. It refuses a directory with any other contents, except for hidden
 files and those that operating systems create.
@@ -19,7 +22,7 @@ from __future__ import annotations
 import errno
 import uuid as uuids
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Final
 
 import msgspec
@@ -39,9 +42,10 @@ FORMATS_READ: Final = (1, FORMAT)
 MEMBER_FORMAT: Final = 100 + FORMAT
 """The format of a cluster member's directory. Releases without clusters refuse it, so they cannot fork the log."""
 IDENTITY: Final = "memoradb.json"
+SPARE: Final = "seat.json"
 OWN_NAMES: Final = frozenset(
-    (IDENTITY, *SUPERBLOCKS, *FOLDERS, *"lock voter.lock tokens.json costs.json questions tls log metadata".split())
-)
+    (IDENTITY, *SUPERBLOCKS, *FOLDERS, *"lock tokens.json costs.json questions log metadata".split())
+).union((SPARE, *"voter.lock tls anchor anchor.json replaceable past".split()))
 
 UNLOCKED: Final = "read without a lock, since nothing can be written there: it must not be open elsewhere"
 """The notice in a report when ``lock_to_read`` could not take the lock."""
@@ -119,7 +123,6 @@ def open_directory(
     path: str,
     create: bool,
     new_uuid: Callable[[], str],
-    known: str | None = None,
     note: str = "",
     lock: Lock | None = None,
     as_member: bool = False,
@@ -132,7 +135,6 @@ def open_directory(
         path: the data directory.
         create: create the database if it does not exist.
         new_uuid: generates the UUID of a new database.
-        known: the expected UUID, if known; a damaged identity file is rewritten with it.
         note: text for other processes that find the directory locked; see ``core.lock_file``.
         lock: the lock, if the caller already holds it.
         as_member: accept the directory of a cluster member.
@@ -141,11 +143,11 @@ def open_directory(
     Raises:
         DatabaseLocked: another process has the database open.
         ForeignDirectory: the directory has other contents or another format version; nothing was changed.
-        CorruptionError: the identity file is damaged.
+        CorruptionError: the identity file is damaged, and has no intact second copy.
         StorageError: this user lacks write permission.
     """
     if vfs.exists(f"{path}/{IDENTITY}"):
-        _check_identity(vfs, path, known)
+        _read_either(vfs, path)
     else:
         _refuse_others(vfs, path)
         if not create:
@@ -160,12 +162,14 @@ def open_directory(
             # The creating process may have died of a failed sync, leaving files visible but not durable.
             vfs.sync_directory(path)
         _refuse_strangers(vfs, path)
-        found = _read(vfs, path)
+        found = _read_either(vfs, path)
         if found.seat is not None and not as_member:
             raise ForeignDirectory(
                 f"{path} belongs to a member of a cluster, and cannot be opened as a single database.",
                 hint=f"Start the member with `memoradb serve --data {path}`.",
             )
+        if found.seat is not None and found.seat.number and not _has_equal_copies(vfs, path):
+            write_identity(vfs, path, found.uuid, found.seat)
         return found.uuid, lock
     except BaseException:
         lock.release()
@@ -218,6 +222,10 @@ def write_identity(vfs: Vfs, path: str, uuid: str, seat: Seat | None = None) -> 
     """Atomically replace the identity file of a locked directory."""
     identity = _Identity(FORMAT if seat is None else MEMBER_FORMAT, uuid, seat=seat)
     identity = msgspec.structs.replace(identity, crc32c=identity.checksum, seat_crc32c=identity.seat_checksum)
+    if seat is not None and seat.number:
+        vfs.write_atomically(f"{path}/{SPARE}", msgspec.json.encode(identity))
+    elif vfs.exists(f"{path}/{SPARE}"):
+        vfs.remove(f"{path}/{SPARE}")
     vfs.write_atomically(f"{path}/{IDENTITY}", msgspec.json.encode(identity))
 
 
@@ -229,16 +237,17 @@ def upgrade_directory(vfs: Vfs, path: str) -> None:
         write_identity(vfs, path, found.uuid)
 
 
-def _check_identity(vfs: Vfs, path: str, known: str | None) -> None:
+def _has_equal_copies(vfs: Vfs, path: str) -> bool:
+    return vfs.exists(f"{path}/{SPARE}") and vfs.read(f"{path}/{SPARE}") == vfs.read(f"{path}/{IDENTITY}")
+
+
+def _read_either(vfs: Vfs, path: str) -> _Identity:
     try:
-        found = read_identity(vfs, path)
+        return _read(vfs, path)
     except CorruptionError:
-        if known is None:
-            raise
-        write_identity(vfs, path, known)
-        return
-    if known not in (None, found):
-        raise ForeignDirectory(f"{path} holds the graph {found}, not {known}.", hint="Give another directory.")
+        with suppress(StorageError):
+            return _read(vfs, path, SPARE)
+        raise
 
 
 def read_identity(vfs: Vfs, path: str) -> str:
@@ -249,11 +258,11 @@ def read_identity(vfs: Vfs, path: str) -> str:
 @_denials_told()
 def read_seat(vfs: Vfs, path: str) -> Seat | None:
     """Return the directory's seat in a cluster, or None if it holds a single database or none."""
-    return _read(vfs, path).seat if vfs.exists(f"{path}/{IDENTITY}") else None
+    return _read_either(vfs, path).seat if vfs.exists(f"{path}/{IDENTITY}") else None
 
 
-def _read(vfs: Vfs, path: str) -> _Identity:
-    identity = f"{path}/{IDENTITY}"
+def _read(vfs: Vfs, path: str, name: str = IDENTITY) -> _Identity:
+    identity = f"{path}/{name}"
     try:
         found = msgspec.json.decode(vfs.read(identity), type=_Identity)
         uuid = str(uuids.UUID(found.uuid))

@@ -17,6 +17,7 @@ from msgspec import Struct
 from memoradb.core.errors import CorruptionError
 
 from ..checkpoint.manifest import (
+    PACKED,
     Manifest,
     collect,
     holds,
@@ -36,6 +37,8 @@ from ..log.writer import LogWriter
 
 KEPT_BYTES: Final = 256 << 10
 """Size of the most recent committed entries that recovery hands to the consensus layer."""
+REPLACEABLE: Final = "replaceable"
+"""An empty file, since damage may leave no checkpoint or entry that names the members."""
 
 
 class Recovered(Struct):
@@ -59,7 +62,9 @@ class Recovered(Struct):
     """The Raft hard states found in the log and the superblocks. The caller uses the newest."""
 
 
-def recover(vfs: Vfs, path: str, uuid: str, durability: str = "strict", *, loss: int = 1) -> Recovered:
+def recover(
+    vfs: Vfs, path: str, uuid: str, durability: str = "strict", *, loss: int = 1, mends: bool = True
+) -> Recovered:
     """Open the log. Damaged data is dropped, and the loss is recorded in the superblock.
 
     Args:
@@ -68,15 +73,23 @@ def recover(vfs: Vfs, path: str, uuid: str, durability: str = "strict", *, loss:
         uuid: the database's UUID.
         durability: the log's durability mode.
         loss: the number to record for a loss. It must exceed all earlier ones, as a timestamp does.
+        mends: whether other members can send again what is dropped.
 
     Raises:
+        CorruptionError: there is damage, and ``mends`` is false.
         ForeignDirectory: a file belongs to another database or has another format version.
         StorageError: a disk operation failed.
     """
     vfs.make_directory(f"{path}/log")
     try:
         return _recover(vfs, path, uuid, durability)
-    except CorruptionError:
+    except CorruptionError as error:
+        if not mends:
+            error.hint = (
+                "Nothing was removed, since this may be the only copy. Use `memoradb cluster recover` on an intact "
+                "member or backup, or `memoradb check --salvage` here."
+            )
+            raise
         mend(vfs, path, uuid, loss)
         return _recover(vfs, path, uuid, durability)
 
@@ -98,7 +111,10 @@ def _recover(vfs: Vfs, path: str, uuid: str, durability: str) -> Recovered:
     writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path, commits_durable=False)
     if log.index < base.index or tail.diverges or (is_foreign and log.restarted < base.index):
         # The log lost entries that the checkpoint covers, or a crash preceded the CHECKPOINT record.
-        writer.restart(base)
+        if checkpoint is not None and writer.doubts and not is_foreign:
+            checkpoint = adopt(vfs, path, checkpoint, writer)  # history must not read across the gap
+        else:
+            writer.restart(base)
         tail = _Tail(base)
     if is_foreign:
         writer.archive.drop_before(place.segment)
@@ -147,6 +163,20 @@ def newest_intact(vfs: Vfs, path: str) -> Manifest | None:
 
 
 # --- damage
+
+
+def is_replaceable(vfs: Vfs, path: str) -> bool:
+    """Return whether the other members are known to be a majority without this one, and so can repair it."""
+    return vfs.exists(f"{path}/{REPLACEABLE}")
+
+
+def set_replaceable(vfs: Vfs, path: str, is_so: bool) -> None:
+    """Durably record the answer of ``is_replaceable``."""
+    if not is_so:
+        vfs.remove(f"{path}/{REPLACEABLE}")
+    elif not is_replaceable(vfs, path):
+        vfs.open(f"{path}/{REPLACEABLE}", create=True).close()
+    vfs.sync_directory(path)
 
 
 def mend(vfs: Vfs, path: str, uuid: str, loss: int) -> None:
@@ -241,8 +271,9 @@ def adopt(vfs: Vfs, path: str, manifest: Manifest, writer: LogWriter) -> Manifes
     """
     at = manifest.state
     for data in manifest.files:  # a process that was killed may have left one complete, but not durable
-        with closing(vfs.open(f"{path}/{data.path}")) as opened:
-            opened.sync()
+        if not vfs.exists(f"{path}/{data.path}{PACKED}") or vfs.exists(f"{path}/{data.path}"):
+            with closing(vfs.open(f"{path}/{data.path}")) as opened:
+                opened.sync()
     for folder in sorted({file.path.rpartition("/")[0] for file in manifest.files}):
         vfs.sync_directory(f"{path}/{folder}")
     if writer.group().entry(at.index - 1) is not None:

@@ -14,6 +14,7 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.errors import OutcomeUnknown
+from memoradb.core.origin import FINGERPRINT
 
 from ..disk.section import Section
 
@@ -84,4 +85,4 @@ class RequestTable:
 
 
 def _key(request: str) -> bytes:
-    return blake2b(request.encode(), digest_size=16).digest()
+    return blake2b(request.partition(FINGERPRINT)[0].encode(), digest_size=16).digest()

@@ -113,6 +113,24 @@ def test_a_key_counts_once_at_whichever_member(cluster: LocalCluster) -> None:
     assert count(member, "(:Keyed)") == count(member, "(:Item {id: 71})-->()") == 1
 
 
+@pytest.mark.parametrize("path", ["/query", "/api/v1/nodes"])
+def test_a_key_with_other_parameters_is_refused(cluster: LocalCluster, path: str) -> None:
+    def send(member: LocalMember, **given: object) -> Any:
+        body = {"query": "CREATE (:Reused {a: $a})", "parameters": given} if path == "/query" else given
+        return post(member, path, body, {"Idempotency-Key": path})
+
+    for member in cluster.members:
+        assert "error" not in send(member, id=75, a=1) | send(member, a=1, id=75)
+        assert "other parameters" in str(send(member, id=76, a=[0.5] * 5_000))
+
+
+def test_every_member_has_the_feed_from_the_start(cluster: LocalCluster) -> None:
+    post(cluster.leader(), "/query", {"query": "CREATE (:Fed)"})
+    for member in cluster.members:
+        commits = wait_for(lambda m=member: m.request("GET", "changes?after=0&limit=1")[1].get("commits"))
+        assert commits[0]["transaction"] == 1
+
+
 def test_any_member_settles_a_commit_for_good(cluster: LocalCluster) -> None:
     first, second = cluster.followers()
     for order in ((first, second), (second, first)):

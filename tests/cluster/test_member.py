@@ -1,13 +1,15 @@
 """Three members with real voter processes, whose engines run in the test's process."""
 
+import asyncio
 import os
 import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any
@@ -15,6 +17,7 @@ from uuid import uuid4
 
 import pytest
 
+import memoradb
 from memoradb.cluster.founding import found
 from memoradb.cluster.member import RunningMember, open_member
 from memoradb.cluster.peers.addresses import split_address
@@ -23,6 +26,8 @@ from memoradb.cluster.peers.tls import MEMBER
 from memoradb.cluster.roster import Contact, Listing, Membership, Roster
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.core.errors import ConfigurationError, ConsensusError, TransactionError
+from memoradb.server.app import Server
+from memoradb.server.config import ServerConfig
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.directory import Seat, write_identity
 from tests.ports import free_port
@@ -69,6 +74,33 @@ def check_replicates(members: Members, text: str) -> None:
 @pytest.mark.parametrize("size", [1, 3_000_000])
 def test_every_member_reads_what_the_leader_committed(members: Members, size: int) -> None:
     check_replicates(members, os.urandom(size).hex())
+
+
+def test_a_write_that_does_not_fit_on_the_leader_goes_to_the_next(members: Members, monkeypatch) -> None:
+    eventually(lambda: leader_of(members).operator.has_successor)
+    with ExitStack() as stack:
+        urls = {number: stack.enter_context(served(member)) for number, member in members.items()}
+        space = (leader := leader_of(members)).database.storage.space
+        monkeypatch.setattr(space, "free", lambda: space.reserve + 1)
+        monkeypatch.setattr("memoradb.server.cluster.writes.MAKE_WAY_SECONDS", 60)
+        space.look()
+        with memoradb.connect(urls[leader.number], retry_seconds=60) as client:
+            assert client.execute("CREATE (:Roomy) RETURN 1").value()
+
+
+@contextmanager
+def served(member: RunningMember) -> Iterator[str]:
+    loop, port = asyncio.new_event_loop(), free_port()
+    server = Server(member.database, ServerConfig(http_port=0, wire_port=port, mcp_port=0))
+    loop.run_until_complete(server.start())
+    (thread := threading.Thread(target=loop.run_forever)).start()
+    try:
+        yield f"memoradb://127.0.0.1:{port}"
+    finally:
+        asyncio.run_coroutine_threadsafe(server.stop(), loop).result(60)
+        loop.call_soon_threadsafe(loop.stop)
+        thread.join()
+        loop.close()
 
 
 def test_a_voter_that_dies_is_restarted(members: Members, caplog: pytest.LogCaptureFixture) -> None:

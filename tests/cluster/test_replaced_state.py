@@ -35,14 +35,14 @@ def test_a_deposed_leader_ends_up_with_the_groups_past(by_checkpoint: bool, lost
     assert values(reader.engine.snapshot()) == values(old) == list(range(7))
     for _ in range(2):
         engine, history = group[1].engine, group[1].engine.history
-        assert bool(history.horizon) == by_checkpoint
-        for transaction in range(5 if by_checkpoint else 0, 8):
+        assert (group[1].voter.log.archive.oldest > 1) == by_checkpoint
+        for transaction in range(8):
             assert values(history.at(history.position_of_transaction(transaction))) == list(range(transaction))
         assert history.position_at(group.clock.now_ns() // 1_000) == engine.position
         with pytest.raises(DuplicateRequest):
             group[1].write(adding(1), Origin(request="kept", after=1))
         kept = engine.outcome("kept")
-        assert (kept.position, kept.answer) == (first.result(0), None if by_checkpoint else b"yes")
+        assert (kept.position, kept.answer) == (first.result(0), b"yes")
         assert engine.outcome("lost", 1) is None
         group.restart(1)
         group.wait(100)

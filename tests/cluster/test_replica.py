@@ -4,9 +4,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from memoradb.consensus.raft.membership import Change, MemberStep, Operation
 from memoradb.core.errors import CorruptionError, DuplicateRequest, OutcomeUnknown, ProposalDropped, ReadOnlyDatabase
 from memoradb.core.origin import Origin
 from memoradb.storage.disk.vfs_memory import Crashed
+from memoradb.storage.engine import Engine
+from memoradb.storage.opening.salvage import salvage
 from tests.cluster.replicas import PATH, Replicas, adding, values
 
 
@@ -197,6 +200,28 @@ def test_a_damaged_member_gets_back_what_it_has_lost(kinds: tuple[str, ...], par
     group.elect(2)  # it may lead again, and so vote
     group.write(2, 41)
     assert values(group[3]) == [*range(32), 40, 41]
+    for value in (42, 43):
+        group[2].engine.checkpoint()
+        group.write(2, value)
+    group.wait(20)
+    assert [commit.transaction for commit in group.restart(2).engine.history.changes(0)][:34] == list(range(1, 35))
+
+
+@pytest.mark.parametrize("kind", ["metadata/", "edges/keys", "log/"])
+@pytest.mark.parametrize(("founders", "left"), [(1, 1), (2, 2), (3, 1)])
+def test_a_member_that_the_others_cannot_repair_removes_nothing(kind: str, founders: int, left: int) -> None:
+    group = grown(count=founders)
+    for id in range(founders, left, -1):
+        group[1].voter.change(Change((MemberStep(Operation.REMOVE, id),)))
+        group.wait(10)
+    damage(group, 1, kind)
+    before = group.disks[1].files()
+    with pytest.raises(CorruptionError, match="only copy"):
+        group.start(1)
+    assert group.disks[1].files() == before
+    if kind != "log/":
+        salvage(PATH, "/saved", group.disks[1])
+        assert values(Engine.open("/saved", vfs=group.disks[1], background=False).snapshot())[:31] == list(range(31))
 
 
 def test_without_both_superblocks_nobody_knows_what_a_member_had_promised() -> None:

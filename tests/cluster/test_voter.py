@@ -10,7 +10,7 @@ import pytest
 from memoradb.cluster import words
 from memoradb.cluster.jobs import Lane
 from memoradb.cluster.roster import Membership
-from memoradb.cluster.voter import REST_TICKS
+from memoradb.cluster.voter import GRACE_TICKS, REST_TICKS
 from memoradb.cluster.voting.feed import BEHIND_TICKS, SILENT_TICKS
 from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.raft.membership import Change
@@ -381,7 +381,30 @@ def test_a_checkpoint_hides_what_became_of_a_commit(group: Replicas) -> None:
     assert values(group[1]) == [2, 3]
 
 
+@pytest.mark.parametrize("ends", [True, False])
+def test_a_transfer_waits_briefly_for_open_transactions(group: Replicas, ends: bool) -> None:
+    transactions = ["open"]
+    group[1].replica.busy_checks.append(lambda: transactions)
+    group[1].voter.transfer(2)
+    group.wait(GRACE_TICKS // 2)
+    assert group[1].replica.is_handing_over and group.write(1, 1).result(0)
+    if ends:
+        transactions.clear()
+    group.wait(2 if ends else GRACE_TICKS)
+    assert group.leaders() == [2]
+    assert not group.elect(1).replica.is_handing_over
+
+
 # --- disks
+
+
+def test_a_write_that_fits_nowhere_goes_round_only_once(group: Replicas) -> None:
+    leaders = []
+    for _ in range(4):
+        leaders += group.leaders()
+        group[leaders[-1]].replica.manage(words.Cramped())
+        group.wait(20)
+    assert sorted(leaders[:3]) == [1, 2, 3] and leaders[2] == leaders[3]
 
 
 @pytest.mark.usefixtures("_small_segments")

@@ -28,7 +28,7 @@ from memoradb.consensus.raft.messages import (
     TransferRequest,
     VoteReply,
 )
-from memoradb.consensus.transfer import Ask, Piece
+from memoradb.consensus.transfer import Ask, AskPast, PastEntries, Piece
 from memoradb.core.errors import RemoteProtocolError
 
 NUMBERS: dict[type, int] = {
@@ -46,6 +46,8 @@ NUMBERS: dict[type, int] = {
     TransferRequest: 12,
     Ask: 20,
     Piece: 21,
+    AskPast: 22,
+    PastEntries: 23,
 }
 """The type tag of each message. Tags must never change, since other versions rely on them."""
 

@@ -32,8 +32,8 @@ _save_option = click.option(
 def cluster() -> None:
     """Run one database on several machines.
 
-    `init`, `token` and `recover` work on a directory. The other commands ask any running member: the one at --url or
-    on --data, by default that on your own store or else on this machine's HTTP port.
+    `init`, `token`, `trust` and `recover` work on a directory. The other commands ask any running member: the one at
+    --url or on --data, by default that on your own store or else on this machine's HTTP port.
     """
 
 
@@ -83,6 +83,18 @@ def recover(settings: Settings, data: str, accept_loss: bool, token_file: str | 
     _introduce(data, seat, token_file)
 
 
+@cluster.command()
+@data_option(help="The directory of a stopped member.")
+def trust(data: str) -> None:
+    """Let a moved directory vote at once. If its member has run since it was copied, this can lose writes."""
+    from memoradb.cluster.management import bootstrap
+
+    _check_member(data)
+    if not bootstrap.trust(data):
+        raise click.ClickException(printable(f"{data} has lost data, and votes only after a leader has repaired it."))
+    _say(f"{data} now counts as its member's latest state. Never start another copy of it.")
+
+
 @cluster.command("token")
 @store_option()
 def join_token(data: str | None) -> None:
@@ -91,9 +103,13 @@ def join_token(data: str | None) -> None:
     from memoradb.sharing.store import directory
 
     data = directory(data, make=False)
+    _check_member(data)
+    _say(Authority.load(data).token)
+
+
+def _check_member(data: str) -> None:
     if not _is_member(data):
         raise click.ClickException(printable(f"{data} is not a member of a cluster."))
-    _say(Authority.load(data).token)
 
 
 def _check_token_file(data: str, path: str | None) -> None:

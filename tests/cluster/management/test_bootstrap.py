@@ -10,7 +10,9 @@ from msgspec.structs import replace
 
 import memoradb
 from memoradb.cluster.management.admission import Application, take_seat
-from memoradb.cluster.management.bootstrap import init, recover, survey
+from memoradb.cluster.management.anchor import doubt_if_copied
+from memoradb.cluster.management.bootstrap import init, recover, survey, trust
+from memoradb.cluster.member import open_member
 from memoradb.cluster.peers.authority import Authority
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
 from memoradb.database import open_here
@@ -19,6 +21,7 @@ from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.log.superblock import read_superblock, write_superblock
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import read_seat
+from memoradb.storage.opening.replicated import set_replaceable
 from tests.ports import free_port
 
 ADDRESS = f"127.0.0.1:{free_port()}"
@@ -108,10 +111,36 @@ def test_a_survivor_that_was_repairing_itself_may_lead_after_recovery(member):
 
 
 def test_an_edited_member_number_is_damage(member):
-    identity = member / "memoradb.json"
-    identity.write_text(identity.read_text().replace('"number":1', '"number":2'))
+    def edit(name):
+        (member / name).write_text((member / name).read_text().replace('"number":1', '"number":2'))
+
+    edit("memoradb.json")
+    assert take_seat(str(member), Application(), print).number == 1
+    assert check(str(member)).ok
+    edit("memoradb.json")
+    edit("seat.json")
     with pytest.raises(CorruptionError):
         take_seat(str(member), Application(), print)
+
+
+def test_a_copy_of_a_lone_member_starts_only_on_the_operators_word(member, tmp_path):
+    renamed = member.rename(tmp_path / "renamed")
+    assert not doubt_if_copied(str(renamed))
+    copy = str(shutil.copytree(renamed, member))
+    with pytest.raises(ForeignDirectory, match="cluster trust"):
+        open_member(copy)
+    assert trust(copy) and not doubt_if_copied(copy)
+
+
+@pytest.mark.parametrize("was_damaged", [False, True])
+def test_a_copy_put_back_over_its_original_starts_in_doubt(member, tmp_path, was_damaged):
+    vfs, path = RealVfs(), str(member)
+    set_replaceable(vfs, path, True)
+    write_superblock(vfs, path, replace(read_superblock(vfs, path), losses=1, doubts=was_damaged))
+    shutil.copytree(shutil.copytree(member, tmp_path / "copy"), member, dirs_exist_ok=True)
+    assert doubt_if_copied(path) and not doubt_if_copied(path)
+    assert read_superblock(vfs, path).doubts
+    assert trust(path) != was_damaged == read_superblock(vfs, path).doubts
 
 
 @pytest.mark.parametrize("address", ["7600", "0.0.0.0:7600", "[::]:7600", "host:0", "http://host:1"])

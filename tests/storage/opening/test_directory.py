@@ -16,7 +16,7 @@ from memoradb.storage.disk.vfs import Lock, translate
 from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
-from memoradb.storage.opening.directory import open_directory, read_identity
+from memoradb.storage.opening.directory import Seat, open_directory, read_identity, read_seat, write_identity
 from memoradb.storage.opening.salvage import salvage
 from tests.storage.workload import PATH, UUID, commit, open_engine, run_until_failure
 
@@ -98,7 +98,7 @@ def test_a_damaged_identity_is_corruption(tmp_path: Path) -> None:
     assert raised.value.file == f"{path}/memoradb.json"
 
 
-def test_whatever_bit_of_an_identity_is_wrong_it_is_corruption_and_mended_where_others_know_it() -> None:
+def test_whatever_bit_of_an_identity_is_wrong_it_is_corruption_and_a_member_mends_it() -> None:
     """A flipped bit in the format field must not be mistaken for a newer version."""
     vfs = MemoryVfs()
     open_engine(vfs).close()
@@ -109,9 +109,16 @@ def test_whatever_bit_of_an_identity_is_wrong_it_is_corruption_and_mended_where_
         vfs.overwrite(f"{PATH}/memoradb.json", bytes(bad))
         with suppress(CorruptionError):
             assert read_identity(vfs, PATH) == UUID
-        uuid, lock = open_directory(vfs, PATH, False, str, UUID)
-        lock.release()
-        assert uuid == UUID
+    write_identity(vfs, PATH, UUID, seat := Seat("ours", 2))
+    whole = vfs.files()
+    for path in (f"{PATH}/memoradb.json", f"{PATH}/seat.json"):
+        for bit in range(8 * len(whole[path])):
+            bad = bytearray(whole[path])
+            bad[bit // 8] ^= 1 << bit % 8
+            vfs.overwrite(path, bytes(bad))
+            assert read_seat(vfs, PATH) == seat
+            open_directory(vfs, PATH, False, str, as_member=True)[1].release()
+            assert vfs.read(path) == whole[path]
 
 
 def test_two_openers_in_one_process_exclude_each_other() -> None:
