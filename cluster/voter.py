@@ -36,18 +36,18 @@ from memoradb.consensus.raft.messages import (
     Snapshot,
 )
 from memoradb.consensus.raft.ready import HardState, Role
-from memoradb.consensus.transfer import Ask, AskPast, PastEntries, Piece
+from memoradb.consensus.transfer import Ask, AskPast, PastBeginning, PastEntries, Piece
 from memoradb.core.clock import Clock
 from memoradb.core.errors import ConsensusError, NotLeader, RemoteProtocolError
 from memoradb.storage.disk.vfs import Vfs
-from memoradb.storage.opening.past import Past
+from memoradb.storage.opening.past import PAST, Past
 from memoradb.storage.opening.replicated import Recovered, adopt, is_replaceable, recover, set_replaceable
 
 from . import words
 from .jobs import Job
 from .management.machine import Management
 from .roster import Membership, Roster
-from .voting.backfill import Backfill
+from .voting.backfill import Backfill, BackfillSource
 from .voting.catch_up import Receiver, Sender, manifest_of
 from .voting.commit_notices import CommitNotices
 from .voting.comparison import Comparison
@@ -122,7 +122,9 @@ class Voter:
         self.member = Member(self.core, self._queue, self)
         self._sender = Sender(vfs, path, self.member, self._start)
         self._receiver = Receiver(vfs, path, self.member, self._start)
-        self._backfill = Backfill(Past(vfs, path, uuid), self.member, self._start, self._is_near)
+        self._past = Past(vfs, path, uuid)
+        self._source = BackfillSource(self._past, self.member, self._start)
+        self._backfill = Backfill(self._past, self.member, self._start, self._is_near)
         self._comparison = Comparison(self.member, self._say)
         self.management = Management(self)
         self._notices = CommitNotices(self.core)
@@ -160,7 +162,7 @@ class Voter:
     def close(self) -> None:
         """Close the log, once no job is running. Skipping this loses nothing."""
         self._sender.close()
-        self._backfill.close()
+        self._past.close()
         self.log.close()
 
     def _say(self, word: Word) -> None:
@@ -251,13 +253,13 @@ class Voter:
                 self.member.step(message)
             case InstallSnapshot():
                 self._receiver.offer(message)
-            case Ask():
+            case Ask() if not message.part.startswith(PAST):
                 self._sender.serve(message)
-            case Piece():
+            case Piece() if not message.part.startswith(PAST):
                 self._receiver.take(message)
-            case AskPast():
-                self._backfill.serve(message)
-            case PastEntries():
+            case Ask() | AskPast():
+                self._source.serve(message)
+            case Piece() | PastEntries() | PastBeginning():
                 self._backfill.take(message)
             case Note():
                 self.management.receive(message)
@@ -374,7 +376,7 @@ class Voter:
         """Carry out what the inputs of this turn call for."""
         core, member, feed = self.core, self.member, self._feed
         self._propose()
-        self._receiver.work(self._files is words.Frozen and not self._backfill.is_feeding(core.leader))
+        self._receiver.work(self._files is words.Frozen and not self._source.is_feeding(core.leader))
         core.reluctance = self._reluctance()
         core.tick(0)
         if self._read is not None:

@@ -11,7 +11,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-from .raft.messages import Entry, InstallSnapshot
+from .raft.messages import Entry, InstallSnapshot, Snapshot
 
 PIECE_BYTES: Final = 1 << 20
 
@@ -53,7 +53,15 @@ class PastEntries(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=23
     entries: tuple[Entry, ...]
 
 
-Transferred: TypeAlias = Ask | Piece | AskPast | PastEntries
+class PastBeginning(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=24):
+    """Answers ``AskPast`` with the later snapshot at which the sender's history begins."""
+
+    sender: int
+    to: int
+    snapshot: Snapshot
+
+
+Transferred: TypeAlias = Ask | Piece | AskPast | PastEntries | PastBeginning
 
 
 class Download:
@@ -61,7 +69,7 @@ class Download:
 
     __slots__ = ("_message", "_missing", "_offset")
 
-    def __init__(self, message: InstallSnapshot, missing: list[str]) -> None:
+    def __init__(self, message: InstallSnapshot | PastBeginning, missing: list[str]) -> None:
         self._message = message
         self._missing = missing
         self._offset = 0

@@ -58,9 +58,7 @@ class Sender:
                 self._start(Job(Lane.FILES, self._take, self._taken, lambda _: self._taken(None)))
             return None
         self._unused = 0
-        manifest = self._held.manifest
-        configuration = Membership.decode(manifest.members).configuration
-        return Snapshot(manifest.position, manifest.state.term, configuration, msgspec.json.encode(manifest))
+        return snapshot_of(self._held.manifest)
 
     def _take(self) -> HeldCheckpoint | None:
         manifest = newest_intact(self._vfs, self._path)
@@ -181,6 +179,12 @@ class Receiver:
     def _drop(self, _: StorageError | None = None) -> None:
         self._offer = None
         self._continue(None)
+
+
+def snapshot_of(manifest: Manifest) -> Snapshot:
+    """Describe a checkpoint for another member."""
+    configuration = Membership.decode(manifest.members).configuration
+    return Snapshot(manifest.position, manifest.state.term, configuration, msgspec.json.encode(manifest))
 
 
 def manifest_of(snapshot: Snapshot) -> Manifest:

@@ -178,7 +178,7 @@ class History:
         if transaction < 0:
             raise ArgumentError(f"A transaction has a number of 0 or more, not {transaction}.")
         mark = self._records.mark_of_transaction(transaction + 1)
-        if mark.is_replicated and transaction == mark.transaction:
+        if transaction == mark.transaction != mark.position:  # a cluster's log also has entries without a changeset
             mark = self._records.mark_of_transaction(transaction)
         if transaction == mark.transaction:
             return mark.position

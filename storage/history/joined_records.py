@@ -31,7 +31,7 @@ class JoinedRecords:
 
     @property
     def horizon(self) -> int:
-        return 0 if self._seam() else self.own.horizon
+        return self._at(0).horizon
 
     def entries(self, after: int, upto: int) -> Iterator[Entry]:
         if 0 <= after < (seam := self._seam()):

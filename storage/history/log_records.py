@@ -127,7 +127,7 @@ class LogRecords:
             marks = self._marks.copy()
         states = [state for state in states if not state.term or state.committed >= state.index]  # others may be cut
         states += (manifest.at or manifest.place.group(0) for manifest in kept.manifests)
-        marks += (Mark(state.index, state.transaction, state.time_us, state.term > 0) for state in states)
+        marks += (Mark(state.index, state.transaction, state.time_us) for state in states)
         horizon = kept.horizon
         marks = sorted((mark for mark in marks if mark.position >= horizon), key=_position)
         if not marks:
@@ -228,9 +228,7 @@ class LogRecords:
                 check_cancelled()
                 unmarked += 1
                 if unmarked >= HISTORY_MARK_RECORDS:
-                    self._remember(
-                        reader.place, Mark(record.index, record.transaction, record.time_us, record.term > 0)
-                    )
+                    self._remember(reader.place, Mark(record.index, record.transaction, record.time_us))
                     unmarked = 0
                 if record.index > after and record.kind is RecordKind.CHANGESET:
                     if record.erased:

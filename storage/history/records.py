@@ -86,8 +86,6 @@ class Mark(Struct, frozen=True):
     position: int
     transaction: int
     time_us: int
-    is_replicated: bool = False
-    """If so, the mark may lie after its transaction's entry, since such a log also has entries without a changeset."""
 
 
 class Records(Protocol):

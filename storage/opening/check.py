@@ -168,6 +168,9 @@ class Check:
 
     def _check_past(self, path: str) -> None:
         try:
+            for number in manifest_numbers(self._vfs, path):
+                for damage in verify_checkpoint(self._vfs, path, read_manifest(self._vfs, path, number)):
+                    self._report.add(damage)
             block = read_superblock(self._vfs, path)
             for _ in LogReader(self._vfs, f"{path}/log", self._uuid, block, verify=True).stream():
                 pass

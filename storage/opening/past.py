@@ -1,7 +1,8 @@
 """``past/``: the entries before the checkpoint at which a member's own log begins, fetched from other members.
 
-It is an ordinary log that starts at entry 1. Its superblock is written only when its audit chain has arrived at that of
-the checkpoint, and history reads no further than that. Neither recovery nor consensus uses it.
+It is an ordinary log that starts at entry 1 or, if no member has that, after a checkpoint of its own. Its superblock is
+written only when its audit chain has arrived at the member's checkpoint, and history reads no further than that.
+Neither recovery nor consensus uses it.
 """
 
 from __future__ import annotations
@@ -10,9 +11,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Final
 
+from msgspec.structs import replace
+
 from memoradb.core.errors import CorruptionError, StorageError
 
-from ..checkpoint.manifest import Manifest, readable_manifests
+from ..checkpoint.manifest import Manifest, collect, map_data, newest_manifests, readable_manifests
+from ..checkpoint.packed import cold_cache
 from ..disk.vfs import Vfs
 from ..log.groups import GroupState
 from ..log.place import place_before
@@ -21,6 +25,7 @@ from ..log.record import Record
 from ..log.segment import segment_numbers
 from ..log.superblock import NAMES, Superblock, read_superblock, read_superblocks, write_superblock
 from ..log.writer import LogWriter
+from .replicated import begin_anew, keep_piece, missing_files, sync_files
 
 PAST: Final = "past"
 
@@ -50,14 +55,57 @@ class Past:
         first = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
         return beginning(readable_manifests(self._vfs, self._path), first)
 
+    def _fetched_beginning(self) -> Manifest | None:
+        return next(newest_manifests(self._vfs, self._folder), None)
+
+    # --- for other members
+
+    def oldest(self) -> tuple[str, Manifest | None]:
+        """Return the directory in which this member's history begins, and the checkpoint unless history is whole."""
+        own = self._beginning()
+        if own is not None and own.position <= past_end(self._vfs, self._path):
+            return self._folder, self._fetched_beginning()
+        return self._path, own
+
     def read(self, first: int, last: int) -> Iterator[Record]:
-        """Yield the committed entries from ``first`` to ``last``, or as many of the first ones as one log has."""
-        base, log = self._beginning(), f"{self._path}/log"
-        if base is not None and first <= base.position:
-            log, last = f"{self._folder}/log", min(last, past_end(self._vfs, self._path))
-        if first <= last:
-            reader = LogReader(self._vfs, log, self._uuid, start=place_before(self._vfs, log, first))
-            yield from (record for record in reader.records(upto=last) if record.index >= first)
+        """Yield the committed entries from ``first`` to ``last``, ending before the first that is not here."""
+        logs = (
+            (f"{self._folder}/log", self._fetched_beginning(), min(last, past_end(self._vfs, self._path))),
+            (f"{self._path}/log", self._beginning(), last),
+        )
+        for log, base, end in logs:
+            if (base.position if base else 0) < first <= end:
+                reader = LogReader(self._vfs, log, self._uuid, start=place_before(self._vfs, log, first))
+                for record in reader.records(upto=end):
+                    if record.index == first:
+                        first += 1
+                        yield record
+
+    def read_piece(self, part: str, offset: int, size: int) -> tuple[bytes, int]:
+        """Return up to ``size`` bytes of a part of the oldest checkpoint, and the part's size."""
+        (folder, manifest), name = self.oldest(), part.removeprefix(f"{PAST}/")
+        if manifest is None or all(file.path != name for file in manifest.files):
+            raise StorageError(f"`{name}` is not part of the oldest checkpoint.")
+        whole = map_data(self._vfs, f"{folder}/{name}", cold_cache(0))
+        return bytes(whole[offset : offset + size]), len(whole)
+
+    # --- for this member
+
+    def missing_parts(self, manifest: Manifest) -> list[str]:
+        """Return the files to fetch for another member's oldest checkpoint, relative to the data directory."""
+        return [f"{PAST}/{name}" for name in missing_files(self._vfs, self._folder, manifest)]
+
+    def keep_piece(self, manifest: Manifest, part: str, offset: int, data: bytes, is_last: bool) -> None:
+        """Durably write the next piece of such a file."""
+        hashed = next(file.hash for file in manifest.files if f"{PAST}/{file.path}" == part)
+        keep_piece(self._vfs, f"{self._path}/{part}", offset, data, hashed if is_last else None)
+
+    def begin_at(self, manifest: Manifest) -> range:
+        """Start again from that checkpoint, whose files have arrived. Return the entries to fetch."""
+        self._drop_log()
+        sync_files(self._vfs, self._folder, manifest)
+        begin_anew(self._vfs, self._folder, replace(manifest, number=0))
+        return self.extend(())
 
     def missing(self, keeps_all: bool) -> range:
         """Return the entries to fetch. Under a limit on history, the past goes with the checkpoint that it leads to."""
@@ -97,10 +145,18 @@ class Past:
             pass
         self._writer = LogWriter(vfs, log, self._uuid, reader)
         self._writer.gathers = True
+        if not reader.sequence and (base := self._fetched_beginning()):
+            self._writer.restart(base.state)
         return self._writer
 
     def discard(self) -> None:
         """Remove what was fetched."""
+        self._drop_log()
+        if self._vfs.exists(self._folder):
+            self._vfs.make_directory(f"{self._folder}/metadata")
+            collect(self._vfs, self._folder, ())
+
+    def _drop_log(self) -> None:
         self.close()
         vfs, log = self._vfs, f"{self._folder}/log"
         if vfs.exists(self._folder):

@@ -215,7 +215,7 @@ def mend(vfs: Vfs, path: str, uuid: str, loss: int) -> None:
     if end is not None:
         _wipe(vfs, end.path, end.size, end.written)
     elif whole is not None:
-        _begin_anew(vfs, path, whole)
+        begin_anew(vfs, path, whole)
 
 
 def _wipe(vfs: Vfs, path: str, start: int, end: int) -> None:
@@ -226,7 +226,7 @@ def _wipe(vfs: Vfs, path: str, start: int, end: int) -> None:
         file.close()
 
 
-def _begin_anew(vfs: Vfs, path: str, whole: Manifest) -> None:
+def begin_anew(vfs: Vfs, path: str, whole: Manifest) -> None:
     """Restart a completely lost log after a checkpoint, treating that as another member's checkpoint."""
     at = whole.state
     number = whole.number + 1
@@ -263,6 +263,16 @@ def keep_piece(vfs: Vfs, path: str, offset: int, data: bytes, hashed: str | None
         raise CorruptionError(f"{path} did not arrive as its manifest describes it.", file=path)
 
 
+def sync_files(vfs: Vfs, path: str, manifest: Manifest) -> None:
+    """Make the data files of a received checkpoint durable."""
+    for data in manifest.files:  # a process that was killed may have left one complete, but not durable
+        if not vfs.exists(f"{path}/{data.path}{PACKED}") or vfs.exists(f"{path}/{data.path}"):
+            with closing(vfs.open(f"{path}/{data.path}")) as opened:
+                opened.sync()
+    for folder in sorted({file.path.rpartition("/")[0] for file in manifest.files}):
+        vfs.sync_directory(f"{path}/{folder}")
+
+
 def adopt(vfs: Vfs, path: str, manifest: Manifest, writer: LogWriter) -> Manifest:
     """Durably replace the local state with another member's checkpoint, whose files must be present and verified.
 
@@ -270,12 +280,7 @@ def adopt(vfs: Vfs, path: str, manifest: Manifest, writer: LogWriter) -> Manifes
         StorageError: a disk operation failed; recovery will find either the old or the new state.
     """
     at = manifest.state
-    for data in manifest.files:  # a process that was killed may have left one complete, but not durable
-        if not vfs.exists(f"{path}/{data.path}{PACKED}") or vfs.exists(f"{path}/{data.path}"):
-            with closing(vfs.open(f"{path}/{data.path}")) as opened:
-                opened.sync()
-    for folder in sorted({file.path.rpartition("/")[0] for file in manifest.files}):
-        vfs.sync_directory(f"{path}/{folder}")
+    sync_files(vfs, path, manifest)
     if writer.group().entry(at.index - 1) is not None:
         writer.cut(at.index - 1)  # the rest conflicts with the checkpoint, and would mislead a search by index
     number = max(manifest_numbers(vfs, path), default=0) + 1

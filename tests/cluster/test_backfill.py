@@ -67,9 +67,9 @@ def test_a_joiner_has_the_history_from_before_the_cluster(before: int) -> None:
 
 def test_history_outlives_all_who_first_logged_it() -> None:
     group = left_behind()
-    for away, leader, other in ((1, 3, 2), (2, 3, 1), (3, 1, 2)):
+    for away, leader, other in ((1, 2, 3), (2, 3, 1), (3, 1, 2)):
         group.cut = set()
-        group.wait(100)
+        group.wait(150)
         group.elect(leader)
         group.cut = {away}
         for value in (1, 2):
@@ -151,3 +151,26 @@ def test_a_limit_on_history_removes_what_was_fetched() -> None:
         group[2].engine.checkpoint()
     group.wait(30)
     assert not any("/past/" in path for path in group.disks[2].files())
+
+
+def test_history_begins_where_the_longest_one_does(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(backfill, "PIECE_BYTES", 1_000)
+    group = Replicas(1)
+    group[1].start_engine(history="1B")
+    founder = group.elect(1)
+    for first in range(0, 60, 10):
+        group.write(1, *range(first, first + 10))
+        founder.engine.checkpoint()
+        group.wait(10)
+        if first == 30:
+            founder.start_engine()
+            group.wait(10)
+    horizon = founder.engine.history.horizon
+    expected = values(founder.engine.history.at(horizon + 1))
+    assert 1 < len(expected) < 50
+    founder.voter.change(Change((learner(2),)))
+    group.start(2)
+    group.wait(300)
+    for history in (group[2].engine.history, group.restart(2).engine.history):
+        assert history.horizon == horizon and values(history.at(horizon + 1)) == expected
+        assert [commit.transaction for commit in history.changes(horizon)] == list(range(len(expected), 61))

@@ -28,7 +28,7 @@ from memoradb.consensus.raft.messages import (
     TransferRequest,
     VoteReply,
 )
-from memoradb.consensus.transfer import Ask, AskPast, PastEntries, Piece
+from memoradb.consensus.transfer import Ask, AskPast, PastBeginning, PastEntries, Piece
 from memoradb.core.errors import RemoteProtocolError
 
 NUMBERS: dict[type, int] = {
@@ -48,6 +48,7 @@ NUMBERS: dict[type, int] = {
     Piece: 21,
     AskPast: 22,
     PastEntries: 23,
+    PastBeginning: 24,
 }
 """The type tag of each message. Tags must never change, since other versions rely on them."""
 
