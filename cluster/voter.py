@@ -39,8 +39,9 @@ from memoradb.consensus.raft.ready import HardState, Role
 from memoradb.consensus.transfer import Ask, AskPast, PastBeginning, PastEntries, Piece
 from memoradb.core.clock import Clock
 from memoradb.core.errors import ConsensusError, NotLeader, RemoteProtocolError
+from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.disk.vfs import Vfs
-from memoradb.storage.opening.past import PAST, Past
+from memoradb.storage.opening.past import Past
 from memoradb.storage.opening.replicated import Recovered, adopt, is_replaceable, recover, set_replaceable
 
 from . import words

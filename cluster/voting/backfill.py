@@ -174,8 +174,9 @@ class BackfillSource:
         if entries := self._read(ask.sender, ask.first, min(ask.last, applied)):
             return PastEntries(ask.to, ask.sender, entries)
         _, oldest = self._past.oldest()
-        is_later = oldest is not None and oldest.position >= ask.first
-        return PastBeginning(ask.to, ask.sender, snapshot_of(oldest)) if is_later else None
+        if oldest is None or oldest.position < ask.first:
+            return None
+        return PastBeginning(ask.to, ask.sender, snapshot_of(oldest))
 
     def _read(self, member: int, first: int, last: int) -> tuple[Entry, ...]:
         expected, records = self._cursors.pop(member, (0, iter(())))

@@ -6,4 +6,5 @@ Start with ``checkpointer``, which schedules and writes checkpoints while transa
 - ``container`` is the file format of a section; ``packed`` is its compressed form for older checkpoints.
 - ``manifest`` lists a checkpoint's files, and verifies and garbage-collects them; ``files`` writes and maps them.
 - ``retention`` decides how much history is kept.
+- ``beginning`` finds the checkpoint at which history begins.
 """

@@ -30,6 +30,7 @@ from memoradb.core.heap import give_back_freed_memory
 
 from ..disk.vfs import Vfs
 from ..log.place import LogPlace, place_before
+from ..log.segment import segment_numbers
 from .contents import Pin, dump, installing
 from .files import Written, write_checkpoint
 from .manifest import (
@@ -411,7 +412,8 @@ class Checkpointer:
     def _forget(self) -> None:
         """Delete what the retention policy no longer needs, and compress files used only for history."""
         manifests = readable_manifests(self._vfs, self._path)
-        horizon = self._horizon(manifests)
+        first = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
+        horizon = self._horizon([manifest for manifest in manifests if manifest.place.segment >= first])
         kept = self._kept(manifests, horizon)
         newest = manifest_numbers(self._vfs, self._path)[-KEPT:]  # keep damaged ones too, for diagnosis
         collect(self._vfs, self._path, {*kept, *newest})

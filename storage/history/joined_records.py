@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ..checkpoint.beginning import PAST, past_end
 from ..disk.vfs import Vfs
-from ..opening.past import PAST, past_end
 from ..store.graph_store import GraphStore
 from .log_records import LogRecords
 from .records import Entry, Mark

@@ -14,6 +14,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import CorruptionError, HistoryUnavailable, StorageError
 from memoradb.core.limits import HISTORY_MARK_RECORDS
 
+from ..checkpoint.beginning import beginning
 from ..checkpoint.manifest import Manifest, manifest_numbers, read_manifest
 from ..checkpoint.opener import open_store
 from ..checkpoint.packed import cold_cache
@@ -22,7 +23,6 @@ from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader
 from ..log.record import RecordKind
 from ..log.segment import decode_header, segment_name, segment_numbers
-from ..opening.past import beginning
 from ..store.graph_store import GraphStore
 from ..store.replay import Replay
 from .records import Entry, Mark

@@ -19,6 +19,7 @@ from msgspec import Struct, field
 from memoradb.core.errors import CorruptionError, MemoraDBError
 
 from ..changeset import decode
+from ..checkpoint.beginning import PAST
 from ..checkpoint.manifest import (
     Manifest,
     manifest_name,
@@ -37,7 +38,6 @@ from ..store.apply import apply
 from ..store.graph_store import GraphStore
 from .directory import UNLOCKED, read_directory
 from .integrity import inconsistencies
-from .past import PAST
 from .recovery import recover
 
 

@@ -7,14 +7,14 @@ Neither recovery nor consensus uses it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from typing import Final
 
 from msgspec.structs import replace
 
 from memoradb.core.errors import CorruptionError, StorageError
 
+from ..checkpoint.beginning import PAST, beginning, past_end
 from ..checkpoint.manifest import Manifest, collect, map_data, newest_manifests, readable_manifests
 from ..checkpoint.packed import cold_cache
 from ..disk.vfs import Vfs
@@ -23,23 +23,9 @@ from ..log.place import place_before
 from ..log.reader import LogReader
 from ..log.record import Record
 from ..log.segment import segment_numbers
-from ..log.superblock import NAMES, Superblock, read_superblock, read_superblocks, write_superblock
+from ..log.superblock import NAMES, Superblock, read_superblock, write_superblock
 from ..log.writer import LogWriter
 from .replicated import begin_anew, keep_piece, missing_files, sync_files
-
-PAST: Final = "past"
-
-
-def past_end(vfs: Vfs, path: str) -> int:
-    """Return the position up to which a data directory's ``past/`` is verified, or 0."""
-    blocks = read_superblocks(vfs, f"{path}/{PAST}")[0] if vfs.exists(f"{path}/{PAST}") else ()
-    return max((state.index for block in blocks for state in block.groups), default=0)
-
-
-def beginning(manifests: Sequence[Manifest], first: int) -> Manifest | None:
-    """Return the checkpoint at which a log with the oldest segment ``first`` begins, or None if it is whole."""
-    oldest = min((m for m in manifests if m.place.segment >= first), key=lambda m: m.position, default=None)
-    return oldest if oldest and (first > 1 or oldest.is_foreign) else None
 
 
 class Past:
