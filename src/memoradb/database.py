@@ -374,7 +374,12 @@ class Database(Imports, Exports, HasMemory):
         self.storage.checkpoint()
 
     def backup(
-        self, target: Backup | PathLike, *, keep: str | int | None = None, progress: BackupProgress | None = None
+        self,
+        target: Backup | PathLike,
+        *,
+        keep: str | int | None = None,
+        progress: BackupProgress | None = None,
+        gentle: bool = False,
     ) -> BackedUp:
         """Send what is new to a backup, while reads and writes go on. ``memoradb.Backup`` restores it.
 
@@ -382,6 +387,7 @@ class Database(Imports, Exports, HasMemory):
             target: a folder, the URL of an object store, or a ``Backup``, which can have a key.
             keep: drop what is older than a duration (``"7d"``) or a number of backups.
             progress: called with the bytes done and the total.
+            gentle: take longer, in order to delay other work less.
 
         Raises:
             ConfigurationError: the target or key is wrong.
@@ -391,7 +397,7 @@ class Database(Imports, Exports, HasMemory):
 
         path, position = self._prepare_backup()
         backup = target if isinstance(target, Backup) else Backup(target)
-        return backup.update(path, keep=keep, progress=progress, committed=position)
+        return backup.update(path, keep=keep, progress=progress, committed=position, gentle=gentle)
 
     def _prepare_backup(self) -> tuple[str | None, Callable[[], int]]:
         """Return the absolute data directory, and the source of the committed position."""

@@ -53,7 +53,8 @@ def check_promises(target):
 
 
 def test_folders_work_encrypted_and_without_hard_links(tmp_path, monkeypatch):
-    check_promises(Folder(f"{tmp_path}/plain"))
+    monkeypatch.setattr("memoradb.backup.folder.SLICE_BYTES", 2)
+    check_promises(Folder(f"{tmp_path}/plain", gentle=True))
     check_promises(Encrypted(Folder(f"{tmp_path}/sealed"), bytes(64), b"key"))
     monkeypatch.setattr(os, "link", Mock(side_effect=OSError(errno.EPERM, "")))
     check_promises(Folder(f"{tmp_path}/fat"))
@@ -62,7 +63,7 @@ def test_folders_work_encrypted_and_without_hard_links(tmp_path, monkeypatch):
 def test_a_folder_that_is_full_or_vanishes_keeps_no_part(tmp_path):
     folder = Folder(f"{tmp_path}/vault")
     folder.write("objects/a", b"")
-    with patch("memoradb.backup.folder.sync_descriptor", side_effect=OSError(errno.ENOSPC, "")):
+    with patch("memoradb.storage.disk.vfs.sync_descriptor", side_effect=OSError(errno.ENOSPC, "")):
         fails(DiskFull, "No room", lambda: folder.write("objects/b", b"b"))
     assert os.listdir(tmp_path / "vault/objects") == ["a"]
     shutil.rmtree(folder.location)

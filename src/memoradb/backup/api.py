@@ -66,14 +66,14 @@ class Backup:
     def __repr__(self) -> str:
         return f"<Backup {self.location}>"
 
-    def connect(self, source: str | None = None, retries: bool = True) -> Target:
+    def connect(self, source: str | None = None, retries: bool = True, gentle: bool = False) -> Target:
         """Open the target for reading or, given a data directory, for receiving its backup."""
         if source is not None:
             if not os.path.exists(os.path.join(source, IDENTITY)):
                 raise ForeignDirectory(f"There is no database at {source}.")
             if os.path.isabs(self.location):
                 _refuse_in_database(self.location)
-        return unlock(target_at(self.location, retries), self._key, create=source is not None)
+        return unlock(target_at(self.location, retries, gentle), self._key, create=source is not None)
 
     def update(
         self,
@@ -88,7 +88,8 @@ class Backup:
         path = on_disk(directory)
         if keep is not None:
             Keep(keep, SystemClock())  # reject a bad value before the target is created
-        return back_up(path, self.connect(path), keep=keep, progress=progress, committed=committed, gentle=gentle)
+        target = self.connect(path, gentle=gentle)
+        return back_up(path, target, keep=keep, progress=progress, committed=committed, gentle=gentle)
 
     def restore(
         self, directory: PathLike, *, to: int | datetime | str | None = None, progress: Progress | None = None

@@ -7,12 +7,17 @@ import os
 import time
 import uuid
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from glob import iglob
-from typing import Final
+from typing import Any, Final
 
 from memoradb.core.errors import DatabaseLocked, ForeignDirectory, TargetUnavailable
-from memoradb.storage.disk.vfs import RealVfs, sync_descriptor, translate
+from memoradb.storage.disk.vfs import RealVfs, translate
+
+from .work import rest
+
+SLICE_BYTES: Final = 128 << 10
+"""Bytes that a gentle backup writes between pauses. Whole objects doubled the p99 of other syncs on the same disk."""
 
 STALE_SECONDS: Final = 3_600
 """Age at which a temporary file is taken to be left by a killed process."""
@@ -24,8 +29,9 @@ _NO_LINKS: Final = (errno.EPERM, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, 
 class Folder:
     """A ``Target`` with one file per object."""
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, gentle: bool = False) -> None:
         self.location = path
+        self._gentle = gentle
         self._vfs = RealVfs()
         self._is_prepared = False
 
@@ -97,10 +103,15 @@ class Folder:
         self._vfs.make_directory(folder)
         temporary = f"{folder}/.{uuid.uuid4().hex}.tmp"
         try:
-            with open(temporary, "wb") as file:
-                file.write(data)
-                file.flush()
-                sync_descriptor(file.fileno())
+            with closing(self._vfs.open(temporary, create=True)) as file:
+                left: Any = memoryview(data)
+                while self._gentle and len(left) > SLICE_BYTES:
+                    file.append(left[:SLICE_BYTES])
+                    file.start_writing(len(data) - len(left), SLICE_BYTES)
+                    left = left[SLICE_BYTES:]
+                    rest()
+                file.append(left)
+                file.sync()
             publish(temporary, path)
         except FileExistsError:
             return False

@@ -34,10 +34,10 @@ def locate(given: str | os.PathLike[str]) -> str:
     return os.path.abspath(os.path.expanduser(text))
 
 
-def target_at(location: str, retries: bool = True) -> Target:
+def target_at(location: str, retries: bool = True, gentle: bool = False) -> Target:
     """Return the target at a location that ``locate`` returned."""
     if os.path.isabs(location):
-        folder = Folder(location)
+        folder = Folder(location, gentle)
         folder.refuse_foreign()
         return folder
     from .object_store import ObjectStore

@@ -77,7 +77,7 @@ def create(target: Backup, data: str | None, keep: str | None, as_json: bool) ->
     with _progress("Backing up") as report:
         if is_in_use and is_member(path):  # its files may not yet say what is committed
             with memoradb.open(path) as database:
-                done = database.backup(target, keep=keep, progress=report)
+                done = database.backup(target, keep=keep, progress=report, gentle=True)
         else:
             done = target.update(path, keep=keep, progress=report, gentle=is_in_use)
     text = "Backed up to position {position} of {time}: sent {sent_bytes:,} bytes; the backup has {total_bytes:,}."
