@@ -12,9 +12,12 @@ from __future__ import annotations
 import argparse
 import json
 import random
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import redirect_stdout
 from datetime import UTC, datetime
+from itertools import groupby
 from pathlib import Path
+from statistics import fmean
 from typing import Any
 
 from assistants_embed import VECTORS
@@ -26,6 +29,7 @@ from report import Row
 import memoradb
 from memoradb.memory.finding import Found
 from memoradb.memory.memory import Memory
+from memoradb.storage.text.tokens import fold, tokens
 
 DATA = Path(__file__).with_name("beliefs_data")
 REFUTING = 0.06
@@ -49,16 +53,18 @@ def changes() -> Iterator[Row]:
     yield Row("texts of another meaning merged, of 10,000", same.count(False), 0, "target", "texts")
 
 
-def updates(others: list[str], name: str) -> Row:
+def shares(name: str, outcomes: Sequence[bool], target: int) -> Iterator[Row]:
+    for which, some in (("", outcomes), (", odd half", outcomes[1::2])):
+        yield Row(name + which, 100 * fmean(some), target, "target", "%")
+
+
+def updates(others: list[str], name: str) -> Iterator[Row]:
     cases = [line.split("\t")[1:] for line in (DATA / "updates.tsv").read_text("utf-8").splitlines()[1:]]
-    found = 0
     with memoradb.open() as db:
         ids = store(db.memory, [*(old for old, _ in cases), *dict.fromkeys(others)][:10_000])
-        for id, stored in zip(
-            ids, db.memory.storeAll([{"content": new} for _, new in cases], similar=True), strict=False
-        ):
-            found += any(similar.id == id for similar in stored.similar)
-    return Row(f"old memory among three similar, in 10,000 {name}", 100 * found / len(cases), 95, "target", "%")
+        answers = db.memory.storeAll([{"content": new} for _, new in cases], similar=True)
+    found = [any(one.id == id for one in answer.similar) for id, answer in zip(ids, answers, strict=False)]
+    return shares(f"old memory among three similar, in 10,000 {name}", found, 95)
 
 
 def proposed(memory: Memory) -> dict[str, list[tuple[str, ...]]]:
@@ -93,6 +99,26 @@ def false_alarms(people: list[list[str]]) -> Iterator[Row]:
             yield Row(f"{kind}s per 1,000 personal statements", 1_000 * len(asked) / len(items), 1, "target", "cases")
 
 
+def to_forget(request: str, hits: list[Found]) -> list[Found]:
+    """Choose the hits with the request's identifier, else those with one of its names, else the best.
+
+    A name is a run of capitalised words, or of numbers and words without small letters.
+    """
+    names = [
+        set(map(fold, words))
+        for part in request.split("/")
+        for (is_lower, _), words in groupby(tokens(part), lambda word: (word.islower(), word.istitle()))
+        if not is_lower
+    ]
+
+    def is_named(hit: Found) -> bool:
+        words = {fold(word) for word in tokens(hit.content) if not word.islower()}
+        return any(name <= words for name in names)
+
+    best = [hit for hit in hits if hit.score >= NEAR_BEST * hits[0].score]
+    return [hit for hit in hits if "exact" in hit.parts] or [*filter(is_named, hits)] or best
+
+
 def run_case(db: memoradb.Database, case: dict[str, Any], has_model: bool) -> tuple[bool, bool]:
     """Return whether a forgetting case passes by recall and by all current memories, and print why not.
 
@@ -107,8 +133,7 @@ def run_case(db: memoradb.Database, case: dict[str, Any], has_model: bool) -> tu
 
     store(memory, case["setup_facts"], space)
     for action, query, *new in case["mutations"]:
-        hits = recall(query)
-        hits = hits[:1] if new else [hit for hit in hits if hit.score >= NEAR_BEST * hits[0].score]
+        hits = recall(query)[:1] if new else to_forget(query, recall(query))
         if new:
             memory.store(new[0], space=space, supersedes=[hit.id for hit in hits])
         elif hits:
@@ -128,6 +153,13 @@ def run_case(db: memoradb.Database, case: dict[str, Any], has_model: bool) -> tu
     return passes, not faults
 
 
+def solved(case: dict[str, Any]) -> dict[str, Any]:
+    """Return a case as it is after exactly the memories with a forbidden string were forgotten."""
+    texts = [*case["setup_facts"], *(text for step in case["mutations"] for text in step[2:])]
+    kept = [text for text in texts if not any(bad.lower() in text.lower() for bad in case["must_not_contain"])]
+    return case | {"id": f"{case['id']} solved", "setup_facts": kept, "mutations": []}
+
+
 def forgetting(model: CachedModel | None) -> Iterator[Row]:
     cases = [json.loads(line) for line in (DATA / "forgetting.jsonl").read_text("utf-8").splitlines()]
     name = "forgetting with the default embedder" if model else "forgetting"
@@ -136,8 +168,11 @@ def forgetting(model: CachedModel | None) -> Iterator[Row]:
         model([text for case in cases for text in (case["final_query"], *(step[1] for step in case["mutations"]))])
     with memoradb.open(embedder=model) as db:
         outcomes = [run_case(db, case, bool(model)) for case in cases]
+        with redirect_stdout(None):
+            ceiling = fmean(run_case(db, solved(case), bool(model))[0] for case in cases)
     for what, passed in zip(("passed", "the right memories remain"), zip(*outcomes, strict=True), strict=True):
-        yield Row(f"{name}: {what}", 100 * sum(passed) / len(cases), 80, "target", "%")
+        yield from shares(f"{name}: {what}", passed, 80)
+    yield Row(f"{name}: ceiling, with perfect choices", 100 * ceiling, 80, "target", "%")
 
 
 def read_claims(clone: str) -> list[list[str]]:
@@ -158,9 +193,9 @@ def rows(given: argparse.Namespace) -> Iterator[Row]:
         yield from forgetting(CachedModel(VECTORS))
     if given.cannot:
         claims = read_claims(given.cannot)
-        yield updates([claim for claim, _ in claims], "claims")
+        yield from updates([claim for claim, _ in claims], "claims")
         yield from refutations(claims[1::2])
     if given.locomo:
         people = read_people(given.locomo)
-        yield updates([text for said in people for text in said], "personal statements")
+        yield from updates([text for said in people for text in said], "personal statements")
         yield from false_alarms(people[1::2])

@@ -1,6 +1,7 @@
 """Rank memories by relevance to a question, and estimate whether the store knows anything about it.
 
-    score = 1.0 text + 0.6 session + 0.5 speaker + 0.9 date + 0.4 time + 0.2 standing - 0.8 assistant - 0.01 faded
+    score = 1.0 text + 0.6 session + 0.5 speaker + 0.9 date + 0.4 time + 0.2 standing + 2.0 exact - 0.8 assistant
+            - 0.01 faded
 
 Before weighting, every component except ``meaning`` is between 0 and 1:
 
@@ -13,6 +14,8 @@ speaker    The question names this speaker and no other.
 date       Closeness to a date in the question. People mention events on the day or soon after.
 time       The question asks when or how long, and the passage contains a time expression.
 standing   A person states a lasting habit, preference or instruction.
+exact      The passage has an identifier of the question as a whole, in any spelling. Its value is the
+           IDF-weighted share of the question's terms that are in identifiers, so a passing mention counts little.
 assistant  The assistant said it and the question is not about its replies. Most questions concern what people said.
 faded      One minus the strength in ``fading``, unless the question names a date. It decides only close calls.
 meaning    With an embedder only: z-score of the cosine similarity, with weight 0.1.
@@ -40,16 +43,18 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
 from memoradb.storage.text.scoring import Scorer
+from memoradb.storage.text.tokens import tokens
 
 from ..fading import strengths
 from ..schema import CURRENT
 from .candidates import candidates
-from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed
+from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed, passing
+from .identifiers import identifiers_in, rows_naming
 from .meaning import Meaning
 from .patterns import STANDING_TERMS, is_standing, names_time
 from .question import Question, understand
 from .sessions import about_sessions, sessions_of
-from .space import Passage, Space
+from .space import Passage, Space, among
 from .speakers import role_of
 from .times import Calendar
 from .why import NEAR_IN_MEANING, why
@@ -72,6 +77,7 @@ WEIGHTS: Final = {
     "date": 0.9,
     "time": 0.4,
     "standing": 0.2,
+    "exact": 2.0,
     "assistant": -0.8,
     "meaning": 0.1,
     "faded": -0.01,
@@ -152,6 +158,8 @@ class Ranking:
             lap("AnalyseQuestion", len(asked.words))
         questions = call.layer.questions()
         self.meaning = _meaning(questions, space, asked.nameless(), lap) if questions else None
+        self._identifiers = identifiers_in(asked.text)
+        self._exact = rows_naming(space, self._identifiers)
         signs = [term for term in STANDING_TERMS if term in space.version.vocabulary]
         postings = space.corpus.postings([*asked.words, *signs])
         self.terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
@@ -177,6 +185,8 @@ class Ranking:
             named.append(space.rows_in(self._of_groups["speaker"]))
         bonus, parts = self._bonus if self._of_groups or asked.dates else None, dict[str, Any]()
         leading, allowed = candidates(scorer, k, _measured(filters, "SearchPassages", lap), named, bonus)
+        if len(self._exact):
+            allowed = distinct(np.concatenate((allowed, passing(self._exact, filters))))
         if lap:
             lap("SearchPassages", len(allowed))
         if self.meaning is not None:
@@ -213,6 +223,11 @@ class Ranking:
         session = about_sessions(scorer, rows, sessions, text, leads)
         parts |= {"text": text[places], "session": session[places], **self._other_parts(allowed)}
         fit, weights = min(1.0, float(covered[places].max() / (rarities.sum() or 1.0))), WEIGHTS
+        if len(self._exact):
+            own = set(tokens(" ".join(self._identifiers)))
+            share = rarities.compress([token in own for token in self.asked.words.values()]).sum()
+            parts["exact"] = among(allowed, self._exact) * (share / (rarities.sum() or 1.0))
+            fit = max(fit, float(parts["exact"].max()))  # another spelling may have none of the terms
         if self.meaning is not None:
             if self.meaning.scale:
                 trust = min(1.0, fit / COVERED) ** 2
@@ -239,7 +254,7 @@ class Ranking:
         """Return the cheap components, and upper bounds of those in ``_FROM_TEXT``."""
         space, parts = self._space, self._cheap_parts(rows)
         if self._signs:
-            has_sign = np.any([_among(rows, term.rows) for term in self._signs], axis=0)
+            has_sign = np.any([among(rows, term.rows) for term in self._signs], axis=0)
             parts["standing"] = has_sign & ~self._assistants.take(space.group_of(rows))
         if self.asked.wants_time:
             parts["time"] = np.ones(len(rows))
@@ -290,11 +305,6 @@ class Ranking:
             hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason))
             self.rows[slot] = rows.item(place)
         return hits
-
-
-def _among(rows: IntArray, ascending: IntArray) -> BoolArray:
-    rows = rows.astype(ascending.dtype)
-    return ascending.searchsorted(rows) < ascending.searchsorted(rows, "right")
 
 
 def _measured(filters: list[Filter], search: str, lap: Lap | None) -> list[Filter]:

@@ -100,6 +100,12 @@ class Space:
         return idf(documents, self.corpus.size + OTHER_PASSAGES)
 
 
+def among(rows: IntArray, ascending: IntArray) -> BoolArray:
+    """Return a mask of the rows that are in an ascending array."""
+    rows = rows.astype(ascending.dtype)
+    return ascending.searchsorted(rows) < ascending.searchsorted(rows, "right")
+
+
 def has_text_index(view: GraphView) -> bool:
     """Return whether the full-text index of memories is online and defined as recall needs it."""
     for index in view.indexes():

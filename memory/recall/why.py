@@ -10,6 +10,7 @@ _REASONS = {
     "date": "from about the time asked for",
     "time": "names a time",
     "standing": "holds beyond its day",
+    "exact": "has the same identifier",
     "assistant": "said by an assistant, so it counts less",
     "meaning": NEAR_IN_MEANING,
 }
