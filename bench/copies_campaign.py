@@ -170,6 +170,7 @@ def share(runs: int, seed: int) -> Counter[str]:
                 except Exception:
                     traceback.print_exc()
                 trial.engine.close()
+            print(f"seed {seed}: {counts['equal']} of {runs} equal so far", file=sys.stderr)
     return counts
 
 
