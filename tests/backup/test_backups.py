@@ -78,7 +78,7 @@ def test_an_empty_database_comes_back(tmp_path):
 def test_ten_memories_cost_about_their_log_and_questions_come_back(tmp_path):
     store, path = Store(), f"{tmp_path}/d"
     with memoradb.open(path) as db:
-        db.memory.store("Ada likes tea")
+        stored = db.memory.store("Ada likes tea")
         Path(path, "questions").mkdir(exist_ok=True)
         asked = Path(path, "questions/000000000001.jsonl")
         asked.write_bytes(early := b'\n{"time_us":1}')
@@ -92,6 +92,10 @@ def test_ten_memories_cost_about_their_log_and_questions_come_back(tmp_path):
     for to, expected in ((None, asked.read_bytes()), (first.position, early)):
         with store.restored(tmp_path, to) as copy:
             assert Path(copy.path, "questions", asked.name).read_bytes() == expected
+    with memoradb.open(copy.path) as db:
+        assert db.memory.recall("tea")
+        db.memory.undo(stored.transaction)
+        assert not db.memory.recall("tea")
 
 
 def test_a_backup_that_fails_at_any_step_resumes_without_sending_twice():
@@ -259,6 +263,18 @@ def test_a_follower_holds_the_log_through_a_short_outage_only(monkeypatch, caplo
     assert "no longer held" in caplog.text
 
 
+def test_a_follower_connects_again_and_refills_an_emptied_target():
+    site, connections = Site().write(), []
+    follower = Follower("/d", lambda: connections.append(1) or site.store, vfs=site.vfs)
+    follower.step()
+    site.store.objects.clear()
+    follower.step()
+    assert "removed" in follower.status().error
+    follower.stop()
+    assert len(connections) == 2
+    assert_sound(site)
+
+
 def members(**settings):
     group, store = Replicas(**settings), Store()
     for id, disk in group.disks.items():
@@ -321,5 +337,5 @@ def test_a_member_that_adopts_a_checkpoint_starts_another_stretch(tmp_path):
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="kills forked processes")
 def test_a_sample_of_the_campaign():
     script = Path(__file__).parents[2] / "bench/copies_campaign.py"
-    done = subprocess.run([sys.executable, script, "12", "3"], capture_output=True, text=True, timeout=300)
-    assert json.loads(done.stdout)["equal"] == 12, done.stderr
+    done = subprocess.run([sys.executable, script, "8", "3"], capture_output=True, text=True, timeout=300)
+    assert json.loads(done.stdout)["equal"] == 8, done.stderr

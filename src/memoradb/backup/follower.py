@@ -61,7 +61,7 @@ class Follower:
         vfs: Vfs | None = None,
         clock: Clock | None = None,
     ) -> None:
-        """Prepare to follow ``path``. ``connect`` is called until it succeeds; see ``back_up`` for the rest."""
+        """Prepare to follow ``path``. ``connect`` is called again after a failure; see ``back_up`` for the rest."""
         self._path, self._connect, self._committed = path, connect, committed or int
         self._polls = committed is None
         """Whether only a round can tell that there are new commits."""
@@ -73,7 +73,7 @@ class Follower:
         self._hold: Hold | None = None
         self._sent_segment: int | None = None
         """The log's newest segment at the last successful round, or else at the first round."""
-        self._position = self._failures = 0
+        self._position = self._failures = self._sent_before = 0
         self._error: str | None = None
         self._level_ns = self._round_ns = self._clock.monotonic_ns()
         self._stopping = threading.Event()
@@ -99,7 +99,7 @@ class Follower:
         behind = max(0, self._committed() - self._position)
         is_behind = behind or (self._polls and self._error)
         seconds = (self._clock.monotonic_ns() - self._level_ns) / 1e9 if is_behind else 0.0
-        sent = self._sender.repository.sent_bytes if self._sender else 0
+        sent = self._sent_before + (sender.repository.sent_bytes if (sender := self._sender) else 0)
         return Status(self._position, behind, seconds, sent, self._failures, self._error, self._hold is not None)
 
     def _run(self) -> None:
@@ -116,7 +116,7 @@ class Follower:
         try:
             if self._sender and not self._polls and self._committed() <= self._position:
                 self._level_ns = now
-                if not (self._error or self._stopping.is_set() or now - self._round_ns >= IDLE_NS):
+                if not (self._stopping.is_set() or now - self._round_ns >= IDLE_NS):
                     return
             self._round()
         except Exception as error:  # a thread that died would leave the status healthy
@@ -149,6 +149,8 @@ class Follower:
         if self._error is None:
             _log.warning("The backup failed, and is retried: %s", message)
         self._error, self._failures = message, self._failures + 1
+        if sender := self._sender:  # connect again: an emptied target has also lost its keys
+            self._sender, self._sent_before = None, self._sent_before + sender.repository.sent_bytes
         with suppress(StorageError):
             free = self._vfs.free_bytes(self._path)
             is_long = self._newest_segment() - (self._sent_segment or 0) > HELD_SEGMENTS_MAX

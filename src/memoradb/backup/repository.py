@@ -85,6 +85,8 @@ class Repository:
         """Read the catalog again if the target has changed, and return whether it has."""
         with self._lock:
             while (number := self._newest()) != self._number:
+                if number < self._number:
+                    raise BackupError(f"The backup at {self.target.location} has been removed or replaced.")
                 try:
                     self._load(number)
                     return True
@@ -100,15 +102,13 @@ class Repository:
         return max(self._numbers(), default=0)
 
     def _load(self, newest: int) -> None:
-        catalog, epoch, previous = Catalog(), 0, 0
-        if newest:
-            last = self._manifest(newest)
-            epoch = last[0].epoch
-            for number, (manifest, crc) in enumerate([*in_threads(self._manifest, range(epoch, newest)), last], epoch):
-                if manifest.epoch != epoch or (number > epoch and manifest.previous != previous):
-                    raise self._damaged(_manifest_name(number), "does not continue the manifest before it")
-                catalog.apply(manifest.catalog)
-                previous = crc
+        last = self._manifest(newest)
+        catalog, epoch, previous = Catalog(), last[0].epoch, 0
+        for number, (manifest, crc) in enumerate([*in_threads(self._manifest, range(epoch, newest)), last], epoch):
+            if manifest.epoch != epoch or (number > epoch and manifest.previous != previous):
+                raise self._damaged(_manifest_name(number), "does not continue the manifest before it")
+            catalog.apply(manifest.catalog)
+            previous = crc
         self.catalog, self._number, self._epoch, self._crc = catalog, newest, epoch, previous
 
     def _manifest(self, number: int) -> tuple[_Manifest, int]:

@@ -99,9 +99,8 @@ class Sender:
         """Whether the next round compares the target's objects with the catalog."""
 
     def send(self, is_run: bool = False) -> None:
-        """Run one round. With ``is_run``, it counts as a backup for ``keep``."""
+        """Run one round, which with ``is_run`` counts as a backup for ``keep``. After a failure, use a new sender."""
         repository, lists = self.repository, self._must_list
-        self._must_list = True
         for _ in range(ATTEMPTS):
             with suppress(Overtaken):
                 repository.refresh()
