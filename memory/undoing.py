@@ -7,20 +7,22 @@ of values. It also fails if a later decision, derivation or repetition rests on 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Set
+from collections.abc import Iterator, Mapping, Sequence, Set
 from typing import Any, Final
 
+import numpy as np
 from msgspec import Struct
 
+from memoradb.core.columns import IntArray
 from memoradb.core.errors import ArgumentError
 from memoradb.core.pieces import checked
 from memoradb.core.values import Value
 from memoradb.memql.changes import changes_of
 from memoradb.memql.past import Commit
-from memoradb.storage.view import Element
+from memoradb.storage.view import Direction, Element
 
 from .call import Call
-from .derivation import settle_trust, slots_of
+from .derivation import settle_trust
 from .facts import Topic, settle_again, topics_of
 from .log_tail import LogTail
 from .rejection import retraction
@@ -125,6 +127,14 @@ class _Undoing:
         slot = view.slot_of_id(Element.NODE, node)
         return view.node_labels(slot) if slot >= 0 and view.node_is_live(slot) else ()
 
+    def _slots(self, nodes: list[int]) -> IntArray:
+        return self._call.context.view.slots_of_ids(Element.NODE, np.array(nodes, np.int64))
+
+    def _linked(self, statement: str, nodes: list[int], types: Sequence[str], direction: Direction) -> list[Any]:
+        """Run a statement about some relationships of nodes, unless they have none, as is usual."""
+        has_links = nodes and self._call.context.view.degrees(self._slots(nodes), types, direction).any()
+        return self._call.rows(statement, nodes=nodes) if has_links else []
+
     def _first(self, element: Element, id: int) -> Any:
         """Return an element's creation, or a state before the transaction; None if it is not committed."""
         return next(self._tail.versions(element, id, self._position - 1), None)
@@ -154,7 +164,7 @@ class _Undoing:
         self._put_back_links()
         call.rows(_SET, rows=rows)
         if self._gained or self._lost or any("trust" in row["values"] for row in rows):
-            settle_trust(call, slots_of(call, (id for id, *_ in call.rows(_LOCKS, nodes=touched))))
+            settle_trust(call, self._slots([node for node in dict.fromkeys(touched) if "Memory" in self._labels(node)]))
         for node in self._settings:
             self._put_back_setting(node, self._mine(node))
         return [version.after["id"] for version in mine.values() if "id" in version.after]
@@ -218,7 +228,7 @@ class _Undoing:
 
     def _check_nothing_rests_on(self, mine: Mapping[int, _Version]) -> None:
         nodes = [node for node, version in mine.items() if _adds_claim(version)]
-        for node, link, other, memory in self._call.rows(_RESTING, nodes=nodes) if nodes else ():
+        for node, link, other, memory in self._linked(_RESTING, nodes, RESTS_ON, Direction.IN):
             made = self._first(Element.RELATIONSHIP, link)
             if other not in self._new and (made is None or made.position > self._position):
                 raise ArgumentError(
@@ -226,7 +236,7 @@ class _Undoing:
                     hint="Forget that first.",
                 )
         nodes = [node for node in nodes if node in self._new]
-        for node, episode in self._call.rows(_REPEATED, nodes=nodes) if nodes else ():
+        for node, episode in self._linked(_REPEATED, nodes, ("FROM",), Direction.OUT):
             if episode not in self._new and (made := self._first(Element.NODE, episode)):
                 raise ArgumentError(
                     f"{_quoted(mine[node].after)} was repeated by transaction {made.transaction}.",

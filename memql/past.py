@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final, Protocol
 
 from memoradb.core.clock import Clock
@@ -67,6 +67,7 @@ class History(Protocol):
     def element_history(
         self, element: Element, identity: int, upto: int | None = None, check: Callable[[], None] = ..., after: int = 0
     ) -> Iterator[Version]: ...
+    def is_unchanged(self, watched: Iterable[int | str], time_us: int, position: int) -> bool: ...
     def wait_beyond(self, position: int, timeout: float | None = None) -> int | None: ...
 
 

@@ -23,6 +23,8 @@ from .curate import Reason
 _BELIEVED: Final = [*CURRENT, "ended"]
 _SPELLED: Final = "MATCH (e:Entity {key: $key}) RETURN e.name"
 _OF_SUBJECT: Final = "MATCH (m:Memory) WHERE m.subject = $subject"
+_NODES: Final = f"{_OF_SUBJECT} RETURN id(m), [(m)<-[:SUPERSEDES]-(n) | id(n)]"
+"""All nodes that the facts of a subject are read from."""
 _OF_ALL: Final = "MATCH (m:Memory) WHERE m.subject IS NOT NULL"
 _IS_OVER: Final = """\
 (m.valid_to IS NOT NULL AND (m.valid_to < $after OR m.status = 'ended'
@@ -79,18 +81,19 @@ def facts(
     now = believed or call.now
     at = at or now
     assert isinstance(now, DateTime) and isinstance(at, DateTime)
+    if subject and (spelled := call.rows(_SPELLED, key=fold(subject) or subject)):
+        subject = spelled[0][0]
+    needs_past = believed and not (subject and _is_unchanged(call, subject, now))
     condition, order = _WHICH[which]
     lines = [
-        ("AS OF $believed " if believed else "") + (_OF_ALL if subject is None else _OF_SUBJECT),
+        ("AS OF $believed " if needs_past else "") + (_OF_ALL if subject is None else _OF_SUBJECT),
         f"  AND m.status IN {_BELIEVED} AND m.space {'IS NULL' if space is None else '= $space'}"
         + ("" if predicate is None else " AND m.predicate IN $predicates"),
         f"  AND {condition}",
         f"WITH m ORDER BY {order} DESC, id(m) DESC SKIP $skip LIMIT $limit",
         _SHOWN,
     ]
-    given: dict[str, Any] = {"believed": believed, "space": space, "skip": skip, "limit": limit}
-    spelled = call.rows(_SPELLED, key=fold(subject) or subject) if subject else ()
-    given["subject"] = spelled[0][0] if spelled else subject
+    given: dict[str, Any] = {"subject": subject, "believed": believed, "space": space, "skip": skip, "limit": limit}
     given["predicates"] = list(spellings(predicate_name(predicate or "")))
     try:
         rows = call.rows("\n".join(lines), **given, after=bound(at_instant(at.utc_ns() + 1, 0)))
@@ -104,6 +107,16 @@ def facts(
         one.status = "ended" if has_passed(one.valid_to, now.utc_ns()) else one.status
     call.given = [(one.id, one.fact) for one in found]
     return found
+
+
+def _is_unchanged(call: Call, subject: str, since: DateTime) -> bool:
+    """Return whether the facts of a subject are known to be as they were at a time."""
+    context = call.context
+    if context.past is None or context.overlay is not None:
+        return False
+    nodes = [node for own, successors in call.rows(_NODES, subject=subject) for node in (own, *successors)]
+    watched = [*nodes, "subject", "Memory"]  # by a change of these two, other nodes may have left the subject
+    return context.past.history.is_unchanged(watched, since.utc_ns() // 1_000, context.position)
 
 
 class Declared(Written):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from itertools import count
 from typing import Final
@@ -19,6 +19,7 @@ from ..store.graph_store import GraphStore
 from ..store.snapshot import Snapshot
 from ..view import Element, schema_number
 from .change_index import ChangeIndex
+from .last_changes import LastChanges
 from .records import Answered, Commit, Entry, Records
 from .replay_cursor import ReplayCursor
 from .versions import Version, version_at, versions
@@ -69,6 +70,8 @@ class History:
         self._cursors: dict[int, int] = {}
         """Maps a log position to the number of the cursor that holds its snapshot. Copy-on-write."""
         self._change_index = ChangeIndex(records, vfs, directory)
+        self._last_changes = LastChanges(records, self.position_at)
+        self._comparing = threading.Lock()
         self._committed = threading.Condition()
         self._waiting = 0
         self._searching = threading.Lock()
@@ -299,6 +302,24 @@ class History:
         upto = newest if upto is None else min(upto, newest)
         entries = self._change_index.entries_of(element, identity, start, upto, check)
         return versions(map(_commit, entries), element, identity, first)
+
+    def is_unchanged(self, watched: Iterable[int | str], time_us: int, position: int) -> bool:
+        """Return True if part of the graph was the same at an earlier time as at a position, and False if in doubt.
+
+        Args:
+            watched: ids of nodes that must have the same labels, properties and relationships; and property keys and
+                labels that no existing node may have gained, lost or changed. Any deletion counts as a change.
+            time_us: the time, in microseconds since the epoch.
+            position: a committed log position.
+        """
+        if position > self._present().position or not self._comparing.acquire(blocking=False):
+            return False  # never wait, since the other statement may be paused
+        try:
+            return self._last_changes.is_unchanged(watched, time_us, position)
+        except HistoryUnavailable:
+            return False
+        finally:
+            self._comparing.release()
 
     # --- waiting
 

@@ -189,6 +189,8 @@ class CompositeIndex(RebuiltIndex):
         start = bisect.bisect_left(order.items, low, key=lambda item: item[0][:part])
         stop = bisect.bisect_right(order.items, high, key=lambda item: item[0][:part])
         keys = [key for _, key in order.items[start:stop]]
+        if condition.equal and type(first := condition.equal[0]) in _OWN_KEYS:
+            fresh = [key for key in fresh if key[0] == first]  # much faster than the full test
         keys += [key for key in fresh if condition.holds(self._values.get(key, key))]
         found: list[int] = []
         for key in keys:
