@@ -87,9 +87,9 @@ def costs(memories: int) -> Iterator[Row]:
             db.memory.storeAll([_move(n // 5, chance.randrange(999), str(2000 + n % 5)) for n in numbers])
         db.memory.forget(db.memory.store(**_move(0, 999)).id)  # so that `store` looks for retracted claims
         db.checkpoint()
-        stores, moments = [], []
-        for town in range(1_000, 1_300):
-            stores.append(_ms(partial(db.memory.store, **_move(chance.randrange(people), town))))
+        stores, moments, movers = [], [], [chance.randrange(people) for _ in range(300)]
+        for town, person in enumerate(movers, 1_000):
+            stores.append(_ms(partial(db.memory.store, **_move(person, town))))
             moments.append(tick(clock))
         yield Row(f"store a functional fact, {memories:,} memories", statistics.median(stores), 3, "target", "ms")
         for name, option, times in (
@@ -99,6 +99,9 @@ def costs(memories: int) -> Iterator[Row]:
         ):
             asked = (partial(db.memory.facts, f"Person{chance.randrange(people)}", **{option: at}) for at in times)
             yield Row(f"{name}, {memories:,} memories", statistics.median(map(_ms, asked)), 5, "target", "ms")
+        moves = chance.sample(range(1, len(movers)), 30)
+        asked = (partial(db.memory.facts, f"Person{movers[n]}", believed=moments[n - 1]) for n in moves)
+        yield Row("believed then, of a subject changed since", statistics.median(map(_ms, asked)), 5, "target", "ms")
 
 
 def one_subject(count: int) -> Iterator[Row]:

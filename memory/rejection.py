@@ -18,6 +18,7 @@ from memoradb.core.values import Value
 from . import texts
 from .call import Call
 from .predicates import predicate_name, spellings
+from .schema import possible_values
 from .texts import fold
 
 KEYS: Final = ("retracted_text", "retracted_fact")
@@ -55,17 +56,10 @@ class Rejections:
 
     def __init__(self, call: Call, new: Sequence[_Memory], ids: Collection[Value] = ()) -> None:
         self._retracted: dict[str, list[_Memory]] = defaultdict(list)
-        wanted: dict[str, set[Value]] = defaultdict(set, {"id": {*ids}} if ids else {})
-        view = call.context.view
-        if KEYS[0] in view.property_keys():
-            there = {index.name for index in view.indexes()}
-            indexed = [key for key in KEYS if f"memory_{key}" in there and view.index_state(f"memory_{key}").is_online]
-            for memory in checked(new):
-                for key, claim in claims(memory).items():
-                    if key not in indexed or len(view.index_find(f"memory_{key}", claim)):  # saves a statement
-                        wanted[key].add(claim)
-        for key, values in wanted.items():
-            for old, successors in checked(call.rows(_RETRACTED[key], values=sorted(values, key=str))):
+        claimed = list(map(claims, checked(new))) if KEYS[0] in call.context.view.property_keys() else []
+        wanted = {key: possible_values(call, key, (one[key] for one in claimed if key in one)) for key in KEYS}
+        for key, values in {"id": [*ids], **wanted}.items():
+            for old, successors in checked(call.rows(_RETRACTED[key], values=values)) if values else ():
                 own = {*claims(old).values()}
                 if all(own.isdisjoint(claims(other).values()) for other in successors):  # else told again on purpose
                     for claim in own:

@@ -5,6 +5,7 @@ Memories form an ordinary graph that MemQL can query; see ``docs/memory/index.md
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final
 
 from .fields import Choice, Level
@@ -147,6 +148,15 @@ CREATE FULLTEXT INDEX memory_text IF NOT EXISTS FOR (m:Memory) ON EACH [m.conten
   `fulltext.partition`: 'space', `fulltext.stored`: ['status', 'speaker', 'role']}}""",
 }
 """The statement that creates each index or constraint, by name."""
+
+
+def possible_values(call: Call, key: str, values: Iterable[str]) -> list[str]:
+    """Return the distinct values, except those that the index of a property rules out. This often saves a statement."""
+    view, name, distinct = call.context.view, f"memory_{key}", list(dict.fromkeys(values))
+    for index in view.indexes() if distinct else ():
+        if index.name == name and (*index.labels, *index.keys) == ("Memory", key) and view.index_state(name).is_online:
+            return [distinct[place] for place in dict.fromkeys(view.index_seek(name, distinct)[0].tolist())]
+    return distinct
 
 
 def make_schema(call: Call) -> None:

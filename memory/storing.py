@@ -27,7 +27,7 @@ from .fields import to_value
 from .operation import Written
 from .predicates import predicate_name
 from .rejection import Rejections
-from .schema import CURRENT, MEDIUM, RESTS_ON, make_schema
+from .schema import CURRENT, MEDIUM, RESTS_ON, make_schema, possible_values
 from .selection import has_passed
 from .similar import SIMILAR_MAX, Similar, similar_to_each
 from .sources import accept_sources, basis_of, record_origin
@@ -113,7 +113,8 @@ class _Storing:
         """The stored memories that have one of ``keys``, by key and space."""
         self._locked: set[Value] = set()
         present = {key: same[0] for same in keys for key in same}
-        for key, space, *memory, locked in call.rows(_KNOWN, keys=list(present)):
+        possible = possible_values(call, "key", present)
+        for key, space, *memory, locked in call.rows(_KNOWN, keys=possible) if possible else ():
             if locked:
                 self._locked.add(memory[0])
             if isinstance(space, str | None):

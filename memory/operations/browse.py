@@ -2,23 +2,49 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Unpack
+from typing import Annotated, Any, Final, Unpack
+
+from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..exploring import Connection, connections, named_nodes
 from ..operation import Limit, Skip, operation
 from ..selection import SHOWN, Remembered, Selection, conditions, shown
 
+SAMPLE: Final = 256
+SAMPLED_MIN: Final = 30_000
+"""With more memories than this, ``recent`` first looks at the last ``SAMPLE`` that were stored."""
+
 
 @operation()
 def recent(call: Call, *, limit: Limit = 10, skip: Skip = 0, **selection: Unpack[Selection]) -> list[Remembered]:
     """List the most recent memories, newest first."""
     where, parameters = conditions(selection)
+    if floor := _sampled_time(call, where, parameters, skip + limit):
+        where, parameters["floor"] = f"coalesce(m.at >= $floor, true) AND {where}", floor
     text = f"""\
 MATCH (m:Memory) WHERE {where}
 WITH m ORDER BY m.at DESC, m.id DESC SKIP $skip LIMIT $limit
 {SHOWN}"""
     return call.giving(list(shown(call, text, {**parameters, "skip": skip, "limit": limit})))
+
+
+def _sampled_time(call: Call, where: str, parameters: dict[str, Any], count: int) -> DateTime | None:
+    """Return a time that more than ``count`` selected memories reach, if the last ones stored show one."""
+    import numpy as np  # imported lazily: code that only reads the declarations does not need it
+
+    from memoradb.storage.view import Element
+
+    view = call.context.view
+    if count >= SAMPLE or len(slots := view.nodes_with_label("Memory")) <= SAMPLED_MIN:
+        return None
+    nodes = view.ids(Element.NODE, np.array(slots[-SAMPLE:].to_array(), np.int64)).tolist()
+    text = f"""\
+UNWIND $nodes AS node MATCH (m) WHERE id(m) = node AND {where}
+RETURN m.at ORDER BY m.at DESC SKIP $count LIMIT 1"""
+    return next(
+        (at for (at,) in call.rows(text, **parameters, nodes=nodes, count=count) if isinstance(at, DateTime)), None
+    )
 
 
 @operation()

@@ -343,6 +343,9 @@ class OverlayView(TextSearches):
         return lift(items)
 
     def item(self, element: Element, slot: int, key: str) -> Value:
+        changes = self.changes
+        if slot < changes.chunks(element).base and not changes.dead[element] and (element, key) not in changes.patches:
+            return self.base.item(element, slot, key)
         return self.property(element, np.array([slot], np.int64), key).item(0)
 
     def all_properties(self, element: Element, slots: IntArray) -> dict[str, Column]:

@@ -6,7 +6,7 @@ Term frequencies are weighted, normalised by field length and summed over the fi
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
-from functools import cached_property
+from functools import cached_property, reduce
 from itertools import repeat
 from math import log
 from typing import Any, Final
@@ -31,6 +31,8 @@ COUNTED_MAX: Final = 8_192
 CACHED_BYTES_A_ROW: Final = 384
 CACHED_BYTES_MAX: Final = 1 << 26
 """Limits on the postings that a corpus caches."""
+COMPARED_MAX: Final = 4
+"""Up to this many groups, comparing all rows with each is faster than a lookup per row."""
 COMMON: Final = 32
 """A term is common if more than one in this many rows has it."""
 
@@ -84,7 +86,7 @@ class Corpus:
         self._postings: dict[tuple[str, tuple[int, ...]], Postings] = {}
         self._postings_bytes = self._selected_bytes = 0
         if groups is not None and len(groups) < len(version.groups.values):
-            self.visible = np.append(self.group_mask(groups).take(version.columns["group"]), False)
+            self.visible = np.append(self._in_groups(groups), False)
             self.visible[version.dead] = False
         elif len(version.dead):
             self.visible = np.append(version.alive(), False)
@@ -132,6 +134,13 @@ class Corpus:
         mask = np.zeros(len(self.version.groups.values), np.bool_)
         mask[list(groups)] = True
         return mask
+
+    def _in_groups(self, groups: Sequence[int]) -> BoolArray:
+        """Return a mask of the rows in some groups."""
+        column = self.version.columns["group"]
+        if 0 < len(groups) <= COMPARED_MAX:
+            return reduce(np.logical_or, (column == group for group in groups))
+        return self.group_mask(groups).take(column)
 
     def rows(self, mask: BoolArray | None = None) -> IntArray:
         """Return the corpus's rows, optionally only those that a mask over all rows selects."""

@@ -11,6 +11,8 @@ import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, HistoryUnavailable
 from memoradb.memory import facts, log_tail
+from memoradb.memory.operations import browse
+from memoradb.storage.history import History, last_changes
 from tests.memory.histories import START_NS, corrections, corrections_undone, differences, state, tick
 
 CLOCK = ManualClock(START_NS)
@@ -48,6 +50,52 @@ def texts(memories: Any) -> list[str]:
 def test_both_times_agree_with_a_plain_model(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(facts, "FEW", 8)
     assert differences(240, 1, subjects=2, steps=60) == 0
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "SET m.object = 'Oz'",
+        "SET m.subject = 'Bo'",
+        "REMOVE m:Memory",
+        "DETACH DELETE m",
+        "DELETE r",
+        "SET n.valid_from = datetime('2029')",
+        "CREATE (:Memory {id: 'new', content: 'x', subject: 'Ada', status: 'ended', valid_to: datetime('2001')})",
+    ],
+)
+def test_what_was_believed_ignores_later_statements(db: memoradb.Database, change: str):
+    db.memory.store("She left", supersedes=lives(db, "Paris", "2019", valid_to="2030").id, valid_from="2020")
+    then = tick(CLOCK)
+    db.memory.store("unrelated")
+    assert values(db, believed=then, which="ended", at="2021") == ["Paris"]
+    db.execute(f"MATCH (m)<-[r:SUPERSEDES]-(n) {change}")
+    assert values(db, believed=then, which="ended", at="2021") == ["Paris"] != values(db, which="ended", at="2021")
+
+
+@pytest.mark.parametrize("limit", [None, "READ_RECORDS_MAX", "READ_BYTES_MAX", "CHANGES_MAX"])
+def test_only_a_changed_subject_is_replayed(tmp_path: Any, monkeypatch: pytest.MonkeyPatch, limit: str | None):
+    replayed, at = list[int](), History.at
+    monkeypatch.setattr(History, "at", lambda self, position: replayed.append(position) or at(self, position))
+    if limit:
+        monkeypatch.setattr(last_changes, limit, 1)
+    with memoradb.open(tmp_path, clock=CLOCK) as db:
+        moments = []
+        for place, subject in (("Paris", "Ada"), ("Rome", "Ada"), ("Oz", "Bo"), ("Bonn", "Bo")):
+            lives(db, place, subject=subject)
+            moments.append(tick(CLOCK))
+        assert [values(db, believed=moments[n]) for n in (2, 0, 1)] == [["Rome"], ["Paris"], ["Rome"]]
+    assert len(replayed) == (3 if limit else 1)
+
+
+def test_sampling_does_not_change_the_recent_memories(db: memoradb.Database, monkeypatch: pytest.MonkeyPatch):
+    db.execute("CREATE (:Memory {id: 'undated', content: 'x', status: 'active'})")
+    ends = (None, None, "2001")
+    db.memory.storeAll([{"content": f"n{n}", "at": str(1990 + n * 3 % 7), "valid_to": ends[n % 3]} for n in range(30)])
+    expected = db.memory.recent(limit=99)
+    monkeypatch.setattr(browse, "SAMPLED_MIN", 0)
+    monkeypatch.setattr(browse, "SAMPLE", 12)
+    assert [one for skip in range(0, 24, 3) for one in db.memory.recent(limit=3, skip=skip)] == expected
 
 
 def test_spellings_are_one_predicate_and_spaces_are_apart(db: memoradb.Database):
