@@ -57,7 +57,7 @@ class Call:
     def _origin(self) -> Origin:
         return (self.context.options and self.context.options.origin) or _UNKNOWN
 
-    @property
+    @cached_property
     def client(self) -> str | None:
         """The name of the calling client, if known."""
         return self._origin.principal or PROGRAM.get()

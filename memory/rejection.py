@@ -38,12 +38,16 @@ _Memory: TypeAlias = Mapping[str, Any]
 
 def claims(memory: _Memory) -> dict[str, str]:
     """Return hashes of a memory's normalised text and, if it has one, triple, under the names in ``KEYS``."""
-    said = [fold(text := str(memory.get("content"))) or text]
-    subject, predicate, value = (str(memory.get(name) or "") for name in ("subject", "predicate", "object"))
-    if subject:
-        said.append(f"{fold(subject) or subject}\n{spellings(predicate_name(predicate))[0]}\n{fold(value) or value}")
-    hashes = (blake2b(text.encode(errors="replace"), digest_size=12).hexdigest() for text in said)
-    return dict(zip(KEYS, hashes, strict=False))
+    found = {"retracted_text": _hash(fold(text := str(memory.get("content"))) or text)}
+    if memory.get("subject"):
+        subject, predicate, value = (str(memory.get(name) or "") for name in ("subject", "predicate", "object"))
+        triple = fold(subject) or subject, spellings(predicate_name(predicate))[0], fold(value) or value
+        found["retracted_fact"] = _hash("\n".join(triple))
+    return found
+
+
+def _hash(text: str) -> str:
+    return blake2b(text.encode(errors="replace"), digest_size=12).hexdigest()
 
 
 def retraction(memory: _Memory) -> dict[str, Value]:

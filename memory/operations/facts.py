@@ -19,6 +19,7 @@ from ..selection import bound, has_passed
 from ..telling import Moment
 from ..texts import fold
 from .curate import Reason
+from .listing import IS_MEMORY
 
 _BELIEVED: Final = [*CURRENT, "ended"]
 _SPELLED: Final = "MATCH (e:Entity {key: $key}) RETURN e.name"
@@ -89,7 +90,7 @@ def facts(
         ("AS OF $believed " if needs_past else "") + (_OF_ALL if subject is None else _OF_SUBJECT),
         f"  AND m.status IN {_BELIEVED} AND m.space {'IS NULL' if space is None else '= $space'}"
         + ("" if predicate is None else " AND m.predicate IN $predicates"),
-        f"  AND {condition}",
+        f"  AND {condition} AND {IS_MEMORY}",
         f"WITH m ORDER BY {order} DESC, id(m) DESC SKIP $skip LIMIT $limit",
         _SHOWN,
     ]

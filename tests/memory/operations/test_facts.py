@@ -58,6 +58,7 @@ def test_both_times_agree_with_a_plain_model(monkeypatch: pytest.MonkeyPatch):
         "SET m.object = 'Oz'",
         "SET m.subject = 'Bo'",
         "REMOVE m:Memory",
+        "REMOVE m.content",
         "DETACH DELETE m",
         "DELETE r",
         "SET n.valid_from = datetime('2029')",
