@@ -39,11 +39,9 @@ CLICK_SECONDS: Final = 3
 ROUND_SECONDS: Final = 6
 TARGETS_MS: Final = {"click": 150, "change": 1_000}
 
+VIEWS: Final = ("review", "stale", "facts", "timeline", "concepts", "activity", "insight", "console", "memories")
 CLICKS: Final = {
-    **{
-        view: f"nav a[href='#/{view}']"
-        for view in ("review", "timeline", "concepts", "activity", "console", "memories")
-    },
+    **{view: f"nav a[href='#/{view}']" for view in VIEWS},
     "next page": "main [aria-label='Next page']",
     "one memory": "main a[href^='#/memories/']",
 }

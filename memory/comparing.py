@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import lru_cache
 from itertools import product, takewhile
 from typing import Any, Final
 
@@ -93,12 +94,16 @@ class Wording:
         """Whether the meaning depends on the speaker."""
 
 
+_wording: Final = lru_cache(1_024)(Wording)
+"""Successive reviews compare mostly the same short texts."""
+
+
 def guess(old: Mapping[str, Any], new: Mapping[str, Any]) -> tuple[str, str | None] | None:
     """Return "contradiction" or "duplicate" and the reason, given the properties of two memories; else None."""
     for one, other in ((old, new), (new, old)):
         if isinstance(start := one["valid_from"], DateTime) and has_passed(other["valid_to"], start.utc_ns()):
             return None
-    first, second = Wording(str(old["content"])), Wording(str(new["content"]))
+    first, second = _wording(str(old["content"])), _wording(str(new["content"]))
     if str(old["speaker"]).lower() != str(new["speaker"]).lower() and (first.is_personal or second.is_personal):
         return None
     is_one_predicate = old["predicate"] and old["predicate"] == new["predicate"]  # its declaration decides

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from .log_tail import LogTail
     from .recall.kept import Kept
     from .recall.stand_in import StandIn
+    from .resembling import Searches
     from .staleness import Traced
 
 
@@ -45,7 +46,8 @@ class MemoryLayer:
         self.stand_in: StandIn | None = None
         """The temporary index of the last state that was searched, if that state has no index of its own."""
         self.kept: dict[str, Kept] = {}
-        """What recall computed from properties, by purpose: a day per passage, and a sample of under 256 vectors."""
+        """Arrays computed from properties, by purpose: a day per passage, under 256 vectors, and the memories' ids."""
+        self.searches: Searches | None = None
         self.traced: Traced | None = None
         """The last large result of ``staleness``, with all that it depends on."""
         self.log_tails: dict[str, LogTail] = {}

@@ -44,8 +44,10 @@ def similar_to(call: Call, text: str, space: str | None, limit: int = SIMILAR_MA
     return similar_to_each(call, [(text, limit)], space)[0]
 
 
-def similar_to_each(call: Call, asked: Sequence[tuple[str, int]], space: str | None) -> list[list[Similar]]:
-    """Return ``similar_to`` for each pair of a text and a limit."""
+def similar_to_each(
+    call: Call, asked: Sequence[tuple[str, int]], space: str | None, *, explains: bool = True
+) -> list[list[Similar]]:
+    """Return ``similar_to`` for each pair of a text and a limit. Unless it ``explains``, ``why`` is empty."""
     # Imported lazily: code that only reads the declarations does not need NumPy.
     from .recall.likeness import alike
     from .recall.space import Space
@@ -55,7 +57,7 @@ def similar_to_each(call: Call, asked: Sequence[tuple[str, int]], space: str | N
         texts = [list(dict.fromkeys(within.reader.settings.analyze(text[:TEXT_MAX]))) for text, _ in checked(some)]
         ranked = alike(within, texts, [4 * limit for _, limit in some])
         for (_, limit), terms, (passages, weights) in zip(some, texts, ranked, strict=True):
-            by_term = zip(terms, weights.tolist(), strict=True)
+            by_term = zip(terms, weights.tolist(), strict=True) if explains else ()
             found.append(_shown(call, within, passages, dict(by_term), limit) if passages else [])
     return found
 
@@ -64,20 +66,23 @@ def _shown(
     call: Call, within: Space, passages: list[tuple[int, float]], weights: dict[str, float], limit: int
 ) -> list[Similar]:
     """Describe the first ``limit`` memories among ranked passages."""
-    from memoradb.storage.text.tokens import tokens
     from memoradb.storage.view import Element
 
-    analyze = within.reader.settings.analyze
     found: dict[int, Similar] = {}
     for row, likeness in checked(passages):
         slot = within.version.slots.item(row)
         if len(found) < limit and slot not in found and (passage := within.passage(row)) is not None:
-            both = {
-                token: max(weights.get(term, 0.0) for term in own + variants)
-                for token, own, variants in analyze.searched(tokens(passage.text), within.version.vocabulary.has_tags)
-            }
-            most = sorted(filter(both.get, both), key=both.__getitem__, reverse=True)[:_WORDS_MAX]
-            why = "both say " + ", ".join(f'"{token}"' for token in most)
+            why = _why(within, passage.text, weights) if weights else ""
             source, trust = (call.context.view.item(Element.NODE, slot, key) for key in ("source", "trust"))
             found[slot] = Similar(passage.id, passage.text, round(likeness, 3), why, source, trust)
     return list(found.values())
+
+
+def _why(within: Space, text: str, weights: dict[str, float]) -> str:
+    """Name the words of a text that have the highest weights."""
+    from memoradb.storage.text.tokens import tokens
+
+    searched = within.reader.settings.analyze.searched(tokens(text), within.version.vocabulary.has_tags)
+    both = {token: max(weights.get(term, 0.0) for term in own + variants) for token, own, variants in searched}
+    most = sorted(filter(both.get, both), key=both.__getitem__, reverse=True)[:_WORDS_MAX]
+    return "both say " + ", ".join(f'"{token}"' for token in most)

@@ -19,8 +19,11 @@ from ..telling import Moment
 
 _PERIODS: Final = ("day", "week", "month")
 _GROUPS: Final = {"source": "m.source", "client": "m.client", "session": "s.id", "space": "m.space"}
-_QUARTER_HOUR: Final = "floor(m.at.epochSeconds / 900.0)"
-"""The days of every time zone consist of these, and converting each memory's time to a zone is slow."""
+_QUARTER_HOUR: Final = f"(m.at.epochSeconds - 449.5) * {1 / 900} + 6e15 - 6e15"
+"""The days of every time zone consist of these, and converting each memory's time to a zone is slow.
+
+It equals ``floor(seconds / 900.0)``, which has no kernel. Floats near 6e15 are whole numbers, so the addition rounds.
+"""
 _KINDS: Final = f"""\
 MATCH (m:Memory) WHERE m.status IS NOT NULL
 RETURN labels(m), m.status, m.space, count(*),

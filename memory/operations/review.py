@@ -15,7 +15,7 @@ from typing import Annotated, Any, Final
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.pieces import checked
+from memoradb.core.pieces import checked, paced
 from memoradb.core.temporal import at_instant
 
 from ..call import Call, first_id_at
@@ -24,7 +24,7 @@ from ..facts import believed, contradict, settle_again
 from ..fields import Choice
 from ..operation import Limit, Written, operation
 from ..schema import CURRENT
-from ..similar import SIMILAR_MAX, TEXT_MAX, similar_to_each
+from ..similar import TEXT_MAX
 from ..withholding import policy_of
 from ..writes import no_memory
 from .curate import Reason, merge, read_current
@@ -36,7 +36,6 @@ FADED_MAX: Final = 5
 """The most proposals to archive a faded memory."""
 
 _SEEN: Final = "MATCH (m:Memory) WHERE m.reviewed_earlier = true RETURN coalesce(max(id(m)), -1)"
-_OLDEST: Final = f"MATCH (m:Memory) WHERE m.id >= $id RETURN coalesce(min(id(m)), {2**63 - 1})"
 _DISPUTED: Final = f"""\
 MATCH (m:Memory)-[:CONTRADICTS]-(other:Memory)
 WHERE m.status IN {list(CURRENT)} AND other.status IN {list(CURRENT)} AND m <> other
@@ -115,17 +114,19 @@ def review(
         "disputed": disputed,
         "limit": max(limit, COMPARED_MIN),
     }
-    parameters |= {"oldest": call.rows(_OLDEST, id=first_id_at(since_ns))[0][0], "since": str(at_instant(since_ns, 0))}
+    parameters |= {"oldest": _first_node_since(call, since_ns), "since": str(at_instant(since_ns, 0))}
     match = _EXPIRED if expired else _WAITING
     ((total, last),) = call.rows(f"{match}\nRETURN count(*), max(id(m))", **parameters)
     rows = call.rows(f"{match}\n{_FIRST}", **parameters) if total and limit else []
     if including:
         rows += call.rows(f"{_UNDECIDED} AND m.id = $id\n{_SHOWN}", id=including, **parameters)
     cases = sorted(_cases(call, [(kind, listed(row)) for kind, *row in rows]), key=lambda case: _KINDS.index(case.kind))
-    if limit and not expired:
-        cases += _faded(call, {memory.id for case in cases for memory in case.memories})
+    taken = {memory.id for case in cases for memory in case.memories}
+    if limit and not expired and (len(cases) < limit or (including and including not in taken)):
+        cases += _faded(call, taken)
     cases[limit:] = [case for case in cases[limit:] if any(memory.id == including for memory in case.memories)]
-    _add_consequences(call, {case.memories[0].id: case for case in cases if case.kind in ("pending", "proposal")})
+    if proposed := {case.memories[0].id: case for case in cases if case.kind in ("pending", "proposal")}:
+        _add_consequences(call, proposed)
     return Review(
         cases,
         total,
@@ -135,13 +136,33 @@ def review(
     )
 
 
+def _first_node_since(call: Call, time_ns: int) -> int:
+    """Return the least node id of the memories stored since a time. A statement would decode all ids each time."""
+    import numpy as np  # imported lazily: code that only reads the declarations does not need it
+
+    from memoradb.storage.view import Element
+
+    from ..recall.kept import Kept
+
+    view, first = call.context.view, first_id_at(time_ns).encode()
+
+    def read(slots: Any) -> Any:
+        ids = paced(view.property(Element.NODE, slots, "id").values())
+        return np.array([id.encode(errors="replace") if type(id) is str else b"" for id in ids], f"S{len(first)}")
+
+    slots = np.array(view.nodes_with_label("Memory").to_array(), np.int64)
+    ids = call.layer.kept.setdefault("ids", Kept(("id",))).get(view, slots, read)
+    return int(view.ids(Element.NODE, slots[ids >= first]).min(initial=2**63 - 1))
+
+
 def _read(call: Call, id: str) -> Listed:
     return listed(call.rows(f"{_EACH}\nRETURN {LISTED}", ids=[id])[0])
 
 
 def _cases(call: Call, waiting: list[tuple[str, Listed]]) -> Iterator[Case]:
     """Pair waiting memories with their rivals and duplicates. No memory is in two cases."""
-    guesses = _guesses(call, [memory.id for kind, memory in waiting if kind in ("new", "changed")])
+    compared = [memory.id for kind, memory in waiting if kind in ("new", "changed")]
+    guesses = _guesses(call, compared) if compared else {}
     taken: set[str] = set()
     for kind, memory in waiting:
         if memory.id in taken:
@@ -193,15 +214,10 @@ def _rivals(call: Call, id: str) -> list[str]:
 def _guesses(call: Call, ids: list[str]) -> dict[str, tuple[str, str, str | None]]:
     """Return the kind, the other id and the reason for each short memory that contradicts or repeats another."""
     from ..comparing import guess  # compiles many patterns
+    from ..resembling import resembling  # loads NumPy
 
     memories: dict[str, Any] = {row[0]: row[1] for row in call.rows(_SHORT, ids=ids)}
-    spaces: dict[str | None, list[str]] = {}
-    for id, memory in memories.items():
-        spaces.setdefault(memory["space"], []).append(id)
-    pairs: list[tuple[str, str]] = []
-    for space, own in spaces.items():
-        each = similar_to_each(call, [(memories[id]["content"], SIMILAR_MAX + 1) for id in own], space)
-        pairs += [(id, other.id) for id, found in zip(own, each, strict=True) for other in found if other.id != id]
+    pairs = [(id, other) for id, others in resembling(call, memories).items() for other in others]
     memories |= {row[0]: row[1] for row in call.rows(_SHORT, ids=sorted({id for _, id in pairs} - memories.keys()))}
     guesses: dict[str, tuple[str, str, str | None]] = {}
     for id, other in checked(pairs):

@@ -35,11 +35,15 @@ def main() -> None:
         wrong = db.execute("MATCH (m:Memory {object: '21:40'}) RETURN m.id").value()
         link = f"http://127.0.0.1:{config.http_port}/?token={config.token}#/"
         page = browser.new_page(viewport={"width": 1280, "height": 760})
-        for name in ("memories", "review", "timeline", "concepts", "activity"):
+        for name in ("memories", "review", "facts", "timeline", "concepts", "activity", "insight"):
             page.goto(link + name)
             draw(page, name)
         page.goto(f"{link}memories/{wrong}")
         draw(page, "memory")
+        db.memory.store("Stay for dessert on Sunday, and take the last ferry.", type="decision", based_on=[wrong])
+        db.memory.forget(wrong, "retract")
+        page.goto(f"{link}stale")
+        draw(page, "stale")
         page.emulate_media(color_scheme="dark")
         page.goto(f"{link}console?query={quote(QUERY)}")
         page.get_by_role("button", name="Run Ctrl Enter").click()

@@ -188,3 +188,12 @@ def test_statistics_by_time_source_and_session(memory, model):
     assert ([g.name for g in latest.groups], latest.total.learned) == (["2025-07-01"], 6) and latest.recorded_since
     assert memory.statistics(session="trip", source="user_input", since="2025-05-02").total.learned == 3
     assert memory.statistics(space="x").total.learned == 2 and memory.statistics().total is None
+
+
+@pytest.mark.parametrize("year", [1000, 1969, 2020, 9000])
+def test_the_days_of_statistics_change_exactly_at_midnight(year):
+    with memoradb.open() as db:
+        times = [f"{year}-12-30T23:59:59.999+05:45", f"{year}-12-31T00:00+05:45"] * 100
+        db.execute("UNWIND $times AS at CREATE (:Memory {status: 'active', at: datetime(at)})", {"times": times})
+        groups = db.memory.statistics("day", zone="+05:45").groups
+    assert [(group.name, group.learned) for group in groups] == [(f"{year}-12-31", 100), (f"{year}-12-30", 100)]

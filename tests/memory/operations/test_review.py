@@ -8,6 +8,7 @@ import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, EntityNotFound, TransactionError
 from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.memory import resembling
 from memoradb.memory.memory import Memory
 from memoradb.memql.options import Options
 from memoradb.sample import memories
@@ -168,3 +169,25 @@ def test_topics_are_paged_by_the_current_memories_they_share(db):
     assert (first.topics[0].memories, first.topics[0].shared) == (3, 2)
     found = db.memory.topics(search="'S 1")
     assert found.total == len(db.execute(found.memql).rows) == len(db.execute(second.memql).rows) == 2
+
+
+def test_a_review_searches_again_only_for_what_a_change_may_affect(db, monkeypatch):
+    searched, search = [], resembling.similar_to_each
+
+    def counting(call, asked, *rest, **options):
+        searched.extend(text for text, _ in asked)
+        return search(call, asked, *rest, **options)
+
+    shop, tea, rain = (db.memory.store(text).id for text in ("The shop opens at 9", "Ada likes tea", "Rain fell"))
+    before = cases(db)
+    monkeypatch.setattr(resembling, "similar_to_each", counting)
+    assert cases(db) == before and searched == []
+    later = db.memory.store("The shop opens at 10", source="human_curation").id  # does not wait itself
+    assert cases(db)[0] == ("contradiction", [shop, later])
+    assert searched == ["The shop opens at 10", "The shop opens at 9"]
+    db.memory.forget(later)
+    assert cases(db) == before
+    db.execute("MATCH (m:Memory {id: $id}) SET m.content = 'Ada hates tea'", {"id": rain})
+    assert cases(db)[0] == ("contradiction", [tea, rain])
+    db.execute("MATCH (m:Memory {id: $id}) SET m.space = 'other'", {"id": rain})
+    assert cases(db) == before
