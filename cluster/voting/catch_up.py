@@ -78,7 +78,7 @@ class Sender:
             self._member.outbox.append(Piece(ask.to, ask.sender, ask.part, ask.offset, *found))
 
         held = self._held
-        if held is None or all(file.path != ask.part for file in held.manifest.files):
+        if held is None or ask.part not in held.files:
             answer()
             return
         self._unused = 0

@@ -20,7 +20,7 @@ import msgspec
 
 from memoradb.core.errors import DatabaseLocked, DiskFull, StorageError
 
-from .vfs import Vfs
+from .vfs import Vfs, is_denied
 
 _NAME: Final = re.compile(r"hold-\d+\.json")
 _REMOVING: Final = re.compile(r"removing-(\d+)")
@@ -45,10 +45,13 @@ class Hold:
         self._file: str | None = None
         vfs.make_directory(f"{path}/metadata")
         for number in count(1):
-            with suppress(DatabaseLocked):
-                self._lock = vfs.lock(f"{path}/metadata/hold-{number}")
-                self._file = f"{path}/metadata/hold-{number}.json"
+            name = f"{path}/metadata/hold-{number}"
+            try:
+                self._lock, self._file = vfs.lock(name), f"{name}.json"
                 break
+            except StorageError as error:  # another user's backup may have left a file that only that user can lock
+                if not (isinstance(error, DatabaseLocked) or (is_denied(error) and vfs.exists(name))):
+                    raise
         assert self._file is not None
         try:
             vfs.write_atomically(self._file, msgspec.json.encode(_Held(list(files), segment)), sync_directory=False)

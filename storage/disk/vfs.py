@@ -164,6 +164,13 @@ def sync_descriptor(descriptor: int, *, data_only: bool = False) -> None:
     (os.fdatasync if data_only and hasattr(os, "fdatasync") else os.fsync)(descriptor)
 
 
+def is_denied(error: StorageError) -> bool:
+    """Return whether an error was caused by missing permissions or a read-only mount."""
+    cause, denials = error.__cause__, (errno.EACCES, errno.EPERM, errno.EROFS)
+    # Exclude subclasses such as DatabaseLocked: Windows also reports a held lock as access denied.
+    return type(error) is StorageError and isinstance(cause, OSError) and cause.errno in denials
+
+
 def translate(error: OSError, path: str) -> StorageError:
     """Convert an OSError to DiskFull or StorageError."""
     if error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):

@@ -19,7 +19,6 @@ files and those that operating systems create.
 
 from __future__ import annotations
 
-import errno
 import uuid as uuids
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -32,7 +31,7 @@ from memoradb.core.errors import CorruptionError, ForeignDirectory, StorageError
 
 from ..checkpoint.manifest import FOLDERS
 from ..disk.file_format import other_format
-from ..disk.vfs import Lock, RealVfs, Vfs
+from ..disk.vfs import Lock, RealVfs, Vfs, is_denied
 from ..log.segment import is_segment
 from ..log.superblock import NAMES as SUPERBLOCKS
 
@@ -49,8 +48,6 @@ OWN_NAMES: Final = frozenset(
 
 UNLOCKED: Final = "read without a lock, since nothing can be written there: it must not be open elsewhere"
 """The notice in a report when ``lock_to_read`` could not take the lock."""
-
-_DENIALS: Final = frozenset((errno.EACCES, errno.EPERM, errno.EROFS))
 
 
 class Seat(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -94,20 +91,13 @@ class _Identity(msgspec.Struct, frozen=True, omit_defaults=True):
         return crc32c(f"{self.format} {self.uuid}".encode())
 
 
-def _is_denied(error: StorageError) -> bool:
-    """Return whether an error was caused by missing permissions or a read-only mount."""
-    cause = error.__cause__
-    # Exclude subclasses such as DatabaseLocked: Windows also reports a held lock as access denied.
-    return type(error) is StorageError and isinstance(cause, OSError) and cause.errno in _DENIALS
-
-
 @contextmanager
 def _denials_told() -> Iterator[None]:
     """Report permission errors with their own code and hint, rather than as storage damage."""
     try:
         yield
     except StorageError as error:
-        if not _is_denied(error):
+        if not is_denied(error):
             raise
         raise StorageError(
             error.message,
@@ -196,7 +186,7 @@ def lock_to_read(vfs: Vfs, path: str) -> Lock | None:
     try:
         return vfs.lock(f"{path}/lock")
     except StorageError as error:
-        if _is_denied(error):
+        if is_denied(error):
             return None
         raise
 

@@ -64,8 +64,8 @@ class Store:
         return Repository.open(self).catalog.ranges
 
     @contextmanager
-    def restored(self, root, to=None):
-        path = restore(self, f"{root}/{next(_numbers)}", to=to).directory
+    def restored(self, root, to=None, **options):
+        path = restore(self, f"{root}/{next(_numbers)}", to=to, **options).directory
         with closing(Engine.open(path, background=False)) as engine:
             yield engine
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import os
 import threading
+import time
 from collections.abc import Generator, Iterator
 from contextlib import closing, contextmanager, suppress
 from http.client import HTTPConnection
@@ -55,7 +56,7 @@ def running(server):
 
 
 class FaultyStore(ThreadingHTTPServer):
-    """Each request takes the next of ``faults``: a status, ``silent``, or ``lost`` for a 503 after the effect."""
+    """Each request takes the next of ``faults``: a status, ``silent``, ``slow``, ``cut``, or ``lost`` (a late 503)."""
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
@@ -74,6 +75,8 @@ class _Handler(BaseHTTPRequestHandler):
         if fault == "silent":
             self.rfile.read()
             return
+        if fault == "slow":
+            time.sleep(0.1)
         if isinstance(fault, int):  # S3 quotes the request too, with its token
             status, body = fault, f"<Error><Code>Fault</Code><Request>{self.headers}</Request></Error>".encode()
         else:
@@ -84,7 +87,7 @@ class _Handler(BaseHTTPRequestHandler):
         self.send_header("Last-Modified", self.date_time_string())
         with suppress(ConnectionError):
             self.end_headers()
-            self.wfile.write(body)
+            self.wfile.write(body[:1] if fault == "cut" else body)
 
     def effect(self, sent: bytes) -> tuple[int, bytes]:
         url, objects = urlsplit(self.path), self.server.objects

@@ -1,16 +1,19 @@
 """Backups restore every moment that they hold, whatever happens beside them."""
 
+import errno
 import json
 import os
 import subprocess
 import sys
 from itertools import count
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 import memoradb
 from memoradb.backup.follower import Follower
+from memoradb.backup.repository import Repository
 from memoradb.backup.restore import restore
 from memoradb.backup.sender import back_up
 from memoradb.backup.verify import verify
@@ -22,13 +25,16 @@ from memoradb.core.errors import (
     DiskFull,
     ForeignDirectory,
     HistoryUnavailable,
+    TargetUnavailable,
 )
 from memoradb.memql.session import QueryEngine
+from memoradb.storage.disk.vfs import translate
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import Seat, write_identity
 from tests.backup.sites import Site, Store
 from tests.cluster.replicas import GRAPH, PATH, Replicas, values
+from tests.cluster.test_backfill import joined
 
 
 @pytest.fixture(autouse=True)
@@ -177,6 +183,8 @@ def test_any_lost_or_damaged_object_is_reported_and_nothing_is_half_restored(tmp
             with pytest.raises(BackupError, match="is damaged"):
                 restore(site.store, f"{tmp_path}/copy")
             assert not os.listdir(tmp_path)
+            if name.startswith("objects"):
+                assert (site.back_up(repair=True).sent_objects, site.store.objects[name]) == (1, data)
         if name.startswith("objects"):
             del site.store.objects[name]
             assert name in verify(site.store).problems[0]
@@ -209,17 +217,129 @@ def test_a_restore_refuses_data_an_empty_store_and_a_newer_version(tmp_path, mon
     assert os.listdir(tmp_path) == ["log"]
 
 
-def test_an_interrupted_restore_keeps_what_it_has_fetched(tmp_path):
+@pytest.mark.parametrize("error", [KeyboardInterrupt, TargetUnavailable, BackupError])
+def test_an_interrupted_restore_keeps_what_it_has_fetched(tmp_path, error):
     def interrupt(done, total):
         if done == total:
-            raise KeyboardInterrupt
+            raise error("Stopped.")
 
     (site := Site().write(5)).back_up()
-    with pytest.raises(KeyboardInterrupt):
+    with pytest.raises(error):
         restore(site.store, f"{tmp_path}/copy", progress=interrupt)
     assert not (tmp_path / "copy").exists()
     site.store.delete(site.store.list("objects"))
     assert check(restore(site.store, f"{tmp_path}/copy").directory).state_hash == site.hashes[5].hex()
+
+
+def test_salvage_needs_only_the_first_manifest_and_the_latest_log(tmp_path):
+    (site := Site().write(6, True)).back_up()
+    site.write().back_up()
+    objects = Repository.open(site.store).objects()
+    latest = sorted({name for name, _ in objects.values() if "/log/" in name})[-2:]
+    for stored in site.store.objects.keys() - {"manifests/000000000001"}:
+        try:
+            with Store(site.store.objects | {stored: b"!"}).restored(tmp_path, salvage=True) as copy:
+                assert copy.store.state_hash() == site.hashes[7 if stored in objects else 6]
+            assert check(copy.path).problems == []
+        except BackupError:
+            assert objects[stored][0] in latest
+
+
+def test_damage_spares_the_earlier_moments_of_its_segment(tmp_path, monkeypatch):
+    monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES", 1 << 17)
+    (site := Site().write(5)).back_up()
+    early = set(site.store.list("objects"))
+    site.write().back_up()
+    site.store.delete(set(site.store.list("objects")) - early)
+    with site.store.restored(tmp_path, 3) as copy:
+        assert copy.store.state_hash() == site.hashes[3]
+    with pytest.raises(BackupError, match="is damaged"):
+        restore(site.store, f"{tmp_path}/no", to=6)
+
+
+def test_a_repair_finishes_beside_a_continuous_backup():
+    (site := Site().write()).back_up()
+    site.store.objects[damaged := site.store.list("objects")[0]] = b"!"
+    busy = Store(site.store.objects, lambda *call: call == ("read", damaged) and site.write().back_up())
+    site.back_up(busy, repair=True, gentle=True)
+    assert_sound(site)
+
+
+def test_a_loss_that_cannot_be_repaired_does_not_stop_new_commits(tmp_path):
+    (site := Site(history="1KB").write(2)).back_up()
+    site.store.delete(site.store.list("objects"))
+    site.write(4, True).write(4, True).write(4, True)
+    with pytest.raises(BackupError, match="no longer has"):
+        site.back_up()
+    with site.store.restored(tmp_path) as copy:
+        assert copy.store.state_hash() == site.hashes[14]
+
+
+def test_an_old_copy_of_the_directory_cannot_continue_an_older_stretch():
+    (site := Site(history="1KB").write()).back_up()
+    old = Engine.open("/d", vfs=site.vfs.copy(), background=False)
+    site.write(4, True).write(4, True).write(4, True).back_up()
+    assert len(site.store.ranges) == 2
+    for _ in range(14):
+        QueryEngine(old).execute("CREATE ()")
+        with pytest.raises(BackupError, match="changes that this database lacks"):
+            site.back_up(vfs=old.vfs)
+
+
+@pytest.mark.parametrize("part", ["/log/wal-00000002", ".zst"])
+def test_a_later_backup_does_not_rely_on_a_damaged_compressed_file(part, monkeypatch):
+    for module in ("storage.checkpoint.checkpointer", "backup.plan"):
+        monkeypatch.setattr(f"memoradb.{module}.SPACING_TRANSACTIONS", 1)
+    (site := Site().write()).back_up()
+    site.write(4, True).write(4, True).write(4, True).write(4, True)
+    path, data = next(file for file in site.vfs.files().items() if part in file[0])
+    site.vfs.overwrite(path, data[:-40] + b"!!" + data[-38:])
+    with pytest.raises(CorruptionError):
+        site.back_up()
+
+
+@pytest.mark.parametrize("number", [errno.EROFS, errno.ENOSPC])
+def test_a_read_only_or_full_directory_is_backed_up(number, monkeypatch):
+    def refuse(_vfs, path, *_, **__):
+        raise translate(error := OSError(number, ""), path) from error
+
+    site = Site().write(3, True)
+    for method in ("lock", "open", "write_atomically"):
+        monkeypatch.setattr(type(site.vfs), method, refuse)
+    site.back_up()
+    monkeypatch.undo()
+    assert_sound(site)
+
+
+def test_an_export_outlives_the_files_of_its_checkpoint(tmp_path):
+    with memoradb.open(tmp_path / "d") as db:
+        db.execute("UNWIND range(1, 300) AS i CREATE ({text: 'old' + toString(i)})")
+        db.checkpoint()
+    files = list(tmp_path.glob("d/nodes/*"))
+    with memoradb.open(tmp_path / "d", history="1KB") as db:
+        snapshot = db.storage.snapshot()
+        for _ in range(4):
+            db.execute("MATCH (n) SET n.text = toString(rand())")
+            db.checkpoint()
+        assert not all(file.exists() for file in files)
+        with patch.object(type(db.storage), "snapshot", return_value=snapshot):
+            db.export_jsonl(tmp_path / "out.jsonl")
+    assert (tmp_path / "out.jsonl").read_text().count('"old') == 300
+
+
+def test_the_history_that_a_member_fetches_later_comes_back(tmp_path):
+    group, store = joined(), Store()
+    write_identity(group.disks[2], PATH, GRAPH, Seat("cluster", 2))
+    for _ in range(3):
+        done = back_up(PATH, store, vfs=group.disks[2], committed=lambda: group[2].engine.position)
+        group.wait(100)
+    assert done.sent_bytes == 0
+    for _ in range(2):  # the restored database passes it on
+        assert verify(store).problems == []
+        with store.restored(tmp_path) as copy:
+            assert values(copy.history.at(3)) == [0, 1, 2] and len(list(copy.history.changes(0))) == 21
+            back_up(copy.path, store := Store())
+        assert check(copy.path).problems == []
 
 
 def following(site):

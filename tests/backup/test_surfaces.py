@@ -52,8 +52,11 @@ def test_the_commands_copy_a_database_in_use(db, monkeypatch):
     assert nodes("copy") == 1
     assert "as in the database" in command("backup", "verify", "vault", "--data", "db").output
     for file in Path("vault/objects").iterdir():
-        file.unlink()
+        file.write_bytes(b"!")
     assert command("backup", "verify", "vault").exit_code == 1
+    command("backup", "repair", "vault", "--data", "db")
+    command("restore", "vault", "salvaged", "--salvage")
+    assert nodes("salvaged") == 2
 
 
 def test_mistaken_arguments_create_nothing(db):

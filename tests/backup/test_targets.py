@@ -115,6 +115,20 @@ def test_a_store_that_is_silent_or_away_is_given_up(store):
     fails(TargetUnavailable, "cannot be reached", lambda: bucket().list("keys"))
 
 
+def test_a_slow_upload_gets_time_for_its_size_and_a_cut_download_is_repeated(store):
+    store.faults, data = repeat("slow"), bytes(1 << 20)
+    with patch.object(object_store, "SILENCE_SECONDS", 0.01):
+        ObjectStore("s3://bucket/notes", retries=False).write("objects/a", data)
+    store.faults = iter(["cut", "cut"])
+    assert bucket().read("objects/a") == data
+
+
+def test_a_forked_process_gets_an_error_instead_of_hanging(store):
+    bucket().list("keys")
+    with patch("os.getpid", return_value=os.getpid() + 1):
+        fails(ConfigurationError, "after a fork", lambda: bucket().list("keys"))
+
+
 def test_cancelling_does_not_wait_for_a_silent_store(store):
     token, context = Cancellation(ManualClock()), copy_context()
     store.faults = iter(lambda: token.cancel() or "silent", None)

@@ -83,20 +83,29 @@ class Backup:
         progress: Progress | None = None,
         committed: Callable[[], int] | None = None,
         gentle: bool = False,
+        repair: bool = False,
     ) -> BackedUp:
         """Send what is new in a data directory, open or not. ``sender.back_up`` describes the arguments."""
         path = on_disk(directory)
         if keep is not None:
             Keep(keep, SystemClock())  # reject a bad value before the target is created
         target = self.connect(path, gentle=gentle)
-        return back_up(path, target, keep=keep, progress=progress, committed=committed, gentle=gentle)
+        return back_up(path, target, keep=keep, progress=progress, committed=committed, gentle=gentle, repair=repair)
 
     def restore(
-        self, directory: PathLike, *, to: int | datetime | str | None = None, progress: Progress | None = None
+        self,
+        directory: PathLike,
+        *,
+        to: int | datetime | str | None = None,
+        salvage: bool = False,
+        progress: Progress | None = None,
     ) -> Restored:
-        """Create a database in a new or empty directory, as of a log position or time; by default the latest."""
+        """Create a database in a new or empty directory, as of a log position or time; by default the latest.
+
+        ``salvage`` does without older history, the questions and whatever follows a damaged manifest.
+        """
         _refuse_in_database(os.fspath(directory))
-        return restore(self.connect(), os.fspath(directory), to=to, progress=progress)
+        return restore(self.connect(), os.fspath(directory), to=to, salvage=salvage, progress=progress)
 
     def verify(self, directory: PathLike | None = None, *, progress: Progress | None = None) -> Verified:
         """Read and check everything. Given a data directory, also compare the state hashes."""

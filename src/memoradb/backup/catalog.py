@@ -15,7 +15,7 @@ RUNS_MAX: Final = 1_000
 TIMELINE: Final = "metadata/timeline"
 """The file in a restored directory that tells it from the original and from other restored copies."""
 
-_Name: TypeAlias = Annotated[str, Meta(pattern=r"^(\d+/)?[a-z]+/\w[\w.-]*$")]
+_Name: TypeAlias = Annotated[str, Meta(pattern=r"^(\d+/(past/)?)?[a-z]+/\w[\w.-]*$")]
 
 
 class Piece(Struct, frozen=True, array_like=True, gc=False):
@@ -95,7 +95,7 @@ class Catalog(Struct, omit_defaults=True):
         return sorted((stretch.first.position, stretch.end.position) for stretch in self.stretches.values())
 
     def names(self, stretch: int, folder: str) -> list[str]:
-        """List a stretch's files in ``log``, ``metadata`` or ``questions``."""
+        """List a stretch's files in ``log``, ``metadata``, ``questions`` or ``past``."""
         prefix = f"{stretch}/{folder}/"
         return [name for name in self.files if name.startswith(prefix)]
 

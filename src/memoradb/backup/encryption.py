@@ -19,7 +19,7 @@ import msgspec
 from memoradb.core.errors import BackupError, ConfigurationError
 
 from .keys import VARIABLE
-from .repository import Damaged
+from .repository import DAMAGE_HINT, Damaged
 from .target import Target
 
 FORMAT: Final = 1
@@ -46,7 +46,7 @@ class Encrypted:
         if (sealed := self._inner.read(name)) is None:
             return None
         if (data := _unseal(self._for_contents, name, sealed)) is None:
-            raise Damaged(f"{name} in {self.location} is damaged or was altered.")
+            raise Damaged(f"{name} in {self.location} is damaged or was altered.", hint=DAMAGE_HINT)
         return data
 
     def write(self, name: str, data: bytes | memoryview) -> None:

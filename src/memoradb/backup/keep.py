@@ -57,9 +57,5 @@ class Keep:
             return None
         files: dict[str, File] = {}
         for number, stretch in stretches.items():
-            first = stretch.first
-            marks = catalog.marks(number, "metadata").items()
-            files |= repository.parts(catalog, number, {n: m for n, m in marks if m.checkpoint >= first.checkpoint})
-            log = [name for name, mark in catalog.marks(number, "log").items() if mark.segment >= first.segment]
-            files |= {name: catalog.files[name] for name in (*log, *catalog.names(number, "questions"))}
+            files |= repository.needed(catalog, number, stretch.first, stretch.end)
         return replace(catalog, stretches=stretches, files=files)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
@@ -9,9 +10,11 @@ from msgspec import Struct
 
 from memoradb.core.errors import ConfigurationError, HistoryUnavailable
 from memoradb.storage.log.boundaries import Boundary, boundaries, last_boundary, uncompressed
+from memoradb.storage.log.segment import decode_header
 
-from .catalog import Catalog, Mark, Stretch
-from .repository import Repository
+from .catalog import Catalog, File, Mark, Stretch
+from .repository import Damaged, Repository
+from .work import in_threads
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
@@ -60,8 +63,8 @@ def locate(repository: Repository, catalog: Catalog, moment: Moment | None) -> t
             log = catalog.marks(stretch.number, "log")
             first = max((mark.segment for mark in log.values() if moment.includes(mark)), default=0)
             names = (name for name, mark in log.items() if mark.segment >= first)
-            read = ((uncompressed(memoryview(repository.read(n, catalog.files[n])), n), n) for n in names)
-            end = last_boundary((found for segment in read for found in boundaries(*segment)), moment.includes)
+            found = (boundary for name in names for boundary in _boundaries(repository, name, catalog.files[name]))
+            end = last_boundary(found, moment.includes)
             if end is not None and (end.transaction if moment.is_time else end.position == moment.value):
                 return stretch, end
     held = "; ".join(f"from {_describe(stretch.first)} to {_describe(stretch.end)}" for stretch in stretches)
@@ -69,6 +72,19 @@ def locate(repository: Repository, catalog: Catalog, moment: Moment | None) -> t
         f"The backup at {repository.target.location} does not hold that moment. It reaches {held}.",
         horizon=stretches[0].first.position,
     )
+
+
+def _boundaries(repository: Repository, name: str, file: File) -> Iterator[Boundary]:
+    """Yield a segment's boundaries, and raise for a damaged piece only on reaching it."""
+    data = bytearray()
+    try:
+        for content in in_threads(lambda piece: repository.read_piece(name, piece), file.pieces):
+            data += content
+    except Damaged:
+        if data and not decode_header(memoryview(data), name).compressed:
+            yield from boundaries(memoryview(bytes(data)), name)
+        raise
+    yield from boundaries(uncompressed(memoryview(bytes(data)), name), name)
 
 
 def _describe(place: Mark | Boundary) -> str:

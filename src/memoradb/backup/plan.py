@@ -9,6 +9,7 @@ from msgspec import Struct
 
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import BackupError, HistoryUnavailable
+from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.manifest import PACKED, Manifest
 from memoradb.storage.log.boundaries import Boundary
 from memoradb.storage.log.segment import segment_name
@@ -42,7 +43,9 @@ class Plan:
                 f"{location} holds the backup of another database ({catalog.database}).",
                 hint="Give each database a target of its own.",
             )
-        known = next((stretch for stretch in reversed(catalog.stretches.values()) if source.has(stretch.end)), None)
+        # A single database that has only an older stretch is an old copy, with a history of its own from there on.
+        ours = [stretch for stretch in catalog.stretches.values() if source.is_member or stretch is catalog.newest]
+        known = next((stretch for stretch in reversed(ours) if source.has(stretch.end)), None)
         if catalog.timeline not in ("", source.timeline) and known != catalog.newest:
             if not source.timeline.startswith(timeline_prefix(catalog.newest.end)):
                 raise self._diverged()
@@ -51,6 +54,9 @@ class Plan:
         if stretch is None:
             return
         self._add_questions(stretch.number)
+        if not catalog.names(stretch.number, PAST):
+            past = source.past(stretch.first.position)
+            self.parts |= {f"{stretch.number}/{path}": Part(data) for path, data in past.items()}
         if stretch != known:
             self.change.stretches[stretch.number] = stretch
             if catalog.timeline != source.timeline:

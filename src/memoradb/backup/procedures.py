@@ -53,10 +53,12 @@ class _Options(msgspec.Struct, forbid_unknown_fields=True):
 
 class _CreateOptions(_Options):
     keep: str | int | None = None
+    repair: bool = False
 
 
 class _RestoreOptions(_Options):
     to: Any = None
+    salvage: bool = False
 
 
 def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) -> Iterator[Procedure]:
@@ -79,7 +81,9 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
             raise _forbidden("not drop old backups")
         backup = choose(context, target, options).backup
         questions.flush()
-        done = backup.update(engine.path, keep=options.keep, committed=lambda: engine.position, gentle=True)
+        done = backup.update(
+            engine.path, keep=options.keep, committed=lambda: engine.position, gentle=True, repair=options.repair
+        )
         yield {"target": backup.location, **fields_of(done)}
 
     def restore(context: Context, target: str | None, directory: str, given: object = None) -> Rows:
@@ -90,7 +94,7 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
                 raise _forbidden("restore only to a plain name in the server's --restore-directory")
             directory = os.path.join(parent, directory)
         to = None if options.to is None else str(options.to).partition("[")[0]  # the offset suffices without its zone
-        yield fields_of(backup.restore(directory, to=to))
+        yield fields_of(backup.restore(directory, to=to, salvage=options.salvage))
 
     def verify(context: Context, target: str | None = None, given: object = None) -> Rows:
         found = choose(context, target, _admit(context, given)).backup.verify(engine.path)
@@ -101,7 +105,13 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
 
     make = partial(make_procedure, wants_context=True, optional=2)
     inputs = target, options = ("target", "STRING?"), ("options", "MAP?")
-    yield make("backup.create", inputs, _CREATED, create, description="Send what is new. Options: `keep`, `key_file`.")
+    yield make(
+        "backup.create",
+        inputs,
+        _CREATED,
+        create,
+        description="Send what is new. Options: `keep`, `repair`, `key_file`.",
+    )
     yield make("backup.verify", inputs, _VERIFIED, verify, description="Check a backup against this database.")
     yield make("backup.list", inputs, _SPAN, spans, description="List the spans of the log that a backup can restore.")
     yield make(
@@ -109,7 +119,7 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
         [target, ("directory", "STRING"), options],
         [("directory", "STRING"), *_MOMENT],
         restore,
-        description="Restore a backup into a new directory. Options: `to`, `key_file`.",
+        description="Restore a backup into a new directory. Options: `to`, `salvage`, `key_file`.",
         optional=1,
     )
 

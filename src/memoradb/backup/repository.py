@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import threading
 from collections.abc import Collection
+from contextlib import suppress
 from typing import Final
 
 import msgspec
@@ -16,7 +17,9 @@ import zstandard
 
 from memoradb.core.codec import crc32c, digest
 from memoradb.core.errors import BackupError
+from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.manifest import decode_manifest
+from memoradb.storage.log.boundaries import Boundary
 from memoradb.storage.opening import directory
 from memoradb.storage.opening.copies import checkpoint_parts
 
@@ -41,6 +44,11 @@ class Overtaken(Exception):
 
 class Damaged(BackupError):
     """A manifest or an object is missing or fails its checksum."""
+
+
+DAMAGE_HINT: Final = (
+    "`memoradb backup repair` replaces objects from the database. Without the database, try `restore --salvage`."
+)
 
 
 class _Formats(msgspec.Struct):
@@ -68,10 +76,15 @@ class Repository:
         self._lock = threading.Lock()
 
     @staticmethod
-    def open(target: Target) -> Repository:
-        """Open an existing backup for reading."""
+    def open(target: Target, salvage: bool = False) -> Repository:
+        """Open an existing backup for reading; with ``salvage``, as it was before its first damaged manifest."""
         found = Repository(target, is_reader=True)
-        found.refresh()
+        try:
+            found.refresh()
+        except Damaged:
+            if not (salvage and (last := found._last_intact())):
+                raise
+            found._load(last)
         if not found.catalog.stretches:
             raise BackupError(
                 f"There is no backup at {target.location}.",
@@ -100,6 +113,14 @@ class Repository:
 
     def _newest(self) -> int:
         return max(self._numbers(), default=0)
+
+    def _last_intact(self) -> int:
+        last = 0
+        with suppress(Damaged):
+            for number in range(min(self._numbers(), default=1), self._newest()):
+                self._manifest(number)
+                last = number
+        return last
 
     def _load(self, newest: int) -> None:
         last = self._manifest(newest)
@@ -241,21 +262,29 @@ class Repository:
         """Return a file's contents."""
         return b"".join(in_threads(lambda piece: self.read_piece(name, piece), file.pieces))
 
-    def parts(self, catalog: Catalog, stretch: int, checkpoints: dict[str, Mark]) -> dict[str, File]:
-        """Return the files of some of a stretch's checkpoints."""
+    def needed(self, catalog: Catalog, stretch: int, first: Mark, end: Boundary) -> dict[str, File]:
+        """Return the files for every moment from ``first`` to ``end``. Questions come first: they expire soonest."""
+        past = catalog.names(stretch, PAST) if first == catalog.stretches[stretch].first else ()
+        marks = catalog.marks(stretch, "metadata").values()
+        bases = {mark for mark in marks if first.checkpoint <= mark.checkpoint and mark.position <= end.position}
+        others = {name: catalog.files[name] for name in (*catalog.names(stretch, "questions"), *past)}
+        return others | self.parts(catalog, stretch, {first, *bases}, end)
+
+    def parts(self, catalog: Catalog, stretch: int, bases: Collection[Mark], end: Boundary) -> dict[str, File]:
+        """Return the files of some of a stretch's checkpoints, and its log from the first of them to ``end``."""
+        checkpoints = {name: mark for name, mark in catalog.marks(stretch, "metadata").items() if mark in bases}
+        first = min(mark.segment for mark in bases)
+        log = [name for name, mark in catalog.marks(stretch, "log").items() if first <= mark.segment <= end.segment]
 
         def paths(name: str) -> list[str]:
             raw = self.read(name, catalog.files[name])
             return checkpoint_parts(decode_manifest(raw, name, checkpoints[name].checkpoint))
 
         names = (catalog.name_of(stretch, path) for found in in_threads(paths, checkpoints) for path in found)
-        return {name: catalog.files[name] for name in names}
+        return {name: catalog.files[name] for name in (*log, *names)}
 
     def _damaged(self, name: str, what: str) -> Damaged:
-        return Damaged(
-            f"The backup at {self.target.location} is damaged: {name} {what}.",
-            hint="A backup sends missing objects again if the database still has them. Otherwise use a new target.",
-        )
+        return Damaged(f"The backup at {self.target.location} is damaged: {name} {what}.", hint=DAMAGE_HINT)
 
 
 def _manifest_name(number: int) -> str:

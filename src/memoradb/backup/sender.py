@@ -13,7 +13,10 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import BackupError, StorageError
 from memoradb.storage.checkpoint.container import decode_section
+from memoradb.storage.checkpoint.manifest import PACKED
+from memoradb.storage.checkpoint.packed import PackedBytes, cold_cache
 from memoradb.storage.disk.vfs import RealVfs, Vfs
+from memoradb.storage.log.boundaries import uncompressed
 
 from .catalog import Catalog, File, Piece, path_of
 from .keep import Keep
@@ -47,6 +50,7 @@ def back_up(
     progress: Progress | None = None,
     committed: Callable[[], int] | None = None,
     gentle: bool = False,
+    repair: bool = False,
     vfs: Vfs | None = None,
     clock: Clock | None = None,
 ) -> BackedUp:
@@ -59,6 +63,7 @@ def back_up(
         progress: see ``Progress``.
         committed: returns the engine's position. A member's files alone may not show that its last entries committed.
         gentle: use one thread and pause often, because this process also answers clients.
+        repair: read every object, and send the damaged ones again. Missing ones are always sent again.
         vfs: the file system of ``path``.
         clock: the time source for ``keep``.
 
@@ -68,7 +73,7 @@ def back_up(
     """
     policy = None if keep is None else Keep(keep, clock or SystemClock())
     sender = Sender(vfs or RealVfs(), path, target, policy, committed or int, gentle, progress)
-    sender.send(is_run=True)
+    sender.send(is_run=True, repair=repair)
     done = sender.repository
     end, total = done.catalog.newest.end, sum(file.size for file in done.catalog.files.values())
     counts = done.sent_bytes, done.sent_objects, done.removed_objects
@@ -98,17 +103,18 @@ class Sender:
         self._must_list = True
         """Whether the next round compares the target's objects with the catalog."""
 
-    def send(self, is_run: bool = False) -> None:
+    def send(self, is_run: bool = False, repair: bool = False) -> None:
         """Run one round, which with ``is_run`` counts as a backup for ``keep``. After a failure, use a new sender."""
         repository, lists = self.repository, self._must_list
+        damaged = self._damaged() if repair else set[str]()  # once, or a continuous backup would always overtake it
         for _ in range(ATTEMPTS):
             with suppress(Overtaken):
                 repository.refresh()
                 plan, source = self._plan()
-                present = set(repository.target.list("objects") if lists else ())
-                if lists:
-                    self._repair(source, present)
+                present = set(repository.target.list("objects") if lists else ()) - damaged
+                lost = self._resend(source, present) if lists else []
                 self._transfer(plan, present, is_run)
+                self._refuse_losses(lost)  # after new commits are safe, and before anything old is dropped
                 self.segment = plan.segment
                 self._must_list = self._tidy(lists)
                 return
@@ -126,8 +132,26 @@ class Sender:
         rest()  # files went away, as when a member adopts a checkpoint and drops even its held log
         return self._plan(attempts - 1)
 
-    def _repair(self, source: Source, present: Set[str]) -> None:
-        """Send the objects again that the target has lost."""
+    def _damaged(self) -> set[str]:
+        """Read the catalog's objects, and return those that fail their checksums."""
+        self.repository.refresh()
+        objects, intact = self.repository.objects(), set[str]()
+
+        def read(stored: str) -> int:
+            with suppress(Damaged):
+                self.repository.read_piece(*objects[stored])
+                intact.add(stored)
+            return objects[stored][1].size
+
+        meter = Meter(self._progress, sum(piece.size for _, piece in objects.values()))
+        with closing(in_threads(read, objects, self._threads)) as sizes:
+            for size in sizes:
+                meter.add(size)
+        return objects.keys() - intact
+
+    def _resend(self, source: Source, present: Set[str]) -> list[str]:
+        """Send the objects again that the target has lost, and return those that the database has lost too."""
+        lost: list[str] = []
         repository = self.repository
         missing = {stored: found for stored, found in repository.objects().items() if stored not in present}
         if missing and repository.refresh():
@@ -136,12 +160,19 @@ class Sender:
             found = (data[piece.offset : piece.offset + piece.size] for data in source.versions(path_of(name)))
             data = next((data for data in found if crc32c(data) == piece.crc), None)
             if data is None:
-                raise Damaged(
-                    f"The backup at {repository.target.location} is damaged: {stored} is missing, and the database "
-                    f"no longer has {path_of(name)}.",
-                    hint="Back up to a new target.",
-                )
-            repository.write(stored, data)
+                lost.append(stored)
+            else:
+                repository.write(stored, data)
+        return lost
+
+    def _refuse_losses(self, lost: list[str]) -> None:
+        needed = self.repository.objects() if lost else {}
+        for stored in filter(needed.__contains__, lost):
+            raise Damaged(
+                f"The backup at {self.repository.target.location} is damaged: {stored} is lost, and the database "
+                f"no longer has {path_of(needed[stored][0])}.",
+                hint="Back up to a new target. New commits were sent, but only `restore --salvage` may reach them.",
+            )
 
     def _transfer(self, plan: Plan, present: Set[str], is_run: bool) -> None:
         parts, change, catalog = plan.parts, plan.change, self.repository.catalog
@@ -149,8 +180,8 @@ class Sender:
         def send(job: tuple[str, int]) -> tuple[str, Piece]:
             name, offset = job
             data = parts[name].data
-            if not offset and name.endswith(".bin"):
-                dict(decode_section(data, f"{self._path}/{name}").arrays)  # verifies the checksums
+            if not offset:
+                _check(name, data, f"{self._path}/{path_of(name)}", unpacks=bool(catalog.stretches))
             return name, self.repository.send(name, offset, data[offset : offset + PIECE_BYTES], present)
 
         jobs = [(name, at) for name, part in parts.items() for at in range(part.offset, len(part.data), PIECE_BYTES)]
@@ -181,3 +212,11 @@ class Sender:
         if is_due or collects:
             repository.collect()
         return is_due
+
+
+def _check(name: str, data: memoryview, path: str, unpacks: bool) -> None:
+    """Verify a file's checksums. A first backup need not unpack: its latest state needs no compressed file."""
+    if name.endswith(".bin") or (unpacks and name.endswith(f".bin{PACKED}")):
+        dict(decode_section(PackedBytes(data, path, cold_cache(0)) if name.endswith(PACKED) else data, path).arrays)
+    elif unpacks and "/log/" in name:
+        uncompressed(data, path)

@@ -7,15 +7,16 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, suppress
 from typing import Final
 
-from memoradb.core.errors import CorruptionError, ForeignDirectory, HistoryUnavailable, StorageError
+from memoradb.core.errors import CorruptionError, DiskFull, ForeignDirectory, HistoryUnavailable, StorageError
+from memoradb.storage.checkpoint.beginning import PAST, past_end
 from memoradb.storage.checkpoint.manifest import PACKED, Manifest, encode_manifest, map_data, newest_manifests
 from memoradb.storage.checkpoint.packed import cold_cache
 from memoradb.storage.disk.holds import Hold, first_safe_segment
-from memoradb.storage.disk.vfs import Vfs
+from memoradb.storage.disk.vfs import Vfs, is_denied
 from memoradb.storage.log.boundaries import Boundary, boundaries, last_boundary, uncompressed
 from memoradb.storage.log.place import place_of, segments
 from memoradb.storage.log.segment import SegmentHeader, segment_name
-from memoradb.storage.log.superblock import read_superblock
+from memoradb.storage.log.superblock import NAMES, read_superblock
 from memoradb.storage.opening.copies import checkpoint_parts, hold_checkpoint
 from memoradb.storage.opening.directory import IDENTITY, read_identity, read_seat
 
@@ -55,11 +56,21 @@ class Source(ExitStack):
         """The latest position that ``end`` has seen the log skip to."""
         self._ends: dict[int, int] = {}
 
+    def _hold(self, take: Callable[[], Hold]) -> Hold | ExitStack:
+        """Take a hold unless the directory is read-only or full. Without it, a removed file only fails the attempt."""
+        try:
+            if self._vfs.exists(f"{self._path}/metadata"):  # another user must not become that folder's owner
+                return take()
+        except StorageError as error:
+            if not (isinstance(error, DiskFull) or is_denied(error)):
+                raise
+        return ExitStack()
+
     # --- the log
 
     def hold_log(self, first: int) -> None:
         """Hold the segments that exist from ``first`` on."""
-        self.enter_context(Hold(self._vfs, self._path, segment=first))
+        self.push(self._hold(lambda: Hold(self._vfs, self._path, segment=first)))
         first = max(first, first_safe_segment(self._vfs, self._path))
         self.headers = {header.number: header for header, _ in segments(self._vfs, f"{self._path}/log", first)}
 
@@ -154,18 +165,29 @@ class Source(ExitStack):
         Raises:
             HistoryUnavailable: the checkpoint has been removed.
         """
-        found: dict[str, memoryview] = {}
         *paths, last = checkpoint_parts(manifest)
-        with hold_checkpoint(self._vfs, self._path, manifest):  # the mappings then keep the contents
-            for path in paths:
-                if not is_copied(path):
-                    try:
-                        found[path] = self.map(path)
-                    except StorageError:
-                        if not self._vfs.exists(f"{self._path}/{path}{PACKED}"):
-                            raise
-                        found[path + PACKED] = self.map(path + PACKED)
+        with self._hold(lambda: hold_checkpoint(self._vfs, self._path, manifest)):  # then the mappings keep the files
+            found = dict(self._stored(path) for path in paths if not is_copied(path))
         return found | {last: memoryview(encode_manifest(manifest))}
+
+    def _stored(self, path: str) -> tuple[str, memoryview]:
+        """Return the path and contents of a file, or else of its compressed version."""
+        try:
+            return path, self.map(path)
+        except StorageError:
+            if not self._vfs.exists(f"{self._path}/{path}{PACKED}"):
+                raise
+        return path + PACKED, self.map(path + PACKED)
+
+    def past(self, position: int) -> dict[str, memoryview]:
+        """Map the history that a member has fetched, by path, if it is complete and ends at ``position``."""
+        vfs, folder = self._vfs, f"{self._path}/{PAST}"
+        if not position or past_end(vfs, self._path) != position:
+            return {}
+        paths = [NAMES[0], *(f"log/{segment_name(header.number)}" for header, _ in segments(vfs, f"{folder}/log"))]
+        paths += (path for manifest in newest_manifests(vfs, folder) for path in checkpoint_parts(manifest))
+        found = dict(self._stored(f"{PAST}/{path}") for path in paths)
+        return found if past_end(vfs, self._path) == position else {}  # discarding it removes its superblock first
 
     def questions(self) -> dict[str, memoryview]:
         """Map the record of questions, by path."""

@@ -8,9 +8,11 @@ from collections.abc import Generator
 from contextlib import contextmanager
 from typing import Final
 
-from memoradb.core.errors import ForeignDirectory
+from memoradb.core.errors import DiskFull, ForeignDirectory
 from memoradb.storage.disk.vfs import RealVfs, translate
 from memoradb.storage.opening.directory import IDENTITY, OWN_NAMES, is_systems
+
+from .repository import Damaged
 
 _STAGE: Final = ".restoring"
 
@@ -20,7 +22,7 @@ def staged(directory: str) -> Generator[str]:
     """Yield a hidden folder whose contents then become ``directory``. The caller writes the identity file last.
 
     The folder lies beside a new directory. It lies inside an existing one, which may be a mount point or have a
-    read-only parent. An error removes it; after a kill or an interrupt, the next call finds its files.
+    read-only parent. Damage or a full disk removes it; after other failures, the next call finds its files.
 
     Raises:
         ForeignDirectory: the directory is not empty.
@@ -38,7 +40,7 @@ def staged(directory: str) -> Generator[str]:
                 os.rename(f"{path}/{name}", f"{stage}/{name}")
             vfs.remove(f"{stage}/{IDENTITY}")
             yield stage
-        except Exception:
+        except (Damaged, DiskFull, ForeignDirectory):
             shutil.rmtree(stage, ignore_errors=True)
             vfs.remove(lock_file)
             raise

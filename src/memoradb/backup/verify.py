@@ -17,7 +17,6 @@ from memoradb.storage.opening.check import Check
 
 from .catalog import Catalog, File, path_of
 from .repository import Damaged, Repository
-from .restore import files_up_to
 from .source import Source
 from .target import Target
 from .work import Meter, Progress
@@ -61,9 +60,8 @@ def verify(
     meter, seen = Meter(progress, sum(file.size for file in catalog.files.values())), set[str]()
     for stretch in catalog.stretches.values():
         try:
-            directory = _Directory(
-                repository, files_up_to(repository, catalog, stretch.number, stretch.end), meter, seen
-            )
+            files = repository.needed(catalog, stretch.number, stretch.first, stretch.end)
+            directory = _Directory(repository, files, meter, seen)
             write_superblock(directory, _ROOT, Superblock(1, stretch.end.sequence))
             state_hash = directory.check(catalog.database, problems)
         except Damaged as error:

@@ -101,6 +101,19 @@ def verify(target: Backup, data: str | None, as_json: bool) -> None:
     sys.exit(0 if found.ok else 1)
 
 
+@backup.command()
+@_with_target
+@store_option()
+@_json_option
+def repair(target: Backup, data: str | None, as_json: bool) -> None:
+    """Read every object, and send the damaged ones again with what is new."""
+    from memoradb.sharing.store import directory
+
+    with _progress("Repairing") as report:
+        done = target.update(directory(data, make=False), progress=report, repair=True)
+    _show(done, as_json, "Every object is intact up to position {position}: sent {sent_bytes:,} bytes.")
+
+
 @backup.command("list")
 @_with_target
 @_json_option
@@ -129,14 +142,15 @@ def rekey(target: Backup, new_key_file: str | None, new_key_command: str | None)
 @_with_target
 @click.argument("directory", type=click.Path(file_okay=False))
 @click.option("--to", metavar="TIME|POSITION", help="A log position, or an ISO time (UTC unless it has an offset).")
+@click.option("--salvage", is_flag=True, help="For a damaged backup: do without older history and the questions.")
 @_json_option
-def restore(target: Backup, directory: str, to: str | None, as_json: bool) -> None:
+def restore(target: Backup, directory: str, to: str | None, salvage: bool, as_json: bool) -> None:
     """Restore a backup into DIRECTORY, which must be new or empty.
 
     Without --to, it restores the latest state. `memoradb backup list TARGET` shows the others.
     """
     with _progress("Restoring") as report:
-        done = target.restore(directory, to=to, progress=report)
+        done = target.restore(directory, to=to, salvage=salvage, progress=report)
     _show(done, as_json, "Restored {directory} to position {position} of {time}.")
 
 

@@ -1,5 +1,6 @@
-"""A held checkpoint and its log survive retention, and what they list is a whole database."""
+"""A held checkpoint and its log survive retention, and are a whole database."""
 
+import errno
 import subprocess
 import sys
 
@@ -7,12 +8,12 @@ import pytest
 
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.memql.session import QueryEngine
-from memoradb.storage.disk.holds import Hold, held_files
-from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.checkpoint.manifest import newest_manifests, write_manifest
+from memoradb.storage.disk.holds import Hold, first_safe_segment, held_files
+from memoradb.storage.disk.vfs import RealVfs, translate
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.log.place import place_of, segments
-from memoradb.storage.opening.copies import hold_checkpoint, hold_log
+from memoradb.storage.opening.copies import hold_checkpoint
 
 
 def churn(engine, rounds):
@@ -32,17 +33,16 @@ def engine(monkeypatch):
 
 def test_a_copy_made_long_after_the_hold_opens_with_the_latest_state(engine):
     vfs = engine.vfs
-    with hold_checkpoint(vfs, "/d") as held:
+    with hold_checkpoint(vfs, "/d", next(newest_manifests(vfs, "/d"))) as held:
         churn(engine, 6)
         assert engine.metrics()["log_archived_bytes"]
-        for name in (parts := held.parts()):
+        for name in (parts := ["memoradb.json", *held.files, *(f"log/{name}" for name in vfs.list("/d/log"))]):
             content = b""
             while piece := held.read(name, len(content), 1_000)[0]:
                 content += piece
             vfs.make_directory(f"/copy/{name}".rpartition("/")[0])
             vfs.write_atomically(f"/copy/{name}", content)
-        with pytest.raises(HistoryUnavailable):
-            held.read("lock", 0, 10)
+        write_manifest(vfs, "/copy", held.manifest)
     copy = Engine.open("/copy", vfs=vfs, background=False)
     assert copy.store.state_hash() == engine.store.state_hash()
     churn(copy, 1)
@@ -52,13 +52,16 @@ def test_a_copy_made_long_after_the_hold_opens_with_the_latest_state(engine):
         hold_checkpoint(vfs, "/d", held.manifest)
 
 
-def test_the_log_is_held_from_a_position(engine):
-    with hold_log(engine.vfs, "/d", 3):
-        churn(engine, 5)
-        assert len(engine._log.entries.read(4, 8, 1 << 20)) == 5
-    churn(engine, 1)
-    with pytest.raises(HistoryUnavailable):
-        hold_log(engine.vfs, "/d", 3)
+def test_a_hold_passes_over_the_lock_file_of_another_user(tmp_path):
+    class Denying(RealVfs):
+        def lock(self, path, note=""):
+            if path.endswith("hold-1"):
+                raise translate(error := OSError(errno.EACCES, ""), path) from error
+            return super().lock(path, note)
+
+    Hold(RealVfs(), str(tmp_path)).release()
+    with Hold(Denying(), str(tmp_path), ["a"]):
+        assert held_files(Denying(), str(tmp_path)) == {"a"}
 
 
 def test_a_file_is_held_while_it_is_received(engine):
@@ -89,9 +92,7 @@ def test_a_hold_never_loses_to_a_removal_under_way(engine, monkeypatch):
     remove = archive._remove
 
     def hold_and_remove(number):
-        first = place_of(segments(engine.vfs, "/d/log")[0][0]).index
-        with pytest.raises(HistoryUnavailable):
-            hold_log(engine.vfs, "/d", first)
+        assert first_safe_segment(engine.vfs, "/d") == number + 1
         refused.append(number)
         remove(number)
 
