@@ -5,10 +5,11 @@ Start with ``operations/``, which declares the public operations, and ``schema``
 - Declarations: ``operation`` and ``fields`` derive validation and schemas from a function's signature.
 - Entry points: ``layer`` exposes the operations as procedures, ``memory`` and ``attribute`` as ``db.memory``. ``call``
   is the context they run in, and ``functions`` registers ``ai.embed``.
-- Writes: ``storing``, ``changing`` and ``undoing``, supported by ``telling`` (inputs), ``texts`` (duplicate detection),
-  ``facts`` (validity intervals) and ``writes`` (batching). ``secrets`` removes credentials from unreviewed text.
-- Beliefs: ``predicates`` says which facts end each other, ``rejection`` keeps retracted claims out, ``splitting``
-  takes merges apart, and ``log_tail`` reads the log for undo.
+- Storing: ``storing``, supported by ``telling`` (inputs), ``texts`` (duplicate detection) and ``writes`` (batching).
+  ``secrets`` removes credentials from unreviewed text.
+- Facts: ``facts`` derives validity intervals and conflicts, and ``predicates`` says which facts end each other.
+- Correction: ``changing``, ``splitting``, and ``undoing``, which reads the log through ``log_tail``. ``rejection``
+  keeps retracted and corrected claims from being learned again.
 - Imports: ``adopting`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
 - Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
   ``prompts`` prepares what hooks search for.
@@ -20,6 +21,10 @@ Start with ``operations/``, which declares the public operations, and ``schema``
 - Audit: ``question_log`` records what clients asked and were given; ``journal`` reads their changes from the log.
 - ``entities`` maps the graph of MCP's reference memory server to memories.
 - ``recall/`` holds the ranking, which ``stages`` describes for EXPLAIN; ``embed/`` computes vectors.
+
+Reads never write, so ``status`` alone does not say whether a memory holds. A read must also leave out those whose
+``valid_to`` has passed and stale summaries, and must give models nothing ``withheld``. ``selection.conditions`` does
+this for statements, and ``recall.filters`` for the ranking.
 """
 
 if __name__ != "memoradb.memory":

@@ -15,7 +15,7 @@ from .facts import Topic, settle_again
 from .fields import to_value
 from .predicates import Predicate
 from .rejection import KEYS, claims, retraction
-from .schema import CURRENT, MEDIUM, STALE_VECTORS, MemoryType
+from .schema import CURRENT, MEDIUM, RESTS_ON, STALE_VECTORS, MemoryType
 from .selection import has_passed
 from .sources import inherit_links, revision_of
 from .storing import TIMES, Stored, check, keys_of, store_items
@@ -62,6 +62,9 @@ _KEEP_WORDING: Final = """\
 MATCH (m:Memory {id: $id})
 CREATE (m)-[:FROM]->(:Episode {id: $episode, text: m.content, merged_as: $merged, speaker: m.speaker, space: m.space,
   at: m.at, source: m.source, trust: coalesce(m.own_trust, m.trust)})"""
+_BASIS: Final = f"""\
+MATCH (m:Memory {{id: $id}})-[:{"|".join(RESTS_ON)}]->(n:Memory) WHERE coalesce(m.space, '') = coalesce(n.space, '')
+RETURN DISTINCT n.id"""
 _CARRIED: Final = ("speaker", "role", "space", "importance", "confidence", "subject", "predicate", "object")
 """Properties that a replacement inherits from the old memory unless the caller overrides them."""
 _SAID: Final = ("content", "object", "speaker", "about", "concepts", "valid_from")
@@ -166,6 +169,17 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
         settle_again(call, [known.topic])
 
 
+def rejected_claims(known: Known, given: dict[str, Any]) -> dict[str, str]:
+    """Return the properties that keep what a person corrects from being learned again.
+
+    They name what was stored or what a model made of it, not the person's own earlier corrections.
+    """
+    old = known.values
+    if KEYS[0] in old and old.get("reviewed") is not False:
+        return {}
+    return claims(old) if revision_of(old | given) != revision_of(old) else {}
+
+
 def _type_statement(old: Iterable[str], new: str) -> str:
     return f"MATCH (m:Memory {{id: $id}}) REMOVE m:{':'.join(old)} SET m:Memory:{new}"
 
@@ -192,6 +206,13 @@ def needs_approval(call: Call, known: Known, given: dict[str, Any]) -> bool:
     policy, old = policy_of(call.context.view), known.values | {"type": "".join(known.types[:1]).lower()}
     new = old | ({"trust": None} if "source" in given else {}) | given
     return any(policy.withholds(call, cast("Item", item)) for item in (old, new))
+
+
+def restated(call: Call, known: Known) -> dict[str, Any]:
+    """Return the inputs that a corrected copy of a memory needs beyond those that ``replace`` carries over."""
+    kept = {name: known.values.get(name) for name in ("content", "object", "valid_from", "source", "trust")}
+    kept |= {"valid_to": known.expiry, "based_on": [id for (id,) in call.rows(_BASIS, id=known.id)]}
+    return {name: value for name, value in kept.items() if value}
 
 
 def supersede(call: Call, id: str, others: Iterable[str]) -> None:
@@ -275,7 +296,9 @@ def revive_one(call: Call, known: Known) -> bool:
         values |= {"valid_to": None, "key": known.key_for(known.values | {"valid_to": None})}
     elif known.values["status"] == "ended" or "ended_by" in known.values:
         values |= {"ended_by": None, "valid_to": None}
-    call.rows(_SET, id=known.id, values=values | dict.fromkeys(KEYS))
+    if known.values.get("status") == "retracted":
+        values |= dict.fromkeys(KEYS)
+    call.rows(_SET, id=known.id, values=values)
     call.rows(_DETACH_SUCCESSORS, id=known.id)
     call.rows(_END_AGAIN, id=known.id, current=list(CURRENT))
     if known.topic is not None:
@@ -298,7 +321,9 @@ def set_flag(call: Call, ids: Iterable[str], name: str, is_set: bool) -> list[Kn
 def set_end(call: Call, changes: list[tuple[Known, dict[str, Any]]]) -> None:
     """Write each memory's new ``valid_to`` or hold, and settle the facts among them."""
     for known, given in changes:
-        check(cast("Item", values := known.values | given))
+        values = known.values | given
+        if "valid_to" in given:
+            check(cast("Item", values))
         call.rows(_SET, id=known.id, values=given | {"key": known.key_for(values), "version": known.version + 1})
     settle_again(call, [known.topic for known, _ in changes if known.topic])
 

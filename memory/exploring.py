@@ -10,6 +10,7 @@ import msgspec
 from memoradb.core.errors import ArgumentError, EntityNotFound
 
 from .call import Call
+from .selection import STATUS
 from .texts import fold
 
 DEPTH_MAX: Final = 4
@@ -24,10 +25,11 @@ MATCH (n)-[r]-(m)
 WHERE ($types IS NULL OR type(r) IN $types) AND (NOT m:Memory OR {_SEEN})
 RETURN DISTINCT id(r), type(r), id(startNode(r)), id(endNode(r))
 ORDER BY id(r) DESC LIMIT $limit"""
-_THINGS: Final = """\
-UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
-RETURN id(n), labels(n), n.id, coalesce(n.content, n.text, n.name, n.task, n.thought, n.tool, n.id),
-  n.status, n.source, n.trust"""
+_THINGS: Final = f"""\
+UNWIND $nodes AS node MATCH (m) WHERE id(m) = node
+RETURN id(m), labels(m), m.id, coalesce(m.content, m.text, m.name, m.task, m.thought, m.tool, m.id),
+  {STATUS},
+  m.source, m.trust"""
 
 
 class Thing(msgspec.Struct):

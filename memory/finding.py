@@ -65,11 +65,13 @@ def pinned(call: Call, space: str | None) -> list[Found]:
 
     from .recall.ranking import Hit
     from .recall.space import Passage
+    from .staleness import is_stale_summary
 
     hits: list[Hit] = []
     for *ids, name, content in call.rows(_PINNED, space=space, statuses=list(CURRENT)):
         slot, session = (-1 if id is None else call.context.view.slot_of_id(Element.NODE, id) for id in ids)
-        hits.append(Hit(slot, session, Passage(name, content, []), 0.0, {}, "pinned"))
+        if not is_stale_summary(call, slot):
+            hits.append(Hit(slot, session, Passage(name, content, []), 0.0, {}, "pinned"))
     return shown(call, 1.0, hits)
 
 

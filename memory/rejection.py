@@ -1,4 +1,4 @@
-"""Recognise a new text or fact as one that was retracted, so that it is not learned again.
+"""Recognise a new text or fact as one that was retracted or corrected, so that it is not learned again.
 
 Neither the time at which it is said nor its key counts, since hooks and imports give each occurrence its own. A text of
 another speaker is another claim, as is anything with other explicit dates of validity.
@@ -18,17 +18,18 @@ from memoradb.core.values import Value
 from . import texts
 from .call import Call
 from .predicates import predicate_name, spellings
-from .schema import possible_values
+from .schema import CURRENT, possible_values
 from .texts import fold
 
 KEYS: Final = ("retracted_text", "retracted_fact")
-"""The indexed properties of a retracted memory that hold its ``claims``."""
+"""The indexed properties that hold the ``claims`` of a retracted memory, or those that a person corrected."""
 
 _SHOWN: Final = "{.id, .content, .speaker, .space, .subject, .predicate, .object, .valid_from, .valid_to}"
 _RETRACTED: Final = {
     key: f"""\
-UNWIND $values AS value MATCH (m:Memory {{{key}: value}}) WHERE m.status = 'retracted'
-RETURN m {_SHOWN}, [(m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' | n {_SHOWN}]"""
+UNWIND $values AS value MATCH (m:Memory {{{key}: value}}) WHERE m.status IN {["retracted", *CURRENT]}
+RETURN m {_SHOWN}, m {{.status, .{", .".join(KEYS)}}},
+  [(m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' | n {_SHOWN}]"""
     for key in (*KEYS, "id")
 }
 
@@ -56,18 +57,34 @@ def retraction(memory: _Memory) -> dict[str, Value]:
 
 
 class Rejections:
-    """The retracted memories that some new ones repeat. ``ids`` names further candidates, which may lack ``KEYS``."""
+    """The rejected claims that some new memories repeat. ``ids`` names retracted ones, which may lack ``KEYS``."""
 
     def __init__(self, call: Call, new: Sequence[_Memory], ids: Collection[Value] = ()) -> None:
         self._retracted: dict[str, list[_Memory]] = defaultdict(list)
+        self._corrected: dict[str, list[_Memory]] = defaultdict(list)
         claimed = list(map(claims, checked(new))) if KEYS[0] in call.context.view.property_keys() else []
         wanted = {key: possible_values(call, key, (one[key] for one in claimed if key in one)) for key in KEYS}
         for key, values in {"id": [*ids], **wanted}.items():
-            for old, successors in checked(call.rows(_RETRACTED[key], values=values)) if values else ():
+            for old, former, successors in checked(call.rows(_RETRACTED[key], values=values)) if values else ():
                 own = {*claims(old).values()}
-                if all(own.isdisjoint(claims(other).values()) for other in successors):  # else told again on purpose
+                if former["status"] != "retracted":
+                    if former[key] not in own:
+                        self._corrected[former[key]].append(old | former)
+                elif all(own.isdisjoint(claims(other).values()) for other in successors):  # else told again on purpose
                     for claim in own:
                         self._retracted[claim].append(old)
+
+    def corrections_of(self, new: _Memory) -> Iterator[str]:
+        """Yield the ids of the memories that said the same as one of the new ones until a person corrected them."""
+        for key, claim in (said := claims(new)).items():
+            for old in self._corrected.get(claim, ()):
+                triples = {said.get("retracted_fact"), old["retracted_fact"]} - {None}
+                is_same = key == "retracted_fact" or (_is_same_speaker(new, old) and len(triples) < 2)
+                if is_same and old["space"] == new.get("space") and _is_same_period(new, old):
+                    yield old["id"]
+
+    def __bool__(self) -> bool:
+        return bool(self._retracted or self._corrected)
 
     def of(self, new: _Memory) -> Iterator[str]:
         """Yield the ids of the retracted memories that say the same as one of the new ones."""
@@ -80,9 +97,12 @@ class Rejections:
 
 def _is_same_statement(new: _Memory, old: _Memory) -> bool:
     """Return whether equal texts mean the same: not from two speakers, nor with two triples to decide it."""
-    speakers = {str(one["speaker"]).lower() for one in (new, old) if one.get("speaker")} - {"user", "assistant"}
     is_worded_alike = texts.is_same(str(new.get("content")), str(old["content"]))
-    return is_worded_alike and len(speakers) < 2 and not (new.get("subject") and old["subject"])
+    return is_worded_alike and _is_same_speaker(new, old) and not (new.get("subject") and old["subject"])
+
+
+def _is_same_speaker(new: _Memory, old: _Memory) -> bool:
+    return len({str(one["speaker"]).lower() for one in (new, old) if one.get("speaker")} - {"user", "assistant"}) < 2
 
 
 def _is_same_period(new: _Memory, old: _Memory) -> bool:

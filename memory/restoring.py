@@ -14,8 +14,9 @@ from memoradb.core.errors import ArgumentError
 from .adopting import DOCUMENT_INDEX
 from .call import Call
 from .derivation import settle_trust, slots_of
-from .facts import hold
+from .facts import Topic, hold, settle_again
 from .operations.transfer import IDENTITY, KEY_PREFIX, Imported, Links, Node
+from .predicates import spellings
 from .rejection import Rejections
 from .schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 
@@ -31,6 +32,11 @@ UNWIND $rows AS row
 MATCH (a) WHERE id(a) = row.source
 MATCH (b) WHERE id(b) = row.target
 CREATE (a)-[r:$($type)]->(b) SET r = row.properties"""
+_FACTS: Final = """\
+UNWIND $nodes AS node MATCH (n:Memory) WHERE id(n) = node AND n.subject IS NOT NULL WITH DISTINCT n.subject AS subject
+MATCH (m:Memory {subject: subject}) WHERE m.predicate IS NOT NULL AND m.status <> 'retracted'
+RETURN subject, m.predicate, m.space, m.ended_by"""
+_WITH_LINKS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id})-[:ABOUT|SUPERSEDES]->() RETURN DISTINCT id"
 
 
 def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
@@ -90,6 +96,21 @@ def restore_links(call: Call, all_links: Sequence[Links]) -> None:
         call.rows(_LINK, type=type, rows=rows)
     if new.keys() & RESTS_ON:  # this store may trust a source less than the exported one did
         settle_trust(call, slots_of(call, (one["start"][1] for one in all_links)))
+    _settle_facts(call, [*(row["source"] for row in new["ABOUT"]), *(row["target"] for row in new["SUPERSEDES"])])
+
+
+def _settle_facts(call: Call, nodes: list[int]) -> None:
+    """Settle the topics of newly linked facts that have several last values, as when two stores meet.
+
+    A topic waits for the relationships of all that ends its facts, since they tell which ends are explicit.
+    """
+    enders: dict[Topic, list[Any]] = defaultdict(list)
+    for subject, predicate, space, ended_by in call.rows(_FACTS, nodes=nodes) if nodes else ():
+        if all(isinstance(value, str | None) for value in (subject, predicate, space, ended_by)):
+            enders[subject, spellings(predicate)[0], space].append(ended_by)
+    if forked := {topic: {*ids} - {None} for topic, ids in enders.items() if ids.count(None) > 1}:
+        linked = {id for (id,) in call.rows(_WITH_LINKS, ids=sorted(set[Any]().union(*forked.values())))}
+        settle_again(call, [topic for topic, ids in forked.items() if ids <= linked])
 
 
 def _as_told(memory: dict[str, Any]) -> dict[str, Any]:

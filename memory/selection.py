@@ -107,8 +107,10 @@ def has_passed(end: object, now_ns: int) -> bool:
     return isinstance(end, DateTime) and end.utc_ns() <= now_ns
 
 
-def conditions(selection: Selection) -> tuple[str, dict[str, Any]]:
+def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
     """Return a selection's WHERE condition on ``m``, and its parameters."""
+    from .staleness import stale_summaries  # loads NumPy
+
     check_period(selection)
     given: dict[str, Any] = {name: value for name, value in selection.items() if value is not None}
     parts = [text for name, text in CONDITIONS.items() if name in given]
@@ -124,14 +126,19 @@ def conditions(selection: Selection) -> tuple[str, dict[str, Any]]:
     if "statuses" in given:
         parts.append("m.withheld IS NULL")
     parameters["statuses"] = [str(status) for status in given.get("statuses") or CURRENT]
-    return " AND ".join([IN_STATUSES, *parts]), parameters
+    in_statuses = IN_STATUSES
+    if stale := stale_summaries(call):
+        parameters["stale"], is_stale = stale, f"(m:Summary AND m.id IN $stale AND m.status IN {list(CURRENT)})"
+        in_statuses = f"({IN_STATUSES} {'OR' if 'ended' in parameters['statuses'] else 'AND NOT'} {is_stale})"
+    return " AND ".join([in_statuses, *parts]), parameters
 
 
 def shown(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembered]:
     """Run a statement that ends in ``SHOWN`` and yield its memories."""
     for *own, labels, session, about in call.rows(text, **parameters):
         values = {name: value for name, value in zip(_OWN, own, strict=True) if value is not None}
-        if values.get("status") in CURRENT and has_passed(values.get("valid_to"), call.context.now_ns):
+        is_stale = values.get("id") in parameters.get("stale", ())
+        if values.get("status") in CURRENT and (is_stale or has_passed(values.get("valid_to"), call.context.now_ns)):
             values["status"] = "ended"
         type = labels[0].lower() if labels else "observation"
         yield Remembered(**values, type=type, session=session[0] if session else None, about=about)

@@ -14,6 +14,7 @@ import msgspec
 from memoradb.core.pieces import checked, slices
 
 from .schema import CURRENT
+from .selection import has_passed
 
 if TYPE_CHECKING:
     from .call import Call
@@ -68,12 +69,17 @@ def _shown(
     """Describe the first ``limit`` memories among ranked passages."""
     from memoradb.storage.view import Element
 
+    from .staleness import is_stale_summary
+
+    item = call.context.view.item
     found: dict[int, Similar] = {}
     for row, likeness in checked(passages):
         slot = within.version.slots.item(row)
         if len(found) < limit and slot not in found and (passage := within.passage(row)) is not None:
+            if has_passed(item(Element.NODE, slot, "valid_to"), call.context.now_ns) or is_stale_summary(call, slot):
+                continue
             why = _why(within, passage.text, weights) if weights else ""
-            source, trust = (call.context.view.item(Element.NODE, slot, key) for key in ("source", "trust"))
+            source, trust = (item(Element.NODE, slot, key) for key in ("source", "trust"))
             found[slot] = Similar(passage.id, passage.text, round(likeness, 3), why, source, trust)
     return list(found.values())
 

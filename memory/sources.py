@@ -58,8 +58,8 @@ def revision_of(memory: Mapping[str, Any]) -> str:
 def basis_of(call: Call, item: Item) -> dict[str, Any]:
     """Return the properties that a new memory gets from its sources: its trust, and their present revisions."""
     own = int(item.get("trust") or TRUST.get(item.get("source") or "", MEDIUM))
-    named = item.get("based_on") or ()
-    ids = [*named, *(link["id"] for link in item.get("relates") or () if link["relation"] == "derives_from")]
+    named, links = item.get("based_on") or (), item.get("relates")
+    ids = [*named, *(link["id"] for link in links if link["relation"] == "derives_from")] if links else named
     if not ids:
         return {"trust": own}
     sources = {id: values for id, *values in call.rows(_SOURCES, ids=ids)}

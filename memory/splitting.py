@@ -54,6 +54,7 @@ def split_off(call: Call, known: Known, parts: list[Wording]) -> list[str]:
     drop_inherited_links(call, known.id, [other.id for other in merged])
     shared = {name: known.values.get(name) for name in ("space", "role", "importance", "confidence")} | known.names
     shared["type"] = known.types[0].lower() if known.types else None
+    shared["valid_to"] = known.expiry
     reverted: dict[str, Any] = {"content": known.values["content"]}
     items: list[Any] = []
     for (episode,) in call.rows(_DETACH, id=known.id, parts=[part.id for part in parts]):

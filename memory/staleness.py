@@ -24,6 +24,7 @@ from memoradb.storage.view import Element
 from .call import Call
 from .derivation import SOURCES, grouped, read, spread, walk
 from .recall.times import on_side
+from .selection import has_passed
 from .sources import Mark, marks_in
 
 KEPT_MIN: Final = 64
@@ -50,9 +51,22 @@ def lapse_of(call: Call, status: Any, valid_to: Any, ended_by: Any) -> str:
     """Return retracted, ended or expired, or an empty string if a memory holds. An archived one is still true."""
     if status == "retracted":
         return "retracted"
-    if valid_to.utc_ns() <= call.context.now_ns if isinstance(valid_to, DateTime) else status == "ended":
+    if status == "ended" or has_passed(valid_to, call.context.now_ns):
         return "ended" if ended_by or status == "ended" else "expired"
     return ""
+
+
+def is_stale_summary(call: Call, slot: int) -> bool:
+    """Return whether a memory is among ``stale_summaries``."""
+    return "Summary" in call.context.view.node_labels(slot) and slot in Staleness(call, np.array([slot])).stale
+
+
+def stale_summaries(call: Call) -> list[str]:
+    """Return the ids of the summaries whose sources have changed. They count as ended."""
+    if not (summaries := call.context.view.nodes_with_label("Summary")):
+        return []
+    stale = Staleness(call, np.array(summaries.to_array(), np.int64)).stale
+    return [str(call.context.view.item(Element.NODE, slot, "id")) for slot in stale if slot in summaries]
 
 
 class Staleness:

@@ -47,7 +47,7 @@ _PUT_OFF: Final = """\
 MATCH (m:Memory {id: $id})
 SET m.replaces = [id IN coalesce(m.replaces, []) WHERE NOT id IN $others] + $others,
   m.version = coalesce(m.version, 1) + 1"""
-_REJECTED: Final = "retracted as wrong; if the user says that it is true, store again with this id in `supersedes`"
+_WAY_BACK: Final = "if the user says that it is true, store again with this id in `supersedes`"
 TIMES: Final = ("at", "valid_from", "valid_to")
 _DAYS: Final = range(-719_162, 2_932_897)
 """The years 1 to 9999, which clients can represent, in days since 1970."""
@@ -175,16 +175,19 @@ class _Storing:
                 superseded[id] = None
             elif is_same:
                 similar.append(self._similar(id, f"the same text, {status}"))
-        retracted = dict.fromkeys(self._rejections.of(item))
-        if retracted and not is_by_person(self._call, item) and superseded.keys().isdisjoint(retracted):
-            return Stored(max(retracted), "rejected", [], [self._similar(max(retracted), _REJECTED)])
-        superseded |= retracted
+        if self._rejections:
+            retracted = dict.fromkeys(self._rejections.of(item), "retracted as wrong")
+            wrong = dict.fromkeys(self._rejections.corrections_of(item), "the user's correction of it") | retracted
+            if wrong and not is_by_person(self._call, item) and superseded.keys().isdisjoint(wrong):
+                id, why = max(wrong.items())
+                return Stored(id, "rejected", [], [self._similar(id, f"{why}; {_WAY_BACK}")])
+            superseded |= dict.fromkeys(retracted)
         stored = Stored(self._call.new_id(), "pending" if waits else "created", [] if waits else [*superseded], similar)
         self._create(stored, item, key)
         self._keys[key, item.get("space")] = stored.id
         if waits:
             self._put_off(stored.id, superseded)
-        else:
+        elif superseded:
             self._supersede(stored.id, superseded, item)
         return stored
 
@@ -378,7 +381,7 @@ def check(item: Item) -> None:
     """Raise ``ArgumentError`` for an empty text, an incomplete triple, a time out of range or an empty interval."""
     if not item["content"].strip():
         raise ArgumentError("A memory has a text; this one is empty.")
-    triple = [item.get(name) for name in ("subject", "predicate", "object")]
+    triple = item.get("subject"), item.get("predicate"), item.get("object")
     if any(triple) and not all(triple):
         raise ArgumentError("A fact has a `subject`, a `predicate` and an `object`; one alone says nothing.")
     for name in TIMES:

@@ -19,7 +19,7 @@ SAMPLED_MIN: Final = 30_000
 @operation()
 def recent(call: Call, *, limit: Limit = 10, skip: Skip = 0, **selection: Unpack[Selection]) -> list[Remembered]:
     """List the most recent memories, newest first."""
-    where, parameters = conditions(selection)
+    where, parameters = conditions(call, selection)
     if floor := _sampled_time(call, where, parameters, skip + limit):
         where, parameters["floor"] = f"coalesce(m.at >= $floor, true) AND {where}", floor
     text = f"""\
@@ -57,7 +57,7 @@ def concepts(
     **selection: Unpack[Selection],
 ) -> list[Remembered]:
     """Find memories about named topics, people or things, ordered by how many names match, then newest first."""
-    where, parameters = conditions(selection)
+    where, parameters = conditions(call, selection)
     text = f"""\
 UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
 MATCH (n)<-[:ABOUT]-(m:Memory) WHERE {where}

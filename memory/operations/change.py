@@ -9,7 +9,7 @@ from msgspec import field
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..changing import Known, correct, forget_all, needs_approval, replace
+from ..changing import Known, correct, forget_all, needs_approval, rejected_claims, replace, restated
 from ..operation import Written, operation
 from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
 from ..telling import Moment
@@ -69,10 +69,10 @@ def update(
     known.check(expected, overrides_lock="locked" in given and not call.is_by_model)
     waits = needs_approval(call, known, given)
     if mode == "correct" and waits:  # the old version stays in use meanwhile
-        kept = ("content", "object", "valid_from", "source", "trust")
-        given = {name: known.values[name] for name in kept if name in known.values} | given
+        given = restated(call, known) | given
     elif mode == "correct":
-        correct(call, known, given)
+        overrules = not call.is_by_model and (call.is_by_window or call.client != known.values.get("client"))
+        correct(call, known, given | rejected_claims(known, given) if overrules else given)
         status = known.values.get("status")
         note = f"It stays {status}, and is not recalled until it is revived." if status in FORGOTTEN else None
         return Updated(id, "corrected", known.version + 1, note=note)
@@ -91,8 +91,11 @@ def approve(
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
 ) -> Decided:
     """Keep a memory, as `decide` does, and correct it in the same transaction. Models get no tool for this."""
-    if content is not None or object is not None:
-        expected = update.function(call, id, content, object=object, expected=expected).version
+    if given := {name: value for name, value in {"content": content, "object": object}.items() if value is not None}:
+        known = Known(call, id)
+        known.check(expected, overrides_lock=False)
+        correct(call, known, given | rejected_claims(known, given))
+        expected = known.version + 1
     return decide.function(call, [id], "keep", expected=None if expected is None else [expected])
 
 

@@ -12,7 +12,7 @@ from ..facts import settle_again
 from ..operation import Written, operation
 from ..splitting import split_off, wordings_of
 
-_Ids = Annotated[list[str] | str, "Ids of the memories."]
+Ids = Annotated[list[str] | str, "Ids of the memories."]
 Reason = Annotated[str | None, "The reason for the change, recorded in the history."]
 
 
@@ -97,13 +97,13 @@ class Marked(Written):
 
 
 @operation(writes=True)
-def pin(call: Call, ids: _Ids, *, pinned: Annotated[bool, "False unpins."] = True, reason: Reason = None) -> Marked:
+def pin(call: Call, ids: Ids, *, pinned: Annotated[bool, "False unpins."] = True, reason: Reason = None) -> Marked:
     """Include memories in every context, whatever its task."""
     return Marked([known.id for known in set_flag(call, ids, "pinned", pinned)])
 
 
 @operation(writes=True)
-def lock(call: Call, ids: _Ids, *, locked: Annotated[bool, "False unlocks."] = True, reason: Reason = None) -> Marked:
+def lock(call: Call, ids: Ids, *, locked: Annotated[bool, "False unlocks."] = True, reason: Reason = None) -> Marked:
     """Protect memories from being changed, superseded or forgotten. No MCP tool can remove a lock.
 
     A later fact does not end a locked one, but is stored as a conflict.
@@ -114,6 +114,6 @@ def lock(call: Call, ids: _Ids, *, locked: Annotated[bool, "False unlocks."] = T
 
 
 @operation(writes=True)
-def revive(call: Call, ids: _Ids, *, reason: Reason = None) -> Marked:
+def revive(call: Call, ids: Ids, *, reason: Reason = None) -> Marked:
     """Make archived, retracted, expired or superseded memories current again."""
     return Marked([id for id in ids if revive_one(call, Known(call, id))])

@@ -28,6 +28,7 @@ _KINDS: Final = f"""\
 MATCH (m:Memory) WHERE m.status IS NOT NULL
 RETURN labels(m), m.status, m.space, count(*),
   {HAS_LAPSED}"""
+_OPEN_SPACES: Final = "MATCH (m:Memory) WHERE m.withheld IS NULL RETURN DISTINCT m.space"
 _FIRST: Final = """\
 MATCH (m:Memory) WHERE m.at IS NOT NULL AND m.status IS NOT NULL
 WITH m.at AS at ORDER BY at {} LIMIT 1 RETURN max(at)"""
@@ -108,6 +109,9 @@ def statistics(
     labels = ("Session", "Entity", "Concept")
     sessions, entities, concepts = (call.rows(f"MATCH (n:{label}) RETURN count(n)")[0][0] for label in labels)
     oldest, newest = (call.rows(_FIRST.format(order))[0][0] for order in ("ASC", "DESC"))
+    spaces = {row[2] for row in rows if row[2] is not None}
+    if call.is_by_model and spaces - {space for _, status, space, *_ in rows if status in CURRENT}:
+        spaces &= {space for (space,) in call.rows(_OPEN_SPACES)}
     call.given = []
     found = Statistics(
         sum(statuses[status] for status in CURRENT),
@@ -116,7 +120,7 @@ def statistics(
         sessions,
         entities,
         concepts,
-        sorted({row[2] for row in rows if row[2] is not None}),
+        sorted(spaces),
         oldest,
         newest,
     )

@@ -18,15 +18,13 @@ from ..operation import Range, operation
 from ..selection import has_passed
 from ..telling import Moment
 from ..writes import check_hold
-from .curate import Marked, Reason
-
-_Ids = Annotated[list[str] | str, "Ids of the memories."]
+from .curate import Ids, Marked, Reason
 
 
 @operation(writes=True)
 def expire(
     call: Call,
-    ids: _Ids,
+    ids: Ids,
     at: Annotated[Moment | None, "When they expire; by default now."] = None,
     *,
     days: Annotated[float | None, "Expire this many days from now instead.", Range(0, 365_000)] = None,
@@ -41,15 +39,17 @@ def expire(
     for known in memories:
         known.check(None, overrides_lock=False)
         check_hold(known.id, known.values.get("held"))
-        if not known.is_current:
-            raise ArgumentError(f"Memory `{known.id}` is {known.values['status']}, so it has no expiry.")
+        is_replaced = not known.expiry and has_passed(known.values.get("valid_to"), call.context.now_ns)
+        if is_replaced or not known.is_current:
+            status = "ended" if known.is_current else known.values["status"]
+            raise ArgumentError(f"Memory `{known.id}` is {status}, so it has no expiry.")
     changed = [known for known in memories if known.expiry != end]
     set_end(call, [(known, {"valid_to": end, "ended_by": None}) for known in changed])
     return Marked([known.id for known in changed])
 
 
 @operation(writes=True)
-def hold(call: Call, ids: _Ids, *, held: Annotated[bool, "False releases."] = True, reason: Reason = None) -> Marked:
+def hold(call: Call, ids: Ids, *, held: Annotated[bool, "False releases."] = True, reason: Reason = None) -> Marked:
     """Keep memories from expiring, fading, and being archived, retracted or merged away.
 
     Unlike locked ones, they can be corrected and superseded. An expiry applies again after the release.

@@ -15,7 +15,7 @@ from ..call import Call
 from ..operation import Limit, Skip, operation
 from ..schema import MemoryType
 from ..telling import Moment
-from .curate import Marked, Reason
+from .curate import Ids, Marked, Reason
 
 _Id = Annotated[str, "The memory's id."]
 _Space = Annotated[str | None, "The memory's space, if it has one."]
@@ -120,15 +120,14 @@ def stale(
     from ..explaining import stale_memories
 
     assert since is None or isinstance(since, DateTime)
-    found = stale_memories(call, types or ["decision", "summary"], ... if all_spaces else space, since, skip + limit)[
-        skip:
-    ]
+    within = ... if all_spaces else space
+    found = stale_memories(call, types or ["decision", "summary"], within, since, skip + limit)[skip:]
     call.given = list({one.id: one.content for memory in found for one in (memory, *memory.because)}.items())
     return found
 
 
 @operation(writes=True)
-def markChecked(call: Call, ids: Annotated[list[str] | str, "Ids of the memories."], reason: Reason = None) -> Marked:
+def markChecked(call: Call, ids: Ids, reason: Reason = None) -> Marked:
     """Record that stale memories still hold. They become stale again when a source changes once more."""
     from ..explaining import mark_checked
 

@@ -60,7 +60,7 @@ def summarise(
     It is recalled once a person keeps it, and until a quoted memory changes. The memories stay as they are.
     """
     from ..derivation import slots_of  # loads NumPy
-    from ..staleness import Staleness
+    from ..staleness import is_stale_summary
 
     if bool(session) == bool(topic):
         raise ArgumentError("`memory.summarise` needs either a `session` or a `topic`.")
@@ -72,8 +72,7 @@ def summarise(
     key = f"summary:topic:{fold(last['title'])}" if topic else f"summary:session:{session}"
     earlier: list[str] = []
     for id, status, is_same in call.rows(_EARLIER, key=key, space=space, content=content):
-        slots = slots_of(call, [id])
-        if is_same and slots.item(0) not in Staleness(call, slots).stale:
+        if is_same and not is_stale_summary(call, slots_of(call, [id]).item(0)):
             return Summarised(id, "pending" if status == "pending" else "unchanged", content, sources)
         if status == "pending":
             forget_one(call, id, "archived")
