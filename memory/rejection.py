@@ -69,7 +69,7 @@ class Rejections:
                 own = {*claims(old).values()}
                 if former["status"] != "retracted":
                     if former[key] not in own:
-                        self._corrected[former[key]].append(old | former)
+                        self._corrected[former[key]].append({**old, **former})
                 elif all(own.isdisjoint(claims(other).values()) for other in successors):  # else told again on purpose
                     for claim in own:
                         self._retracted[claim].append(old)
