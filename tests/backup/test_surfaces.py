@@ -13,7 +13,7 @@ import pytest
 
 import memoradb
 from memoradb.backup import follower, object_store
-from memoradb.core.errors import ArgumentError, BackupError, ConfigurationError, MemQLError
+from memoradb.core.errors import ArgumentError, BackupError, ConfigurationError, MemQLError, TargetUnavailable
 from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.memql.options import Options
 from tests.backup.stores import FaultyStore, environment, running
@@ -154,3 +154,18 @@ def test_a_server_backs_up_a_database_that_another_process_holds(db):
         db.execute("CREATE ()")
         assert process.terminate() == 0
     assert memoradb.Backup("vault").restore("copy").position == 2
+
+
+def test_no_new_backup_begins_below_a_disk_that_was_unmounted(db, monkeypatch):
+    disk, backup = Path("disk").resolve(), memoradb.Backup("disk/vault")
+    mounted = {disk, Path("/")}
+    monkeypatch.setattr(os.path, "ismount", mounted.__contains__)
+    db.backup(backup)
+    mounted.remove(disk)
+    disk.rename("unplugged")
+    with pytest.raises(TargetUnavailable, match="no longer mounted"):
+        db.backup(backup)
+    assert not disk.exists()
+    Path("unplugged").rename(disk)
+    mounted.add(disk)
+    assert db.backup(backup).sent_objects == 0

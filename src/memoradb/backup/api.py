@@ -11,7 +11,7 @@ from typing import Any, TypeAlias
 import msgspec
 
 from memoradb.core.clock import SystemClock
-from memoradb.core.errors import BackupError, ForeignDirectory
+from memoradb.core.errors import BackupError, ForeignDirectory, TargetUnavailable
 from memoradb.memql.past import time_of
 from memoradb.storage.opening.directory import IDENTITY, refuse_inside
 
@@ -62,6 +62,7 @@ class Backup:
     ) -> None:
         self.location = locate(target)
         self._key = read_key(key, key_file, key_command)
+        self._mount: Path | None = None
 
     def __repr__(self) -> str:
         return f"<Backup {self.location}>"
@@ -73,7 +74,16 @@ class Backup:
                 raise ForeignDirectory(f"There is no database at {source}.")
             if os.path.isabs(self.location):
                 _refuse_in_database(self.location)
+                self._refuse_unmounted()
         return unlock(target_at(self.location, retries, gentle), self._key, create=source is not None)
+
+    def _refuse_unmounted(self) -> None:
+        """Raise if the folder's disk has gone since the first use. A new backup would begin on the disk below it."""
+        if self._mount is None:
+            folder = Path(self.location).resolve()
+            self._mount = next(filter(os.path.ismount, (folder, *folder.parents)), None)
+        elif not os.path.ismount(self._mount):
+            raise TargetUnavailable(f"The backup's disk is no longer mounted at {self._mount}.", hint="Mount it again.")
 
     def update(
         self,
