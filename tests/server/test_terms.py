@@ -34,10 +34,14 @@ class Member:
     age_ns: int = 10**9
     committed: int = 10**6
     is_gathering: bool = False
+    is_handing_over: bool = False
     on_forwarding: Any = None
 
     def gather(self, is_on: bool) -> None:
         self.is_gathering = is_on
+
+    def delay_handover(self, is_busy: object) -> None:
+        pass
 
     def watch(self, callback: object) -> None:
         pass
