@@ -6,6 +6,11 @@ from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.window_key import ensure_key
 from tests.ports import free_port
+from tests.server.served import eventually
+
+PRELOADED = """() => !!document.querySelector('link[href*="/Console-"]') &&
+    [...document.querySelectorAll('link[rel=modulepreload], link[rel=stylesheet]')]
+        .every(link => performance.getEntriesByName(link.href).length)"""
 
 
 def test_keys_lead_to_pages_and_are_listed(window, axe) -> None:
@@ -36,6 +41,7 @@ def test_a_window_outlasts_its_server_and_keeps_what_was_typed(db, context) -> N
         page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.storage.path)}")
         expect(page.get_by_text("leaves at ten")).to_be_visible()
         assert "token" not in page.url and page.evaluate("document.cookie") == ""
+        eventually(lambda: page.evaluate(PRELOADED))  # or the browser reports the files that it was still fetching
     expect(page.get_by_text("No connection")).to_be_visible()
     page.get_by_role("searchbox").fill("ferry")
     db.memory.store("The ferry leaves at nine")
