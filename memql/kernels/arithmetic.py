@@ -1,4 +1,4 @@
-"""Arithmetic kernels. They defer to scalar evaluation for non-numeric columns and possible overflow."""
+"""Arithmetic kernels. They defer to scalar evaluation for non-numeric columns and wherever a row may raise."""
 
 from __future__ import annotations
 
@@ -28,9 +28,18 @@ def _bounds(data: Any) -> tuple[int, int]:
     return (int(data.min()), int(data.max())) if len(data) else (0, 0)
 
 
-def _integer_result_fits(name: str, x: Any, y: Any) -> bool:
-    """Return whether the operands' ranges rule out overflow, which is cheaper than checking every row."""
+def _integers(name: str, x: Any, y: Any, mask: BoolArray | None) -> Any:
+    """Apply an operator to integers, or return None if a row may overflow or divide by zero.
+
+    The operands' ranges rule out overflow, which is cheaper than checking every row.
+    """
     (a, b), (c, d) = _bounds(x), _bounds(y)
+    if name in "/%":
+        y = y if mask is None else np.where(mask, 1, y)
+        if a == INTEGER_MIN or (c <= 0 <= d and not np.all(y)):
+            return None
+        rest = np.fmod(x, y)  # has the sign of x, unlike NumPy's %
+        return rest if name == "%" else (x - rest) // y
     if name == "+":
         low, high = a + c, b + d
     elif name == "-":
@@ -38,16 +47,22 @@ def _integer_result_fits(name: str, x: Any, y: Any) -> bool:
     else:
         products = (a * c, a * d, b * c, b * d)
         low, high = min(products), max(products)
-    return low >= INTEGER_MIN and high <= INTEGER_MAX
+    return _COMPUTE[name](x, y) if low >= INTEGER_MIN and high <= INTEGER_MAX else None
 
 
-_COMPUTE: dict[str, Callable[[Any, Any], Any]] = {"+": np.add, "-": np.subtract, "*": np.multiply}
+_COMPUTE: dict[str, Callable[[Any, Any], Any]] = {
+    "+": np.add,
+    "-": np.subtract,
+    "*": np.multiply,
+    "/": np.true_divide,
+    "%": np.fmod,
+}
 ARITHMETIC = tuple(_COMPUTE)
 """The operators that have a kernel here."""
 
 
 def arithmetic_kernel(name: str) -> Callable[[Column, Column], Column | None] | None:
-    """Return the kernel for ``+``, ``-`` or ``*``, or None for other operators."""
+    """Return the kernel for an operator in ``ARITHMETIC``, or None for others."""
     compute = _COMPUTE.get(name)
     if compute is None:
         return None
@@ -61,9 +76,8 @@ def arithmetic_kernel(name: str) -> Callable[[Column, Column], Column | None] | 
             return None
         mask = x[2] if y[2] is None else y[2] if x[2] is None else x[2] | y[2]
         if x[0] == Kind.INTEGER and y[0] == Kind.INTEGER:
-            if not _integer_result_fits(name, x[1], y[1]):
-                return None
-            return TypedColumn(Kind.INTEGER, compute(x[1], y[1]), mask)
+            found = _integers(name, x[1], y[1], mask)
+            return None if found is None else TypedColumn(Kind.INTEGER, found, mask)
         with np.errstate(all="ignore"):  # IEEE: infinities and NaN are values
             return TypedColumn(Kind.FLOAT, compute(x[1], y[1]).astype(np.float64), mask)
 

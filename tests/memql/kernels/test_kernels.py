@@ -100,8 +100,11 @@ def test_a_unary_kernel_says_what_the_law_says(name, operand):
     assert_is_law(name, UNARY[name], operand)
 
 
-@pytest.mark.parametrize("name", ["+", "-", "*"])
+@pytest.mark.parametrize("name", ["+", "-", "*", "/", "%"])
 @given(pairs)
+@example((lift([-7, 7, -7, None]), lift([2, -2, -2, 0])))
+@example((lift([-7, 7, 0]), lift([3, 0, None])))
+@example((lift([-7.5, 0.0, math.inf, 1.0]), lift([2, 0, 1, 0])))
 @example((lift([INTEGER_MAX, 1]), lift([1, 1])))
 @example((lift([INTEGER_MIN, None]), ConstantColumn(-1, 2)))
 @example((lift([1 << 32]), lift([1 << 31])))
@@ -132,7 +135,7 @@ def test_kernels_do_serve_what_they_are_for():
         assert compare.KERNELS[name](names, ConstantColumn("a", 3)) is not None
     for name in ("STARTS WITH", "ENDS WITH", "CONTAINS", "=~"):
         assert strings.KERNELS[name](names, ConstantColumn("a", 3)) is not None
-    for name in ("+", "-", "*"):
+    for name in ("+", "-", "*", "/", "%"):
         kernel = arithmetic_kernel(name)
         assert kernel is not None and kernel(numbers, three) is not None
     days = lift([Date(1), None, Date(2)])
