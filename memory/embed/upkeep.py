@@ -169,7 +169,7 @@ class VectorUpkeep:
         newest = past.position
         if self._position is not None:
             try:
-                for commit in past.history.changes(self._position, newest):
+                for commit in past.history.changes(self._position, newest, values=False):
                     self._queue(commit.changeset)
             except HistoryUnavailable:
                 self._position = None

@@ -263,17 +263,18 @@ class History:
 
     # --- changes
 
-    def changes(self, after: int, upto: int | None = None) -> Iterator[Commit]:
+    def changes(self, after: int, upto: int | None = None, *, values: bool = True) -> Iterator[Commit]:
         """Iterate over the commits in the position range (``after``, ``upto``], by default up to the latest.
 
-        Resuming from the last position seen delivers every commit exactly once.
+        Resuming from the last position seen delivers every commit exactly once. Without ``values``, property columns
+        may be empty.
 
         Raises:
             HistoryUnavailable: ``after`` is before the horizon.
         """
         newest = self._present().position
         upto = newest if upto is None else min(upto, newest)
-        return map(_commit, self._records.entries(after, upto))
+        return (_commit(entry, values) for entry in self._records.entries(after, upto))
 
     def element_history(
         self,
@@ -358,8 +359,8 @@ class History:
 EMPTY: Final = Changeset()
 
 
-def _commit(entry: Entry) -> Commit:
-    return Commit(entry.position, entry.transaction, entry.time_us, entry.changeset())
+def _commit(entry: Entry, values: bool = True) -> Commit:
+    return Commit(entry.position, entry.transaction, entry.time_us, entry.changeset(values=values))
 
 
 def _name_schema(store: GraphStore, present: Snapshot) -> None:
