@@ -31,6 +31,9 @@ ROW_MASK: Final = (1 << ROW_BITS) - 1
 BLOCK_BYTES: Final = 4 << 20
 """Maximum size of a block, and so of any single copy."""
 
+JOINED_ROWS_MAX: Final = 512
+"""Maximum number of vectors that are read one by one."""
+
 STEP_NUMBERS: Final = 1 << 17
 """Numbers that are converted to Python floats in one step."""
 
@@ -228,8 +231,8 @@ def matrix_of(column: Column, dimensions: int, dtype: DTypeLike | None = None) -
     """
     parts: list[tuple[Block, IntArray, IntArray]] = []
     if isinstance(column, VectorColumn):
-        if dtype is None and (few := _few_rows(column, dimensions)) is not None:
-            return np.arange(len(few)), few
+        if (whole := _uniform_rows(column, dimensions, dtype)) is not None:
+            return np.arange(len(whole)), whole
         parts += (part for part in column.by_block() if part[0].layout.dimensions == dimensions)
         if column.others is not None:
             parts += _unpacked_rows(column.other_values(), dimensions)
@@ -248,15 +251,22 @@ def matrix_of(column: Column, dimensions: int, dtype: DTypeLike | None = None) -
     return held, matrix
 
 
-def _few_rows(column: VectorColumn, dimensions: int) -> NDArray[Any] | None:
-    """Return the matrix of a short column of one layout. Copying its rows singly is faster than grouping them."""
-    if not 0 < len(column) <= 64 or not all(references := column.references.tolist()):
+def _uniform_rows(column: VectorColumn, dimensions: int, dtype: DTypeLike | None) -> NDArray[Any] | None:
+    """Return the matrix of a short column of one layout that needs no conversion, or None for any other column.
+
+    Joining single rows is faster than grouping them by block.
+    """
+    if not 0 < len(column) <= JOINED_ROWS_MAX or not all(references := column.references.tolist()):
         return None
-    blocks = [column.blocks[reference >> ROW_BITS] for reference in references]
-    if blocks[0].layout.dimensions != dimensions or len({block.layout for block in blocks}) > 1:
+    blocks = {number: column.blocks[number] for number in {reference >> ROW_BITS for reference in references}}
+    layout, *others = {block.layout for block in blocks.values()}
+    if others or layout.dimensions != dimensions or np.dtype(dtype or layout.dtype) != layout.dtype:
         return None
-    rows = [block.matrix[reference & ROW_MASK] for block, reference in zip(blocks, references, strict=True)]
-    return np.array(rows, np.float64 if blocks[0].layout.tag == FLOAT64_LIST else np.float32)
+    if len(blocks) == 1:
+        return blocks[references[0] >> ROW_BITS].read(column.references & ROW_MASK)
+    matrices = {number: block.matrix for number, block in blocks.items()}
+    rows = [matrices[reference >> ROW_BITS][reference & ROW_MASK] for reference in references]
+    return np.concatenate(rows).reshape(len(rows), dimensions)
 
 
 _NUMBERS: Final[frozenset[type]] = frozenset((int, float))

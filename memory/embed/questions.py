@@ -6,7 +6,7 @@ import threading
 import time
 from contextlib import suppress
 from queue import Empty, SimpleQueue
-from typing import Final
+from typing import Final, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -21,6 +21,11 @@ WAIT_SECONDS: Final = 1.0
 GLANCE_SECONDS: Final = 0.03
 RUNNING_MAX: Final = 32
 """Questions being embedded at once. Further ones get no vector."""
+IDLE_SECONDS: Final = 2.0
+"""How long a thread waits for another question. Starting a thread costs a quarter as much as a whole recall."""
+
+_Answer: TypeAlias = SimpleQueue[NDArray[np.float32] | None]
+_Inbox: TypeAlias = SimpleQueue[tuple[str, _Answer]]
 
 
 class Questions:
@@ -34,6 +39,7 @@ class Questions:
         """The length of the last vector; 0 if the scale has to be measured."""
         self._is_slow = is_slow
         self._running = threading.Semaphore(RUNNING_MAX)
+        self._idle: list[_Inbox] = []
 
     def calibrate(self) -> None:
         """Measure the ``scale``, which also loads the model."""
@@ -44,9 +50,9 @@ class Questions:
         """Return a question's vector, or None if the embedder gives no usable one in time."""
         if not question.strip() or not self._running.acquire(blocking=False):
             return None
-        answer: SimpleQueue[NDArray[np.float32] | None] = SimpleQueue()
+        answer: _Answer = SimpleQueue()
         deadline = time.monotonic() + (GLANCE_SECONDS if self._is_slow else WAIT_SECONDS)
-        threading.Thread(target=self._answer, args=(question, answer), name="memoradb-question", daemon=True).start()
+        self._inbox().put((question, answer))
         while time.monotonic() < deadline:
             with suppress(Empty):
                 return answer.get(timeout=0.01)
@@ -54,7 +60,29 @@ class Questions:
         self._is_slow = True
         return None
 
-    def _answer(self, question: str, answer: SimpleQueue[NDArray[np.float32] | None]) -> None:
+    def _inbox(self) -> _Inbox:
+        """Return the queue of an idle thread, or else of a new one."""
+        with suppress(IndexError):
+            return self._idle.pop()
+        inbox: _Inbox = SimpleQueue()
+        threading.Thread(target=self._serve, args=(inbox,), name="memoradb-question", daemon=True).start()
+        return inbox
+
+    def _serve(self, inbox: _Inbox) -> None:
+        """Answer questions until none has come for ``IDLE_SECONDS``."""
+        while True:
+            try:
+                question, answer = inbox.get(timeout=IDLE_SECONDS)
+            except Empty:
+                with suppress(ValueError):  # a caller has just taken the inbox
+                    return self._idle.remove(inbox)
+                continue
+            vector = self._embedded(question)
+            self._idle.append(inbox)
+            self._running.release()
+            answer.put(vector)
+
+    def _embedded(self, question: str) -> NDArray[np.float32] | None:
         vector = None
         if not self._dimensions:
             with suppress(Exception):  # third-party code may raise anything
@@ -64,5 +92,4 @@ class Questions:
             vector = checked_vectors(self._embed([question[:TEXT_MAX]]), 1, self.name)[0]
             self._dimensions = len(vector) if self._dimensions in (0, len(vector)) else 0
         self._is_slow = time.monotonic() - started > WAIT_SECONDS
-        self._running.release()
-        answer.put(vector if vector is not None and vector.any() else None)
+        return vector if vector is not None and vector.any() else None

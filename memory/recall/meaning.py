@@ -10,6 +10,7 @@ from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
+from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
@@ -22,7 +23,7 @@ from ..embed.index import CURRENT, NEXT, vector_index
 from ..embed.scale import Scale
 from .filters import Filter, passing
 from .kept import Kept
-from .space import Space
+from .space import Space, among
 
 SAMPLE: Final = 128
 """Minimum number of evenly spaced memories from which the mean and spread of the cosines are estimated."""
@@ -34,6 +35,8 @@ CHANCE: Final = {1: 0.55, 40: 0.78, 300: 1.22, 100_000: 1.55}
 """By number of memories, the closeness that about one in ten unanswerable questions reaches; the last is a guess."""
 FIT_AT_CHANCE: Final = 0.55
 """The ``fit`` that such questions reach as seldom by their words."""
+OTHERS_SHARE: Final = 5
+"""A search is first tried without its filter if that admits at least this many memories for each that it excludes."""
 _STEP_ROWS: Final = 2_048
 
 
@@ -54,14 +57,31 @@ class Meaning:
 
     def nearest(self, k: int, filters: list[Filter]) -> IntArray:
         """Return the first passages of the ``k`` nearest memories."""
-        space, rows = self._space, passing(self._heads, filters)
-        view, version, index = space.view, space.version, online_index(space.view)
-        if index and dict(index.options)["dimensions"] == len(self._vector) and (links := space.reader.links()):
-            is_all = len(rows) == len(view.nodes_with_label("Memory"))
-            candidates = None if is_all else bitmap_of(version.slots.take(rows))
-            last = links.last.take(view.vector_search(index.name, self._vector.tolist(), k, candidates).slots)
-            return (last - version.columns["part"].take(last)).astype(np.int64)
-        return rows.take(np.argsort(-self.scores(rows), kind="stable")[:k])
+        rows = passing(self._heads, filters)
+        found = self._from_index(k, rows)
+        # A statement that began before a switch of models sees the index of the former one.
+        if found is None or self._embedder not in self._space.property(found, CURRENT.name).values():
+            return rows.take(np.argsort(-self.scores(rows), kind="stable")[:k])
+        return found
+
+    def _from_index(self, k: int, rows: IntArray) -> IntArray | None:
+        """Return the ``k`` nearest of some first passages, or None if there is no suitable index."""
+        space, index = self._space, online_index(self._space.view)
+        if not index or dict(index.options)["dimensions"] != len(self._vector) or not (links := space.reader.links()):
+            return None
+
+        def search(count: int, candidates: BitMap | None) -> IntArray:
+            last = links.last.take(space.view.vector_search(index.name, self._vector.tolist(), count, candidates).slots)
+            return np.where(last < 0, -1, last - space.version.columns["part"].take(last)).astype(np.int64)
+
+        others = len(space.view.nodes_with_label("Memory")) - len(rows)
+        if not others:
+            return search(k, None)
+        if others * OTHERS_SHARE <= len(rows):  # a bitmap of nearly all memories costs as much as the search
+            found = search(k + min(others, k // 2), None)
+            if len(found := found.compress(among(found, rows))) >= k:
+                return found[:k]
+        return search(k, bitmap_of(space.version.slots.take(rows)))
 
     def joined(self, chosen: IntArray, nearest: IntArray) -> tuple[IntArray, FloatArray]:
         """Return in ascending order the ``chosen`` passages and the ``nearest`` that stand out, and their z-scores."""

@@ -121,8 +121,8 @@ class Elements:
         bitmap = self._labels.get(label)
         if bitmap is None:
             return np.zeros(len(slots), np.bool_)
-        if len(slots) < 64:
-            return contained(slots, bitmap)
+        if len(slots) < 64 or (label not in self._masks and len(slots) < len(bitmap) >> 7):
+            return contained(slots, bitmap)  # a mask would cost a pass over the label after every commit
         return self._mask(label, bitmap, self.nodes_top).take(slots)
 
     def _mask(self, name: str | None, bitmap: BitMap, size: int) -> BoolArray:
@@ -391,9 +391,12 @@ class Elements:
         """Return a value that two snapshots share only if their common nodes agree in these properties, or None."""
         stamp: list[object] = []
         for column in map(self.store.columns[Element.NODE].get, keys):
-            if column is None or (changed := column.last_change) > self.position:
+            if column is None:
+                stamp.append(None)
+            elif (changed := column.last_change) <= self.position:
+                stamp += ref(column), changed
+            else:
                 return None
-            stamp += ref(column), changed
         return stamp
 
     def check_undo(self) -> None:
