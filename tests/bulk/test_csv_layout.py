@@ -108,6 +108,44 @@ def test_guessed_types_lose_nothing(db, reader, monkeypatch, block_bytes):
     assert properties(db) == [dict(zip(names, row, strict=True)) for row in rows]
 
 
+@pytest.mark.parametrize("block_bytes", [4, 1000])
+@pytest.mark.parametrize(
+    ("delimiter", "texts", "values", "said"),
+    [
+        (";", ["7", "1,234", "-99,25", "10.500,75", "1\xa0000,5"], [7.0, 1.234, -99.25, 10500.75, 1000.5], "decimal"),
+        (",", ["7", "1,234", " 10,500.75"], [7.0, 1234.0, 10500.75], "commas between thousands"),
+        (",", ["1.2.2024", "03.04.1999"], [date(2024, 2, 1), date(1999, 4, 3)], "the day first"),
+        (",", ["01/02/2024", "13/02/2024"], [date(2024, 2, 1), date(2024, 2, 13)], "the day first"),
+        (",", ["1/2/2024", "2/13/2024"], [date(2024, 1, 2), date(2024, 2, 13)], "the month first"),
+        (",", ["2024/8/15"], [date(2024, 8, 15)], "the year first"),
+        (
+            ";",
+            ["15.08.2024 9:05", "1.1.2999 0:00:01"],
+            [datetime(2024, 8, 15, 9, 5), datetime(2999, 1, 1, 0, 0, 1)],
+            "",
+        ),
+        (";", ["1,234", "2,500"], None, "stays text"),
+        (";", ["555 123 456", "12"], None, "stays text"),
+        (";", ["1,5", "2.5"], None, "stays text"),
+        (";", ["1234567890123456", "0,5"], None, "stays text"),
+        (";", ["0,5", "1234567890123,456"], None, "stays text"),
+        (",", ["1,2", "3,4"], None, "stays text"),
+        (",", ["100,200,300"], None, "stays text"),
+        (",", ["01/02/2024", "03/04/2024"], None, "stays text"),
+        (",", ["13/02/2024", "02/13/2024"], None, "stays text"),
+        (",", ["13.02.2024", "30.02.2024"], None, "stays text"),
+    ],
+)
+def test_local_spellings_are_read_if_only_one_fits(
+    db, reader, monkeypatch, block_bytes, delimiter, texts, values, said
+):
+    monkeypatch.setattr(blocks, "BLOCK_BYTES", block_bytes)
+    rows = [f'{i}{delimiter}"{text}"\n' for i, text in enumerate(texts)]
+    assert said in load(db, "".join([f"id{delimiter}x\n", *rows, f"99{delimiter}\n"]))
+    found = [node.get("x") for node in properties(db)]
+    assert found == [*(values or texts), None] and (type(found[0]) is float) == (type((values or texts)[0]) is float)
+
+
 @pytest.mark.parametrize("path", ["parts", "parts/p-*.csv", r"parts/p-\d+.csv", "all.zip", "all.zip/parts/p-*"])
 def test_folders_patterns_and_archives(db, path):
     parts = {"p-1.csv": "", "p-2.csv": "id,prénom,age\n1,Zoë,34\n", "p-10.csv": '"prénom";"id"\nRené;2\n'}

@@ -10,8 +10,8 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
 - Parsing: ``blocks`` reads text files, ``csv_arrow`` parses CSV, and ``assembly`` builds the parts.
 - Other tools' data: ``json_files`` (over ``json_scanner``) finds JSON records, ``flattening`` handles nested values,
   ``frames`` data frames, ``partitions`` Spark's folders and ``kuzu`` Kuzu's exports. ``foreign`` explains the rest.
-- Detection: ``charsets`` finds the encoding, ``csv_layout`` the dialect and header, ``guessing`` the types, and
-  ``links`` the keys of ordinary tables. ``csv_options`` override it, and ``archives`` opens zip files.
+- Detection: ``charsets`` finds the encoding, ``csv_layout`` the dialect and header, ``guessing`` the types and their
+  ``spellings``, and ``links`` the keys of tables. ``csv_options`` override it, and ``archives`` opens zip files.
 - Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules.
 - Conventions for both directions: ``header``, ``text_values``, ``typed_json`` and ``file_groups``.
 """

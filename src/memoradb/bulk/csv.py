@@ -75,20 +75,23 @@ def _guess_types(headers: Sequence[Header]) -> None:
             texts = _BlockReader(replace(header, fields=fields, relationships=False)).part(block).columns
             for i, guess in undecided.items():
                 guess.see(texts.pop(str(i)).values())
-            undecided = {i: guess for i, guess in undecided.items() if guess.type != "string"}
+            undecided = {i: guess for i, guess in undecided.items() if not guess.is_text}
     types: dict[str, str] = {}
     for header, columns in places.items():
         for i in columns:
             one = header.fields[i]
-            type = guesses[one.name].type or "string"
+            spelling = None if one.key_of is not None else guesses[one.name].spelling
+            type = spelling.type if spelling else guesses[one.name].type or "string"
             # Ids are compared as text, and only these types keep their spelling.
             types[one.name] = type if one.key_of is None or type in ("long", "date") else "string"
-            header.fields[i] = replace(one, type=types[one.name])
+            header.fields[i] = replace(one, type=types[one.name], spelling=spelling)
     note = headers[0].origin.note
     if types:
         note(f"guessed {', '.join(map(':'.join, types.items()))} (--no-guess-types keeps text)")
     for name, guess in guesses.items():
-        if guess.obstacle:
+        if guess.spelling and types[name] != "string":
+            note(f"`{name}` is read with {guess.spelling.name}")
+        elif guess.obstacle:
             way = (
                 "write them as 1234.5 or 2024-01-31, or declare a type"
                 if any(map(str.isdigit, guess.obstacle))

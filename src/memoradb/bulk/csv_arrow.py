@@ -49,7 +49,7 @@ class ArrowBlocks:
         names = [str(i) for i in range(len(fields))]
         types = {str(i): pyarrow.string() for i in range(len(fields))}
         for i, field in enumerate(fields):
-            if field.role is Role.PROPERTY and not field.array and field.type in _TYPES:
+            if field.role is Role.PROPERTY and not (field.array or field.spelling) and field.type in _TYPES:
                 types[str(i)] = _TYPES[field.type]
         self._used = [str(i) for i, field in enumerate(fields) if field.role is not Role.IGNORE]
         self._texts = [name for name in self._used if types[name] == pyarrow.string()]
@@ -122,6 +122,13 @@ class ArrowBlocks:
     def _property(self, field: Field, array: Any, data: bytes) -> Column | None:
         if field.array:
             return self._lists(field, array, data)
+        if field.spelling:
+            for pattern, replacement in field.spelling.steps:
+                array = compute.replace_substring_regex(array, pattern, replacement)
+            try:
+                array = array.cast(_TYPES[field.spelling.type])
+            except pyarrow.ArrowException:
+                return None
         if field.type in INTEGER_BITS and _may_be_wrapped(array, data):
             return None
         if field.type in _TYPES or field.type in (None, "string"):

@@ -8,6 +8,14 @@ from datetime import datetime
 from itertools import filterfalse
 from typing import Final
 
+from .spellings import DECIMAL_COMMAS, SPELLINGS, Spelling
+
+
+def _lines(form: str) -> re.Pattern[str]:
+    """Return the pattern of lines that each are blank or have a form."""
+    return re.compile(rf"(?: *+(?:{form}|) *+\n)*+", re.ASCII)
+
+
 _DATE: Final = r"\d{4}-\d\d-\d\d"
 _MOMENT: Final = _DATE + r"[T ](?:[01]\d|2[0-3]):\d\d(?::\d\d(?:\.\d{1,9})?)?"
 _FORMS: Final = {
@@ -20,11 +28,12 @@ _FORMS: Final = {
     "localdatetime": _MOMENT,
     "datetime": _MOMENT + r"(?:Z|[+-](?:0\d|1[0-7])(?::?[0-5]\d)?)",
 }
-_LINES: Final = {type: re.compile(rf"(?: *+(?:{form}|) *+\n)*+", re.ASCII) for type, form in _FORMS.items()}
+_LINES: Final = {type: _lines(form) for type, form in _FORMS.items()}
 _VALUE: Final = re.compile("|".join(_FORMS.values()), re.ASCII)
 _NUMERIC: Final = re.compile(r"\W*+\d[\d\W]*|\d\d?\W[A-Za-z]{3}\W\d+")
 _GROUPED: Final = re.compile(r"(?:-?(?:\d{1,3}|[1-9]\d{0,2}\.\d{3})\n)*+")
 _SAMPLE: Final = 1_000
+_DIGITS_MAX: Final = 15
 
 
 class Guess:
@@ -35,21 +44,55 @@ class Guess:
     (None, 'double', None, 'string', '007')
     """
 
-    def __init__(self, points_may_group: bool = False) -> None:
-        """With ``points_may_group``, a column with only numbers such as 1.234 is ambiguous and stays text."""
-        self._points_may_group = points_may_group
+    def __init__(self, is_european: bool = False) -> None:
+        """If the file ``is_european``, commas may be decimal, and a column with only numbers like 1.234 stays text."""
+        self._is_european = is_european
         self.type: str | None = None
-        """None until a value is seen."""
+        """The type in the standard spelling; None until a value is seen."""
         self.obstacle: str | None = None
         """The value that makes strings of what otherwise looks like numbers or dates."""
         self._longest = ""
+        self._spellings: dict[Spelling, bool] = {}
+        """The other spellings that fit, and whether their clue was seen."""
+
+    @property
+    def is_text(self) -> bool:
+        """Whether the column stays text, whatever values follow."""
+        return self.type == "string" and not self._spellings
+
+    @property
+    def spelling(self) -> Spelling | None:
+        """The spelling of a column that is text in the standard one, if exactly one fits.
+
+        >>> guess = Guess()
+        >>> guess.see(["01/02/2024"]), guess.spelling, guess.see(["13/02/2024"]), guess.spelling.name
+        (None, None, None, 'the day first')
+        """
+        if len(self._spellings) != 1:
+            return None
+        ((spelling, has_clue),) = self._spellings.items()
+        return spelling if has_clue and (self._is_european or spelling is not DECIMAL_COMMAS) else None
 
     def see(self, values: Iterable[str | None]) -> None:
         """Widen the type to fit more values."""
         texts = list(filter(None, values))
         lines = "\n".join(texts) + "\n"
-        if self.type == "string" or lines.isspace():
+        if self.is_text or lines.isspace():
             return
+        before = self.type
+        if before != "string":
+            self._widen(texts, lines)
+            if self.type == "string" and before in (None, "long") and len(self._longest) <= _DIGITS_MAX:
+                self._spellings = {one: False for one in SPELLINGS if before is None or one.type == "double"}
+        self._spellings = {
+            one: has_clue or re.search(one.clue, lines) is not None
+            for one, has_clue in self._spellings.items()
+            if _lines(one.form).fullmatch(lines)
+            and lines.count("\n") == len(texts)
+            and (one.type == "double" or _impossible_date(map(one.standard, set(texts))) is None)
+        }
+
+    def _widen(self, texts: list[str], lines: str) -> None:
         before = self.type
         candidates = list(_FORMS) if before is None else [before]
         if before == "long" and _LINES["double"].fullmatch(self._longest + "\n"):
@@ -58,19 +101,21 @@ class Guess:
         self.type = next((t for t in candidates if is_one_line_each and _LINES[t].fullmatch(lines)), "string")
         if self.type == "long":
             self._longest = max(self._longest, max(texts, key=len), key=len).replace("-", "1").replace(" ", "1")
-        elif self.type == "double" != before and self._points_may_group and _GROUPED.fullmatch(lines):
+        elif self.type == "double" != before and self._is_european and _GROUPED.fullmatch(lines):
             self.type, self.obstacle = "string", next(text for text in texts if "." in text)
-        elif "date" in self.type:
-            self._check_calendar(texts)
+        elif "date" in self.type and (impossible := _impossible_date(dict.fromkeys(texts))):
+            self.type, self.obstacle = "string", impossible
         elif self.type == "string":
             sample = texts[:_SAMPLE]
             if before or 2 * sum(bool(_VALUE.fullmatch(t) or _NUMERIC.fullmatch(t)) for t in sample) >= len(sample):
                 self.obstacle = next(filterfalse(_VALUE.fullmatch, texts), None)
 
-    def _check_calendar(self, texts: list[str]) -> None:
-        for text in filter(None, map(str.strip, dict.fromkeys(texts))):
-            try:
-                datetime.fromisoformat(text)
-            except ValueError:
-                self.type, self.obstacle = "string", text
-                return
+
+def _impossible_date(texts: Iterable[str]) -> str | None:
+    """Return the first date that is not in the calendar."""
+    for text in filter(None, map(str.strip, texts)):
+        try:
+            datetime.fromisoformat(text)
+        except ValueError:
+            return text
+    return None

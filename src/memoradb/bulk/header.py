@@ -31,6 +31,7 @@ from typing import Any, Final, TypeAlias
 from memoradb.core.columns import Kind
 from memoradb.core.errors import ArgumentError
 
+from .spellings import Spelling
 from .storable import key_fault
 from .text_values import BLANK_TYPES, TYPES, Parser, list_parser, parser_of
 
@@ -74,6 +75,8 @@ class Field:
     options: Mapping[str, str] = field(default_factory=dict)
     is_guessed: bool = False
     """Whether a CSV reader takes the type from the values."""
+    spelling: Spelling | None = None
+    """How the values are written, if not in the standard way."""
     key_of: str | None = None
     """The id space in which this column, besides its role, identifies the row's node."""
     selects: bool = False
@@ -283,7 +286,8 @@ def reader_of(field: Field, array_delimiter: str) -> Parser:
         return list_parser(parser, array_delimiter)
     if field.type in BLANK_TYPES:
         return parser
-    return lambda text: parser(text) if text.strip(" \t") else None
+    standard = field.spelling.standard if field.spelling else str
+    return lambda text: parser(standard(text)) if text.strip(" \t") else None
 
 
 # --- writing -----------------------------------------------------------------
