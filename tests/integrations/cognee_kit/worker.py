@@ -6,6 +6,7 @@ import sys
 
 import cognee
 from cognee.modules.data.methods import get_datasets_by_name
+from cognee.modules.pipelines.exceptions.exceptions import AfterRunHookError
 from cognee.modules.users.methods import get_default_user
 from cognee.tasks.ingestion.data_item import DataItem
 from cognee.tests.journeys import mock_ai
@@ -17,7 +18,11 @@ DATASET = "shared"
 
 async def learn(name):
     await cognee.add(DataItem(f"{name} lives in Rome.", label=name), dataset_name=DATASET, node_set=["people"])
-    await cognee.cognify([DATASET])
+    try:
+        await cognee.cognify([DATASET])
+    except AfterRunHookError as error:  # raised after the data is stored
+        if "LanceDB compaction failed" not in str(error):  # Cognee's vector store conflicts between processes
+            raise
 
 
 async def search(text):
