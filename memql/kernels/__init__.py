@@ -5,7 +5,8 @@ falls back to row-by-row scalar evaluation, which defines the semantics.
 
 - ``compile``: turns expressions into closures; ``repeated`` finds common subexpressions.
 - ``boolean``: short-circuit evaluation of AND, OR, CASE and coalesce.
-- ``arithmetic``, ``compare``, ``membership``, ``strings``, ``temporal``, ``lists``, ``paths``, ``vectors``: kernels.
+- ``arithmetic``, ``numeric``, ``compare``, ``membership``, ``strings``, ``temporal``, ``lists``, ``paths`` and
+  ``vectors``: kernels.
 - ``elements``: the kernels for ``id``, ``labels`` and other functions of nodes and relationships.
 - ``per_string``: evaluates string functions once per distinct string.
 - ``grouping``: groups and sorts one batch.

@@ -34,7 +34,7 @@ def _integers(name: str, x: Any, y: Any, mask: BoolArray | None) -> Any:
     The operands' ranges rule out overflow, which is cheaper than checking every row.
     """
     (a, b), (c, d) = _bounds(x), _bounds(y)
-    if name in "/%":
+    if name in ("/", "%"):
         y = y if mask is None else np.where(mask, 1, y)
         if a == INTEGER_MIN or (c <= 0 <= d and not np.all(y)):
             return None

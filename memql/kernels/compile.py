@@ -44,7 +44,7 @@ from ..plan import expr as e
 from ..plan.membership import quantifier_as_in
 from ..plan.memo import remembered
 from ..plan.properties import is_volatile
-from . import boolean, compare, elements, lists, paths, strings, vectors
+from . import boolean, compare, elements, lists, numeric, paths, strings, vectors
 from .arithmetic import ARITHMETIC, arithmetic_kernel
 from .membership import is_repeated
 from .repeated import REPEATED, SHARED, key_of, repeated
@@ -478,9 +478,9 @@ def _kernel(name: str) -> Callable[..., Column | None] | None:
     """Return the vectorised kernel for an operator or function, or None if it has none."""
     if name == "IN":
         return lists.in_list
-    for kernels in (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, elements.KERNELS, vectors.KERNELS):
-        if name in kernels:
-            return kernels[name]
+    for module in (compare, strings, lists, paths, elements, vectors, numeric):
+        if name in module.KERNELS:
+            return module.KERNELS[name]
     return arithmetic_kernel(name)
 
 
@@ -491,14 +491,14 @@ _REMEMBERING = compare.REMEMBERING | strings.KERNELS.keys() | {"size"}
 def kernel_names() -> tuple[str, ...]:
     """Return the names that ``Context.kernels_off`` accepts, so that tests can disable each kernel in turn."""
     tables = (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, elements.KERNELS, ARITHMETIC)
-    return (*dict.fromkeys(name for table in tables for name in table), REPEATED)
+    return (*dict.fromkeys(name for table in tables for name in table), numeric.NUMERIC, REPEATED)
 
 
 def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
     definition = lookup(name)
     kernel = _kernel(name) if definition is not None else None
     remembers, prepares = name in _REMEMBERING, name == "IN"
-    reads_graph = name in elements.KERNELS
+    reads_graph, switch = name in elements.KERNELS, numeric.NUMERIC if name in numeric.KERNELS else name
     pure = None if definition is None or definition.volatile else partial(apply_scalar, definition)
 
     def evaluate(batch: Batch, context: Context) -> Column:
@@ -512,7 +512,7 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
         rows_min = context.grouping_rows_min if prepares else context.kernel_rows_min
         if prepares and batch.length < rows_min and context.kernels == "auto":
             rows_min = 1 if is_repeated(columns[1], arguments, context.memo) else rows_min
-        if kernel is not None and batch.length >= rows_min and name not in context.kernels_off:
+        if kernel is not None and batch.length >= rows_min and switch not in context.kernels_off:
             if reads_graph:
                 found = kernel(*columns, context)
             else:

@@ -12,7 +12,7 @@ from memoradb.core.errors import ArithmeticOverflow, MemQLError
 from memoradb.core.temporal import Date, at_instant
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef, RelationshipRef
 from memoradb.memql.functions.registry import lookup
-from memoradb.memql.kernels import compare, strings
+from memoradb.memql.kernels import compare, numeric, strings
 from memoradb.memql.kernels.arithmetic import arithmetic_kernel
 from memoradb.memql.kernels.compile import apply_scalar
 from memoradb.memql.kernels.per_string import DerivedDictionary
@@ -98,6 +98,19 @@ def test_a_binary_kernel_says_what_the_law_says(name, operands):
 @given(st.integers(1, 6).flatmap(columns))
 def test_a_unary_kernel_says_what_the_law_says(name, operand):
     assert_is_law(name, UNARY[name], operand)
+
+
+@pytest.mark.parametrize("name", sorted(numeric.KERNELS))
+@given(st.integers(1, 6).flatmap(columns))
+@example(lift([-0.0, -0.5, 0.5, -1.5, 2.5, None]))
+@example(lift([INTEGER_MIN, 1]))
+def test_a_numeric_kernel_says_what_the_law_says_even_of_signed_zeros(name, operand):
+    assert_is_law(name, numeric.KERNELS[name], operand)
+    definition = lookup(name)
+    if definition and (found := numeric.KERNELS[name](operand)) is not None:
+        law = apply_scalar(definition, [operand], len(operand), None)  # pyright: ignore[reportArgumentType]
+        assert repr(found.values()) == repr(law.values())
+    assert numeric.KERNELS[name](lift([1, None])) is not None and numeric.KERNELS[name](lift([1.5])) is not None
 
 
 @pytest.mark.parametrize("name", ["+", "-", "*", "/", "%"])

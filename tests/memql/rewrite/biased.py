@@ -581,7 +581,7 @@ def _binary(operator: str, right: str = "") -> Biased:
             ("n.b", "m.b"),
             ("n", "m"),
         )
-        a, b = p.one(sides[:3] if operator in "+-*" else sides)
+        a, b = p.one(sides[:3] if operator in "+-*/%" else sides)
         return f"MATCH {p.chain('n', 'm')} RETURN n.id AS i, m.id AS j, {a} {operator} {right or b} AS v"
 
     return query
@@ -593,6 +593,12 @@ def _text(form: str) -> Biased:
         return f"MATCH {p.chain('n', 'm')} RETURN n.id AS i, {form.format('n.s', part)} AS v"
 
     return query
+
+
+def _numeric(p: Pieces) -> str:
+    function = p.one(("-", "abs", "sign", "floor", "ceil", "round", "sqrt", "toFloat", "toInteger"))
+    value = f"{function}({p.one(('n.x', 'n.y', 'n.f', 'n.f - n.x', 'n.m'))})"
+    return p.one((f"MATCH (n) RETURN n.id AS id, {value} AS v", f"MATCH (n) WHERE {value} >= 1 RETURN n.id AS id"))
 
 
 def _negation(p: Pieces) -> str:
@@ -689,7 +695,7 @@ BIASED: Final[dict[str, Biased]] = {
         reachability,
     )
 } | {
-    **{f"kernel {o}": _binary(o) for o in ("=", "<>", "<", "<=", ">", ">=", "+", "-", "*")},
+    **{f"kernel {o}": _binary(o) for o in ("=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%")},
     **{f"kernel {o}": _text("{} " + o + " {}") for o in ("STARTS WITH", "ENDS WITH", "CONTAINS", "=~")},
     **{f"kernel {f}": _text(f + "({})") for f in ("tolower", "lower", "toupper", "upper")},
     **{f"kernel {f}": _of_path(f) for f in ("length", "nodes", "relationships", "rels")},
@@ -707,5 +713,6 @@ BIASED: Final[dict[str, Biased]] = {
     "kernel NOT": _negation,
     "kernel IN": _membership,
     "kernel size": _size,
+    "kernel numeric": _numeric,
     "kernel repeated": _repeated,
 }

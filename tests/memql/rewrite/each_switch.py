@@ -23,6 +23,7 @@ from memoradb.fuzz.strategies.graphs import generate_graph
 from memoradb.fuzz.strategies.queries import Query, generate_parameters
 from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.kernels import compile as compiler
+from memoradb.memql.kernels import numeric
 from memoradb.memql.kernels.repeated import REPEATED
 from memoradb.memql.optimize import outer_join
 from memoradb.memql.rewrite.switches import KERNEL, all_but
@@ -90,7 +91,7 @@ class Watched:
             def noted(*columns, **more):
                 found = kernel(*columns, **more)
                 if found is not None:
-                    self.seen.add(KERNEL + name)
+                    self.seen.add(KERNEL + (numeric.NUMERIC if name in numeric.KERNELS else name))
                 return found
 
             return noted

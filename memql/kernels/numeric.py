@@ -1,0 +1,62 @@
+"""Kernels for functions of one number.
+
+Logarithms, powers and trigonometry have none: NumPy's results can differ from those of ``math`` in the last bit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final, TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+from memoradb.core.columns import Column, Kind, TypedColumn
+from memoradb.core.values import INTEGER_MIN
+
+NUMERIC: Final = "numeric"
+"""The name that disables all kernels of this module."""
+
+_Compute: TypeAlias = Callable[[NDArray[Any]], NDArray[Any] | None]
+
+
+def _kernel(compute: _Compute) -> Callable[..., Column | None]:
+    """Make a kernel from a function of an array of integers or floats. It declines further arguments."""
+
+    def kernel(column: Column, *more: Column) -> Column | None:
+        if more or not isinstance(column, TypedColumn) or column.kind not in (Kind.INTEGER, Kind.FLOAT):
+            return None
+        with np.errstate(all="ignore"):  # IEEE: infinities and NaN are values
+            found = compute(column.data)
+        if found is None:
+            return None
+        return TypedColumn(Kind.FLOAT if found.dtype.kind == "f" else Kind.INTEGER, found, column.mask)
+
+    return kernel
+
+
+def _unless_least(compute: _Compute) -> _Compute:
+    """Decline the least integer, whose opposite overflows."""
+    return lambda x: None if x.dtype.kind == "i" and (x == INTEGER_MIN).any() else compute(x)
+
+
+def _integers(x: NDArray[Any]) -> NDArray[Any] | None:
+    return x.astype(np.int64) if x.dtype.kind == "i" or (np.abs(x) < 2.0**63).all() else None
+
+
+def _floats(x: NDArray[Any]) -> NDArray[np.float64]:
+    return x.astype(np.float64)
+
+
+_FUNCTIONS: Final[dict[str, _Compute]] = {
+    "unary -": _unless_least(np.negative),
+    "abs": _unless_least(np.abs),
+    "sign": lambda x: (x > 0).astype(np.int64) - (x < 0),
+    "floor": lambda x: np.floor(_floats(x)) + 0.0,  # the sum turns -0.0 into 0.0
+    "ceil": lambda x: np.ceil(_floats(x)) + 0.0,
+    "round": lambda x: np.floor(_floats(x) + 0.5),
+    "sqrt": lambda x: np.sqrt(_floats(x)),
+    "tofloat": _floats,
+    "tointeger": _integers,
+}
+KERNELS: Final = {name: _kernel(compute) for name, compute in _FUNCTIONS.items()}
