@@ -19,6 +19,7 @@ import time
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor, wait
 from contextlib import closing
 from http.client import HTTPConnection
+from itertools import product
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
@@ -170,8 +171,11 @@ def replay(address: str, cookie: str, steps: list[Step], seed: int) -> dict[str,
     return waits
 
 
-def others(browser: Browser, server: Server, link: str, memories: int) -> list[Row]:
-    """Measure other clients' 99th percentile beside the windows, alternating with a server without any."""
+def others(browser: Browser, server: Server, twin: Server, link: str, memories: int) -> list[Row]:
+    """Measure other clients' 99th percentile beside the windows, alternating with a server without any.
+
+    As a control, the windows also use ``twin``, a server that shares only the machine with those clients.
+    """
     clients = {
         "point read": body_of("MATCH (m:Module {name: 'json'}) RETURN m.name"),
         "recall": body_of("CALL memory.recall($text)", {"text": questions(1, memories)[0]}),
@@ -180,24 +184,34 @@ def others(browser: Browser, server: Server, link: str, memories: int) -> list[R
         page.goto(link)
         page.wait_for_timeout(1_000)  # so that the first view's requests do not count as the first click's
         steps = record(page, server, clients["recall"])
-        visit = page.url, "{name}={value}".format(**page.context.cookies()[0]), steps
-    waits: dict[tuple[bool, str], list[float]] = {(busy, who): [] for busy in (False, True) for who in clients}
+        path, cookie = urlsplit(page.url).path, "{name}={value}".format(**page.context.cookies()[0])
+    visits = {"quiet": None, "ten windows": server, "ten windows of another server": twin}
+    waits: dict[tuple[str, str], list[float]] = {(visit, who): [] for visit in visits for who in clients}
     own: dict[str, list[float]] = {kind: [] for kind in TARGETS_MS}
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
-        pool.submit(int).result()  # starts the process
-        for number, busy in enumerate((False, True) * ROUNDS):
-            windows = pool.submit(replay, *visit, number) if busy else pool.submit(time.sleep, ROUND_SECONDS)
+        for visited in (server, twin):  # starts the process, and loads what the views need
+            pool.submit(replay, f"http://{HOST}:{visited.port}{path}", cookie, steps, 0).result()
+        for number, (visit, visited) in product(range(ROUNDS), visits.items()):
+            if visited:
+                windows = pool.submit(replay, f"http://{HOST}:{visited.port}{path}", cookie, steps, 2 * number + 1)
+            else:
+                windows = pool.submit(time.sleep, ROUND_SECONDS)
             with repeating(server, list(clients.values())) as answers:
                 while not wait([windows], 1).done:
                     store(server)
-            if waited := windows.result():
+                    store(twin)
+            if (waited := windows.result()) and visited is server:
                 own = {kind: found + waited[kind] for kind, found in own.items()}
             for who, found in zip(clients, answers, strict=True):
                 assert {outcome for _, outcome in found} == {"ok"}
-                waits[busy, who] += [seconds for seconds, _ in found]
+                waits[visit, who] += [seconds for seconds, _ in found]
     p99 = {key: 1e3 * sorted(found)[len(found) * 99 // 100] for key, found in waits.items()}
     return [
-        *(Row(f"p99 beside ten windows, {who}", p99[True, who], p99[False, who], "quiet", "ms") for who in clients),
+        *(
+            Row(f"p99 beside {visit}, {who}", p99[visit, who], p99["quiet", who], "quiet", "ms")
+            for visit, who in p99
+            if visits[visit]
+        ),
         *(
             Row(
                 f"those windows' median wait, {kind}",
@@ -228,7 +242,8 @@ def main() -> None:
                 if arguments.only != "others":
                     rows += in_browser(browser, server, link)
                 if arguments.only != "browser":
-                    rows += others(browser, server, link, arguments.memories)
+                    with closing(Server(data)) as twin:
+                        rows += others(browser, server, twin, link, arguments.memories)
     title = f"The window on {arguments.memories:,} memories and the sample"
     publish("window", title, rows, write=arguments.memories == MEMORIES and not arguments.only)
 
