@@ -22,7 +22,7 @@ GLANCE_SECONDS: Final = 0.03
 RUNNING_MAX: Final = 32
 """Questions being embedded at once. Further ones get no vector."""
 IDLE_SECONDS: Final = 2.0
-"""How long a thread waits for another question. Starting a thread costs a quarter as much as a whole recall."""
+"""How long a thread waits for another question. Starting one for each costs some tenths of a millisecond."""
 
 _Answer: TypeAlias = SimpleQueue[NDArray[np.float32] | None]
 _Inbox: TypeAlias = SimpleQueue[tuple[str, _Answer]]
