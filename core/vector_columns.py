@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from .arrays import is_run, run_starts
+from .arrays import distinct, is_run, run_starts
 from .limits import VECTOR_DIMENSIONS_MAX
 from .packed_vectors import FLOAT32_LIST, FLOAT64_LIST, LIST_MIN, Layout, Packed, narrowed, pack
 from .pieces import checked, spend
@@ -258,12 +258,14 @@ def _uniform_rows(column: VectorColumn, dimensions: int, dtype: DTypeLike | None
     """
     if not 0 < len(column) <= JOINED_ROWS_MAX or not all(references := column.references.tolist()):
         return None
-    blocks = {number: column.blocks[number] for number in {reference >> ROW_BITS for reference in references}}
-    layout, *others = {block.layout for block in blocks.values()}
-    if others or layout.dimensions != dimensions or np.dtype(dtype or layout.dtype) != layout.dtype:
+    blocks = {number: column.blocks[number] for number in distinct(column.references >> ROW_BITS).tolist()}
+    first = blocks[references[0] >> ROW_BITS]
+    if first.layout.dimensions != dimensions or np.dtype(dtype or first.layout.dtype) != first.layout.dtype:
+        return None
+    if any(block.layout != first.layout for block in blocks.values()):
         return None
     if len(blocks) == 1:
-        return blocks[references[0] >> ROW_BITS].read(column.references & ROW_MASK)
+        return first.read(column.references & ROW_MASK)
     matrices = {number: block.matrix for number, block in blocks.items()}
     rows = [matrices[reference >> ROW_BITS][reference & ROW_MASK] for reference in references]
     return np.concatenate(rows).reshape(len(rows), dimensions)
