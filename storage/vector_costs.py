@@ -57,7 +57,6 @@ def kept_by_signs(candidates: float, k: float) -> int:
 def ways(rows: float, candidates: float, k: float, dimensions: int, ef: int = EF_MIN) -> Ways:
     """Estimate a search for ``k`` of ``candidates`` among ``rows`` vectors. ``ef`` is 0 if there is no graph."""
     hit, candidate = unit_costs(dimensions)
-    signs = 80_000 + rows * dimensions / 64 + (5 + dimensions / 48) * candidates
-    signs += candidate * kept_by_signs(candidates, k)
+    signs = 80_000 + rows * dimensions / 64 + 5 * candidates + candidate * kept_by_signs(candidates, k)
     graph = fetched(rows, candidates, k, ef) * hit / 2
     return Ways(candidate * min(rows / 2, candidates), signs if dimensions >= 128 else inf, graph if ef else inf)
