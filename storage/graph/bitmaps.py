@@ -47,9 +47,7 @@ def contained(slots: IntArray, bitmap: BitMap) -> BoolArray:
     if len(slots) < 64:
         return np.fromiter((s >= 0 and s in bitmap for s in slots.tolist()), np.bool_, len(slots))
     if len(bitmap) > 16 * len(slots):
-        bitmap = bitmap & (asked := bitmap_of(slots))
-        if len(bitmap) == len(asked):
-            return np.ones(len(slots), np.bool_)
+        bitmap = bitmap & bitmap_of(slots)
     return np.isin(slots, slots_of(bitmap))
 
 

@@ -121,8 +121,8 @@ class Elements:
         bitmap = self._labels.get(label)
         if bitmap is None:
             return np.zeros(len(slots), np.bool_)
-        if len(slots) < 64 or (label not in self._masks and len(slots) < len(bitmap) >> 7):
-            return contained(slots, bitmap)  # a mask would cost a pass over the label after every commit
+        if len(slots) < 64:
+            return contained(slots, bitmap)
         return self._mask(label, bitmap, self.nodes_top).take(slots)
 
     def _mask(self, name: str | None, bitmap: BitMap, size: int) -> BoolArray:
