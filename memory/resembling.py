@@ -9,7 +9,6 @@ import numpy as np
 
 from memoradb.core.columns import IntArray
 from memoradb.storage.store.snapshot import Snapshot
-from memoradb.storage.view import Element
 
 from .call import Call
 from .derivation import read
@@ -32,9 +31,7 @@ def resembling(call: Call, memories: Mapping[str, Mapping[str, Any]]) -> dict[st
     """Return the ids of the others most similar to each memory, given its ``content`` and ``space`` by id."""
     view, last, known = call.context.view, call.layer.searches, dict[str, list[str]]()
     slots = np.array(view.nodes_with_label("Memory").to_array(), np.int64)
-    stamp = None
-    if isinstance(view, Snapshot):
-        stamp = view.property_stamp([key for key in view.keys_of(Element.NODE) if key in _SEARCHED])
+    stamp = view.property_stamp(_SEARCHED) if isinstance(view, Snapshot) else None
     if last and last.stamp == stamp and np.array_equal(last.slots, slots[: len(last.slots)]):
         if len(added := slots[len(last.slots) :]) < len(memories):
             near = _search(call, (row[1:] for row in read(call, added, "id", "content", "space")), AFFECTED_MAX)

@@ -105,7 +105,7 @@ class Staleness:
         view = self._call.context.view
         if not isinstance(view, Snapshot):
             return None
-        stamp = view.property_stamp([key for key in view.keys_of(Element.NODE) if key in (*_STATE, "checked", "space")])
+        stamp = view.property_stamp((*_STATE, "checked", "space"))
         return stamp and (stamp, [array.tobytes() for array in (*self.links, changed, self._have_passed(changed))])
 
     def _have_passed(self, slots: IntArray) -> BoolArray:
