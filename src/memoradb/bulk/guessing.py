@@ -8,7 +8,7 @@ from datetime import datetime
 from itertools import filterfalse
 from typing import Final
 
-from .spellings import DECIMAL_COMMAS, SPELLINGS, Spelling
+from .spellings import DECIMAL_COMMAS, DIGITS_MAX, SPELLINGS, Spelling
 
 
 def _lines(form: str) -> re.Pattern[str]:
@@ -33,7 +33,6 @@ _VALUE: Final = re.compile("|".join(_FORMS.values()), re.ASCII)
 _NUMERIC: Final = re.compile(r"\W*+\d[\d\W]*|\d\d?\W[A-Za-z]{3}\W\d+")
 _GROUPED: Final = re.compile(r"(?:-?(?:\d{1,3}|[1-9]\d{0,2}\.\d{3})\n)*+")
 _SAMPLE: Final = 1_000
-_DIGITS_MAX: Final = 15
 
 
 class Guess:
@@ -82,7 +81,7 @@ class Guess:
         before = self.type
         if before != "string":
             self._widen(texts, lines)
-            if self.type == "string" and before in (None, "long") and len(self._longest) <= _DIGITS_MAX:
+            if self.type == "string" and before in (None, "long") and len(self._longest) <= DIGITS_MAX:
                 self._spellings = {one: False for one in SPELLINGS if before is None or one.type == "double"}
         self._spellings = {
             one: has_clue or re.search(one.clue, lines) is not None

@@ -6,6 +6,9 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
+DIGITS_MAX: Final = 15
+"""Decimal digits that a double always holds."""
+
 
 @dataclass(frozen=True, slots=True)
 class Spelling:
@@ -33,7 +36,7 @@ class Spelling:
 
 def _numbers(name: str, thousands: str, point: str, clue: str) -> Spelling:
     whole = rf"0|[1-9]\d*|[1-9]\d{{0,2}}(?:[{thousands}]\d{{3}})+"
-    form = rf"-?(?!(?:[^\d\n]*+\d){{16}})(?:{whole})(?:[{point}]\d+)?"  # a double holds 15 digits
+    form = rf"-?(?!(?:[^\d\n]*+\d){{{DIGITS_MAX + 1}}})(?:{whole})(?:[{point}]\d+)?"
     return Spelling(name, "double", form, clue, ((f"[{thousands} ]", ""), (",", ".")))
 
 
