@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from msgspec.structs import astuple, replace
 
+from memoradb.core import signals
 from memoradb.core.allocation import LEDGER, Ledger
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import ConstantColumn
@@ -156,7 +157,11 @@ class BatchedRun:
         statement.attempt, statement.is_repeatable, slots = 1, True, referenced(rows)
         while True:
             try:
-                with statement.begin(engine.storage, self._origin, engine.procedures.has_user_defined) as own:
+                with (
+                    signals.held(),
+                    statement.begin(engine.storage, self._origin, engine.procedures.has_user_defined) as own,
+                    signals.allowed(),
+                ):
                     overlay = own.overlay
                     with self._context(own.view, overlay) as context, earlier_deletions(overlay, slots):
                         found = work(context)

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
+from memoradb.core import signals
 from memoradb.core.allocation import LEDGER, Ledger, out_of_memory
 from memoradb.core.cancellation import CURRENT, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
@@ -260,21 +261,24 @@ class QueryEngine:
                     return self.run(text, prepared, given, snapshot, options)
                 if options.commit == "refuse":
                     raise NotLeader("The statement writes.")
-                if statement is None or (prepared.plan.line is not None and self.storage.store.is_settled):
-                    own = self.storage.begin(exclusive=True, origin=options.origin)
-                elif logical.is_batched:
-                    return None  # left to ``_in_batches``: committed batches must not run again
-                else:
-                    may_call_out = self.procedures.has_user_defined and "CALL" in text.upper()
-                    own = statement.begin(self.storage, options.origin, may_call_out, is_import(logical.root, given))
-                with own:
-                    overlay = own.overlay
-                    if overlay.base.schema_version != snapshot.schema_version:
-                        # An index may have been dropped between planning and acquiring the writer lock.
-                        prepared = self.preparation.prepare(text, overlay, options.disabled_rules, given=given)
-                    result = self.run(text, prepared, given, own.view, options, overlay)
-                    _commit(own, result, options)
-                    return result
+                with signals.held():  # whatever takes the writer lock releases it
+                    if statement is None or (prepared.plan.line is not None and self.storage.store.is_settled):
+                        own = self.storage.begin(exclusive=True, origin=options.origin)
+                    elif logical.is_batched:
+                        return None  # left to ``_in_batches``: committed batches must not run again
+                    else:
+                        may_call_out = self.procedures.has_user_defined and "CALL" in text.upper()
+                        own = statement.begin(
+                            self.storage, options.origin, may_call_out, is_import(logical.root, given)
+                        )
+                    with own, signals.allowed():
+                        overlay = own.overlay
+                        if overlay.base.schema_version != snapshot.schema_version:
+                            # An index may have been dropped between planning and acquiring the writer lock.
+                            prepared = self.preparation.prepare(text, overlay, options.disabled_rules, given=given)
+                        result = self.run(text, prepared, given, own.view, options, overlay)
+                        _commit(own, result, options)
+                        return result
             except (Cancelled, WriteConflict, SnapshotTooOld):
                 if statement is None or not statement.retry():
                     raise

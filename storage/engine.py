@@ -7,7 +7,7 @@
 A commit passes four stages: *appended* to the log, *durable* on disk, *committed* by the sequencer (locally, as soon as
 it is durable) and *published* to readers. Only the writer sees uncommitted state. The next statement can therefore run
 during the previous one's disk write and share its sync (group commit). If a sync fails, the commits waiting for it are
-never published and the database becomes read-only.
+never published and the database becomes read-only. Signals such as Ctrl-C wait for the end of a commit.
 
 Without a path the database lives in memory, with no log and no files.
 """
@@ -22,12 +22,14 @@ from itertools import count
 from typing import TypeVar
 from weakref import ref
 
+from memoradb.core import signals
 from memoradb.core.cancellation import CURRENT, check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ConsensusError,
     DatabaseClosed,
     DuplicateRequest,
+    MemoraDBError,
     OutcomeUnknown,
     ReadOnlyDatabase,
 )
@@ -167,7 +169,7 @@ class Engine:
                 path,
                 log,
                 self.writer_lock,
-                self._publish,
+                self._publish_whole,
                 clock or SystemClock(),
                 retention,
                 checkpointed,
@@ -455,14 +457,16 @@ class Engine:
     def commit(self, transaction: Transaction, wait: bool = True) -> Committed:
         """Validate, log and apply a transaction, wait for its commit, and publish it. Ends the transaction."""
         store = transaction.overlay.base.store
-        committed = self.submit(transaction)
-        try:
-            if wait or self._sequencer.committed >= committed.position:  # it may have committed before it was applied
-                self._publish(store, committed.position)
-        except OutcomeUnknown:
-            if committed.transaction is None:
-                raise store_replaced() from None
-            raise
+        with signals.held():
+            committed = self.submit(transaction)
+            try:
+                # It may have committed before it was applied.
+                if wait or self._sequencer.committed >= committed.position:
+                    self._publish(store, committed.position)
+            except OutcomeUnknown:
+                if committed.transaction is None:
+                    raise store_replaced() from None
+                raise
         if self._timed:
             self.expire(self._clock.monotonic_ns())
         if committed.transaction is not None:
@@ -544,22 +548,25 @@ class Engine:
         past, sequencer = self._past, self._sequencer
         if self.space is not None:
             self.space.admit(changeset, len(payload))
-        with self._timing:
-            time_us = max(self._clock.now_ns() // 1_000, self._passed_us + 1)
-            position = self._appended = sequencer.append(payload, time_us)
-        number = sequencer.transaction
-        # History comes first, because another committer may publish the changeset as soon as it is applied.
-        if past is not None:
-            past.append(position, number, time_us, changeset)
-        elif self._log_records is not None:
-            self._log_records.append(position, number, time_us, payload)
-        if origin is not None and origin.request is not None and self.store.requests:
-            self.store.requests.add(origin.request, position)
-        began = self._clock.monotonic_ns()
+        position = None
         try:
+            with self._timing:
+                time_us = max(self._clock.now_ns() // 1_000, self._passed_us + 1)
+                position = self._appended = sequencer.append(payload, time_us)
+            number = sequencer.transaction
+            # History comes first, because another committer may publish the changeset as soon as it is applied.
+            if past is not None:
+                past.append(position, number, time_us, changeset)
+            elif self._log_records is not None:
+                self._log_records.append(position, number, time_us, payload)
+            if origin is not None and origin.request is not None and self.store.requests:
+                self.store.requests.add(origin.request, position)
+            began = self._clock.monotonic_ns()
             apply(self.store, ready, position, indexes and indexes.built)
         except BaseException as error:
-            self._failed = error  # fully logged but partly applied: only reopening repairs the store
+            # Unless the log refused the entry, log and store may now disagree. Only reopening repairs that.
+            if position is not None or not isinstance(error, MemoraDBError):
+                self._failed = error
             raise
         if self.checkpointer is not None:
             self.checkpointer.add_replay(prepared_ns + self._clock.monotonic_ns() - began)
@@ -608,6 +615,11 @@ class Engine:
             self.publish(self._sequencer.wait(position))
         if store is not self.store and store.snapshot().position < position:  # another entry may have that position
             raise OutcomeUnknown("Leadership changed before the change was committed.")
+
+    def _publish_whole(self, store: GraphStore, position: int) -> None:
+        """Publish a state for a checkpoint, which must not contain half a commit or skip one in the log."""
+        self._check_writable()
+        self._publish(store, position)
 
     def publish(self, position: int) -> None:
         """Make the changes up to ``position``, which must be committed, visible to readers."""
@@ -690,7 +702,7 @@ class Engine:
 
     def settle(self) -> None:
         """Merge adjacency deltas into their bases and seal the indexes. Call this after a bulk load."""
-        with uninterrupted():
+        with uninterrupted(), signals.held():
             self.writer_lock.acquire(check_cancelled)
             try:
                 self._check_writable()
@@ -719,7 +731,14 @@ class Engine:
             self._check_writable()
             self.writer_lock.surrender()  # a checkpoint in progress may be waiting for the calling statement
             token = CURRENT.get()
-            self.checkpointer.checkpoint(check_cancelled if token is None else token.check)
+
+            def check() -> None:
+                signals.deliver()
+                if token is not None:
+                    token.check()
+
+            with signals.held():
+                self.checkpointer.checkpoint(check)
 
     def rest(self) -> None:
         """Expire transactions and run the idle maintenance that ``IdleWatch`` otherwise does in a thread."""
@@ -756,6 +775,10 @@ class Engine:
         if self._lock is not None and self._lock.is_inherited:
             self._closed = True  # in a forked child, the parent process owns the files
             return
+        with signals.held():
+            self._close()
+
+    def _close(self) -> None:
         if self.store.builder is not None:
             self.store.builder.stop()
         if self._idle is not None:

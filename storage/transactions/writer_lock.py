@@ -13,6 +13,8 @@ from collections.abc import Callable
 from threading import get_ident
 from typing import Final
 
+from memoradb.core import signals
+
 SLICE_SECONDS: Final = 0.02
 """Interval between a waiter's cancellation checks, and the minimum age of an offer that it takes."""
 
@@ -73,6 +75,7 @@ class WriterLock:
                 return
             slices, seen = 0, None
             while not self._lock.acquire(timeout=SLICE_SECONDS):
+                signals.deliver()
                 check()
                 slices += 1
                 offer = self._offer.copy()

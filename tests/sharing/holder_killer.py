@@ -30,10 +30,20 @@ STUCK_SECONDS: Final = 60.0
 """Seconds without a response after which a process counts as stuck."""
 
 
-def call_for_ever(directory: str, name: str, answers: int) -> None:
-    """Make calls forever, logging each one's start time, end time and key."""
+def call_until_told(directory: str, name: str, answers: int) -> None:
+    """Make calls until SIGTERM, logging each one's start time, end time and key."""
+    is_told = False
+
+    def leave(*_: object) -> NoReturn:
+        nonlocal is_told
+        is_told = True
+        sys.exit(0)
+
+    signal.signal(signal.SIGTERM, leave)
     with memoradb.open(directory) as database:
         for number in range(sys.maxsize):
+            if is_told:
+                return  # the signal came in a destructor, where Python ignores exceptions
             given = {"key": f"{name}-{number}", "name": name}
 
             def both(transaction: Any, given: dict[str, Any] = given) -> None:
@@ -87,9 +97,9 @@ class Killer:
     def _be(self, name: str) -> NoReturn:
         status = 1
         try:
-            signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
             answers = os.open(self._folder / name, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
-            call_for_ever(str(self.directory), name, answers)
+            call_until_told(str(self.directory), name, answers)
+            status = 0
         except SystemExit:
             status = 0
         except BaseException as error:

@@ -340,19 +340,24 @@ def test_an_abandoned_transaction_leaves_a_hole_in_the_ids() -> None:
 # --- the rest ----------------------------------------------------------------
 
 
-def test_a_commit_that_cannot_be_applied_stops_the_engine_and_is_there_after_opening(
-    monkeypatch: pytest.MonkeyPatch,
+@pytest.mark.parametrize(
+    "step", ["log.groups.GroupLog.append", "history.log_records.LogRecords.append", "engine.apply"]
+)
+def test_a_commit_that_fails_once_it_is_in_the_log_stops_the_engine_and_is_there_after_opening(
+    monkeypatch: pytest.MonkeyPatch, step: str
 ) -> None:
     vfs = MemoryVfs()
     engine = open_engine(vfs)
     commit(engine, lambda view: view.create_nodes(1, ["A"], {}))
     with monkeypatch.context() as patch:
-        patch.setattr("memoradb.storage.engine.apply", lambda *_: (_ for _ in ()).throw(MemoryError("no more")))
+        patch.setattr(f"memoradb.storage.{step}", lambda *_: (_ for _ in ()).throw(MemoryError("no more")))
         with pytest.raises(MemoryError):
             commit(engine, lambda view: view.create_nodes(1, ["B"], {}))
     assert engine.snapshot().node_count() == 1
     with pytest.raises(ReadOnlyDatabase, match="half-way"):
         commit(engine, lambda view: view.create_nodes(1, ["C"], {}))
+    with pytest.raises(ReadOnlyDatabase, match="half-way"):
+        engine.checkpointer.checkpoint()  # as its background thread does
     engine.close()
     assert open_engine(vfs).snapshot().labels() == ["A", "B"]
 

@@ -1,0 +1,78 @@
+"""Signals wait for the end of a held block, and the program's handlers come back."""
+
+import signal
+import threading
+
+import pytest
+
+from memoradb.core import signals
+
+
+@pytest.fixture
+def events():
+    """Collect what happens, including the calls of a SIGTERM handler."""
+    found = []
+    previous = signal.signal(signal.SIGTERM, lambda *_: found.append("handled"))
+    yield found
+    signal.signal(signal.SIGTERM, previous)
+
+
+def test_a_signal_waits_for_the_outermost_block(events):
+    handler = signal.getsignal(signal.SIGTERM)
+    with signals.held():
+        with signals.held():
+            signal.raise_signal(signal.SIGTERM)
+        events.append("end")
+    assert events == ["end", "handled"] and signal.getsignal(signal.SIGTERM) is handler
+
+
+def test_an_allowed_block_takes_waiting_and_new_signals_and_can_hold_again(events):
+    with signals.held():
+        signal.raise_signal(signal.SIGTERM)
+        with signals.allowed():
+            signal.raise_signal(signal.SIGTERM)
+            with signals.held():
+                signal.raise_signal(signal.SIGTERM)
+                events.append("commit")
+        signal.raise_signal(signal.SIGTERM)
+        events.append("end")
+    assert events == ["handled", "handled", "commit", "handled", "end", "handled"]
+
+
+def test_a_repeated_signal_does_not_wait(events):
+    with signals.held():
+        signal.raise_signal(signal.SIGTERM)
+        signal.raise_signal(signal.SIGTERM)
+        events.append("end")
+    assert events == ["handled", "end"]
+
+
+def test_a_handler_that_raises_does_not_swallow_the_next_signal(events):
+    with pytest.raises(KeyboardInterrupt), signals.held():  # noqa: PT012
+        signal.raise_signal(signal.SIGINT)
+        signal.raise_signal(signal.SIGTERM)
+    assert events == ["handled"]
+
+
+def test_a_handler_that_was_set_meanwhile_stays_and_the_saved_one_still_works(events):
+    with signals.held(), signals.allowed():
+        saved = signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    assert signal.getsignal(signal.SIGTERM) is signal.SIG_IGN
+    signal.signal(signal.SIGTERM, saved)
+    with signals.held():
+        signal.raise_signal(signal.SIGTERM)
+    assert events == ["handled"]
+
+
+def test_other_threads_hold_nothing_and_deliver_nothing(events):
+    def other():
+        with signals.held(), signals.allowed():
+            signals.deliver()
+        events.append("other")
+
+    with signals.held():
+        signal.raise_signal(signal.SIGTERM)
+        thread = threading.Thread(target=other)
+        thread.start()
+        thread.join()
+    assert events == ["other", "handled"]
