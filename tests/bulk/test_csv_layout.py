@@ -108,6 +108,11 @@ def test_guessed_types_lose_nothing(db, reader, monkeypatch, block_bytes):
     assert properties(db) == [dict(zip(names, row, strict=True)) for row in rows]
 
 
+def test_asking_for_guesses_settles_points_and_still_reads_decimal_commas(db):
+    load(db, "id:ID;price;weight\n1;99,25;1.234\n", guess_types=True)
+    assert properties(db) == [{"id": "1", "price": 99.25, "weight": 1.234}]
+
+
 @pytest.mark.parametrize("block_bytes", [4, 1000])
 @pytest.mark.parametrize(
     ("delimiter", "texts", "values", "said"),

@@ -67,8 +67,8 @@ def _guess_types(headers: Sequence[Header]) -> None:
     guesses: dict[str, Guess] = {}
     places = {header: _guessed_columns(header) for header in headers}
     for header, columns in places.items():
-        is_european = header.origin.dialect.delimiter == ";" and not header.origin.options.guess_types
-        undecided = {i: guesses.setdefault(header.fields[i].name, Guess(is_european)) for i in columns}
+        is_european, is_asked = header.origin.dialect.delimiter == ";", bool(header.origin.options.guess_types)
+        undecided = {i: guesses.setdefault(header.fields[i].name, Guess(is_european, is_asked)) for i in columns}
         unread = header.origin.blocks()
         while undecided and (block := next(unread, None)):
             fields = [Field(str(i)) if i in undecided else IGNORED for i in range(len(header.fields))]

@@ -43,9 +43,15 @@ class Guess:
     (None, 'double', None, 'string', '007')
     """
 
-    def __init__(self, is_european: bool = False) -> None:
-        """If the file ``is_european``, commas may be decimal, and a column with only numbers like 1.234 stays text."""
+    def __init__(self, is_european: bool = False, trusts_points: bool = False) -> None:
+        """Start with no value seen.
+
+        Args:
+            is_european: commas may be decimal, so a column with only numbers like 1.234 stays text.
+            trusts_points: such a column has decimal points all the same.
+        """
         self._is_european = is_european
+        self._doubts_points = is_european and not trusts_points
         self.type: str | None = None
         """The type in the standard spelling; None until a value is seen."""
         self.obstacle: str | None = None
@@ -100,7 +106,7 @@ class Guess:
         self.type = next((t for t in candidates if is_one_line_each and _LINES[t].fullmatch(lines)), "string")
         if self.type == "long":
             self._longest = max(self._longest, max(texts, key=len), key=len).replace("-", "1").replace(" ", "1")
-        elif self.type == "double" != before and self._is_european and _GROUPED.fullmatch(lines):
+        elif self.type == "double" != before and self._doubts_points and _GROUPED.fullmatch(lines):
             self.type, self.obstacle = "string", next(text for text in texts if "." in text)
         elif "date" in self.type and (impossible := _impossible_date(dict.fromkeys(texts))):
             self.type, self.obstacle = "string", impossible
