@@ -64,8 +64,8 @@ def is_dropped(connection: socket.socket) -> bool:
     if connection.fileno() < 0:
         return True
     timeout = connection.gettimeout()
-    connection.setblocking(False)
     try:
+        connection.setblocking(False)
         return not connection.recv(1, socket.MSG_PEEK)
     except BlockingIOError:
         return False

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import socket
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -93,9 +94,9 @@ class WireClient(RoutingClient):
         self._socket.close()
         self._open.clear()
         self._socket = self._dial()
-        self._decoder = FrameDecoder()
-        self._waiting: list[Message] = []
         try:
+            self._decoder = FrameDecoder()
+            self._waiting: list[Message] = []
             self._send(
                 Hello(self._token, PROGRAM.get() or "memoradb-python", self._import_directory, packed_lists=True)
             )
@@ -208,11 +209,16 @@ class WireClient(RoutingClient):
             raise TransactionLost("The connection that the transaction belonged to is gone.", hint="Run it again.")
         self._number += 1
         number = self._number
-        self._send(request(number))
+        self._send(sent := request(number))
         try:
             return self._collect(number, query)
-        except KeyboardInterrupt:
-            self._send(Cancel(number))
+        except MemoraDBError:
+            raise
+        except BaseException:  # such as Ctrl-C
+            self._number += 1
+            undo = Rollback(self._number, number) if type(sent) is Begin else Cancel(number)
+            with suppress(OSError):  # closing the connection has the same effect
+                self._socket.sendall(encode_frame(to_frame(undo)))
             raise
 
     def _collect(self, number: int, query: str) -> Answer:
@@ -239,21 +245,27 @@ class WireClient(RoutingClient):
             if isinstance(refusal, Failure):
                 raise remote_error(refusal.error) from error
             raise ConnectionLost(f"The connection is gone: {error}.") from error
+        except BaseException:  # after Ctrl-C, the server may have half a frame
+            self._socket.close()
+            raise
 
     def _receive(self) -> Message:
+        taken: list[bytes] = []
         try:
             while not self._waiting:
                 try:
-                    data = self._socket.recv(1 << 16)
+                    # Unlike an assignment, this lets no signal handler run between receiving the bytes and noting them.
+                    taken.extend(map(self._socket.recv, (1 << 16,)))
                 except TimeoutError:
                     if self._watch is None:
                         raise
                     self._watch()
                     continue
-                if not data:
+                if not taken[0]:
                     self._decoder.end()
                     raise ConnectionLost("The server closed the connection.")
-                self._waiting = [from_frame(f) for f in self._decoder.receive(data)]
+                self._waiting = [from_frame(f) for f in self._decoder.receive(taken[0])]
+                taken.clear()
         except OSError as error:
             self._socket.close()
             raise ConnectionLost(f"The connection is gone: {error}.") from error
@@ -262,6 +274,9 @@ class WireClient(RoutingClient):
             if self._is_clustered:  # a damaged answer leaves the outcome as open as none
                 raise ConnectionLost(error.message) from error
             raise
+        finally:
+            if taken:  # the stream cannot go on without these bytes
+                self._socket.close()
         message = self._waiting.pop(0)
         self._heard(getattr(message, "standing", None))
         if type(message) is Failure and message.id == -1:

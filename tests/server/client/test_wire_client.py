@@ -1,5 +1,6 @@
 """The wire client's single socket, and cancelling a statement on it."""
 
+from itertools import count
 from typing import Any
 
 import numpy as np
@@ -8,6 +9,7 @@ import pytest
 import memoradb
 from memoradb.server.client import WireClient, wire_client
 from memoradb.server.wire import listener, messages
+from tests.interrupts import interrupted
 from tests.server.served import LONG, Served, eventually
 
 
@@ -16,16 +18,40 @@ def test_ctrl_c_cancels_the_statement_and_keeps_the_connection(served: Served, m
         assert isinstance(client, WireClient)
         receive = client._receive
 
-        def interrupted() -> Any:
+        def ctrl_c() -> Any:
             eventually(lambda: served.running == 1)
             raise KeyboardInterrupt
 
-        monkeypatch.setattr(client, "_receive", interrupted)
+        monkeypatch.setattr(client, "_receive", ctrl_c)
         with pytest.raises(KeyboardInterrupt):
             client.execute(LONG)
         monkeypatch.setattr(client, "_receive", receive)
         assert client.execute("RETURN 5").value() == 5
     eventually(lambda: served.running == 0)
+
+
+def test_after_ctrl_c_anywhere_the_next_statement_gets_its_own_answer(served: Served) -> None:
+    with memoradb.connect(served.wire_url, timeout=10) as client:
+        for point in count():
+            if not interrupted(lambda: client.execute("RETURN range(1, 3)"), point):
+                break
+            assert client.execute("RETURN $n", {"n": point}).value() == point
+        assert point > 50
+
+
+def test_ctrl_c_leaves_no_transaction_open_that_was_beginning(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:
+    with memoradb.connect(served.wire_url) as client:
+
+        def ctrl_c() -> Any:
+            eventually(served.database.storage.open_transactions)
+            raise KeyboardInterrupt
+
+        with monkeypatch.context() as patch:
+            patch.setattr(client, "_receive", ctrl_c)
+            with pytest.raises(KeyboardInterrupt):
+                client.begin()
+        assert client.execute("RETURN 5").value() == 5
+        eventually(lambda: not served.database.storage.open_transactions())
 
 
 @pytest.mark.parametrize("old", [None, "client", "server"])

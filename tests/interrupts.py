@@ -1,0 +1,31 @@
+"""Send Ctrl-C at a chosen point of some work.
+
+CPython runs a signal's handler when a function starts and after a C function returns. These are the points.
+"""
+
+import signal
+import sys
+from itertools import count
+
+
+def interrupted(work, point):
+    """Run ``work`` with a signal at its ``point``-th opportunity. Return False if it has fewer."""
+    passed, ignored, hook = count(), [], sys.unraisablehook
+
+    def watch(frame, event, _):
+        if event in ("call", "c_return") and next(passed) == point:
+            signal.raise_signal(signal.SIGINT)
+
+    sys.unraisablehook = lambda raised: ignored.append(raised.exc_type)  # Python ignores what a destructor raises
+    try:
+        sys.setprofile(watch)
+        try:
+            work()
+        finally:
+            sys.setprofile(None)
+    except KeyboardInterrupt:
+        return True
+    finally:
+        sys.unraisablehook = hook
+    assert KeyboardInterrupt in ignored or next(passed) <= point, "the signal was lost"
+    return KeyboardInterrupt in ignored
