@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import structs
 
+from memoradb.core import signals
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import MemQLError, TransactionClosed, WriteConflict
 from memoradb.core.origin import Origin
@@ -105,10 +106,11 @@ def run(
         raise _refused(procedure, "statement")
     if overlay is None:
         assert caller.options is not None
-        if (statement := engine.activity.current()) is None:
-            caller.own = engine.storage.begin(exclusive=True, origin=caller.options.origin)
-        else:
-            caller.own = statement.begin(engine.storage, caller.options.origin, has_side_effects=True)
+        with signals.held():  # until the caller knows of the lock that it must release
+            if (statement := engine.activity.current()) is None:
+                caller.own = engine.storage.begin(exclusive=True, origin=caller.options.origin)
+            else:
+                caller.own = statement.begin(engine.storage, caller.options.origin, has_side_effects=True)
         view, overlay = caller.own.view, caller.own.overlay
         prepared = engine.preparation.prepare(text, overlay, options.disabled_rules, given=given)
     with overlay.nested():

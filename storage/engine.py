@@ -775,10 +775,6 @@ class Engine:
         if self._lock is not None and self._lock.is_inherited:
             self._closed = True  # in a forked child, the parent process owns the files
             return
-        with signals.held():
-            self._close()
-
-    def _close(self) -> None:
         if self.store.builder is not None:
             self.store.builder.stop()
         if self._idle is not None:

@@ -1,12 +1,7 @@
-"""Ctrl-C at any point of a write leaves the database whole and writable.
-
-CPython runs a signal's handler when a function starts and after a C function returns. A sweep sends one signal at each
-of these points in turn, or at every few.
-"""
+"""Ctrl-C at any point of a write leaves the database whole and writable."""
 
 import shutil
 import signal
-import sys
 import threading
 from functools import partial
 from itertools import count
@@ -14,33 +9,12 @@ from itertools import count
 import pytest
 
 import memoradb
+from memoradb.sharing.holder import holder_of
 from memoradb.storage.opening.check import check
+from tests.interrupts import interrupted
 
 STUCK_SECONDS = 10
 WRITE = "MATCH (t:Total) SET t.n = t.n + 1 CREATE (t)-[:COUNTS]->(:Item {n: t.n})"
-
-
-def interrupted(work, point):
-    """Run ``work`` with a signal at its ``point``-th opportunity. Return False if it has fewer."""
-    passed, ignored, hook = count(), [], sys.unraisablehook
-
-    def watch(frame, event, _):
-        if event in ("call", "c_return") and next(passed) == point:
-            signal.raise_signal(signal.SIGINT)
-
-    sys.unraisablehook = lambda raised: ignored.append(raised.exc_type)  # Python ignores what a destructor raises
-    try:
-        sys.setprofile(watch)
-        try:
-            work()
-        finally:
-            sys.setprofile(None)
-    except KeyboardInterrupt:
-        return True
-    finally:
-        sys.unraisablehook = hook
-    assert ignored == [KeyboardInterrupt] * (next(passed) > point), "the signal was lost"
-    return bool(ignored)
 
 
 def write_in_another_thread(db):
@@ -71,16 +45,26 @@ def remember(db):
     db.memory.store(f"The parcel number {db.storage.position} has arrived.")
 
 
+def procedure(db):
+    db.execute("CALL test.write()")
+
+
+def bulk_import(db):
+    db.import_nodes("Other", {"n": [1, 2]})
+
+
 def checkpoint(db):
     db.checkpoint()
 
 
-@pytest.mark.parametrize(
-    ("work", "step"),
-    [(point_statement, 1), (statement, 5), (transaction, 5), (batches, 17), (remember, 61), (checkpoint, 199)],
-)
+STEPS = {point_statement: 1, statement: 5, transaction: 5, procedure: 5, bulk_import: 3}
+STEPS |= {batches: 17, remember: 61, checkpoint: 199}
+
+
+@pytest.mark.parametrize(("work", "step"), STEPS.items())
 def test_a_signal_anywhere_leaves_the_database_whole(tmp_path, work, step):
     with memoradb.open(tmp_path / "db") as db:
+        db.register_procedure("test.write", [], [], partial(point_statement, db))
         db.execute("CREATE INDEX FOR (i:Item) ON (i.n)")
         db.execute("CREATE (:Total {n: 0})")
         work(db)
@@ -99,6 +83,18 @@ def test_a_signal_anywhere_leaves_the_database_whole(tmp_path, work, step):
         assert not check(str(tmp_path / name)).problems
         with memoradb.open(tmp_path / name) as db:
             assert db.snapshot().state_hash() == state
+
+
+def test_a_signal_while_closing_releases_the_directory_and_loses_nothing(tmp_path):
+    for closed, point in enumerate(2**power for power in count(2)):
+        db = memoradb.open(tmp_path)
+        assert db.execute("MATCH (n) RETURN count(n)").value() == closed
+        point_statement(db)
+        was_interrupted = interrupted(db.close, point)
+        db.close()
+        assert not check(str(tmp_path)).problems and holder_of(str(tmp_path)) is None
+        if not was_interrupted:
+            break
 
 
 def test_a_signal_stops_a_running_write_at_once():

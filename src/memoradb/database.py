@@ -10,6 +10,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
+from memoradb.core import signals
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ConfigurationError,
@@ -421,7 +422,7 @@ class Database(Imports, Exports, HasMemory):
 
     def close(self) -> None:
         """Flush pending writes and release the data directory. Closing again does nothing."""
-        with self._close_lock:
+        with signals.held(), self._close_lock:
             if not self._closed:
                 with self.closing:
                     self._closed = True

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from memoradb.core import signals
 from memoradb.core.codec import digest
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, ConfigurationError, ConstraintError, EntityNotFound
@@ -164,7 +165,7 @@ class GraphImport:
                     self._relationships(part)
                 self._tell("relationships", part.bytes)
             done.finished = True
-            with self._engine.begin(exclusive=True) as transaction:
+            with signals.held(), self._engine.begin(exclusive=True) as transaction:
                 transaction.view.put_note(self._name, done.note())
                 if done.nodes or done.relationships:
                     for mark in marks.values():
@@ -207,7 +208,7 @@ class GraphImport:
         done = self._done
         found: list[IntArray] = [np.zeros(0, np.int64)]
         runs: list[list[int]] = []
-        with _Located(rows), self._engine.begin(exclusive=True) as transaction:
+        with _Located(rows), signals.held(), self._engine.begin(exclusive=True) as transaction:
             view = transaction.view
             for labels, at in groups:
                 columns = _of_rows(rows.columns, at)
@@ -242,7 +243,7 @@ class GraphImport:
             sources, targets = sources.take(good), targets.take(good)
         self._take_bad(rows.bad)
         done = self._done
-        with _Located(rows), self._engine.begin(exclusive=True) as transaction:
+        with _Located(rows), signals.held(), self._engine.begin(exclusive=True) as transaction:
             view = transaction.view
             ends = view.slots_of_ids(Element.NODE, sources), view.slots_of_ids(Element.NODE, targets)
             if rows.count and min(int(ends[0].min()), int(ends[1].min())) < 0:

@@ -13,6 +13,7 @@ from typing import Any
 
 import numpy as np
 
+from memoradb.core import signals
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import ArgumentError, EntityNotFound, TypeMismatch, UniqueViolation
 from memoradb.core.semantics import check_storable, equivalence_key
@@ -84,7 +85,7 @@ class BulkLoader:
             if nulls is not None:
                 raise ArgumentError(f"Row {first_row + int(np.argmax(nulls))}: the key `{key}` is null.")
         try:
-            with self._engine.begin(exclusive=True) as transaction:
+            with signals.held(), self._engine.begin(exclusive=True) as transaction:
                 with _rows_in_errors(columns, first_row):
                     slots = transaction.view.create_nodes(rows, labels, columns)
                 ids = transaction.view.ids(Element.NODE, slots)
@@ -130,7 +131,7 @@ class BulkLoader:
             if same and index.kind.is_unique:
                 return
         definition = IndexDefinition(f"unique_{label}_{key}", IndexKind.UNIQUE, Element.NODE, (label,), (key,))
-        with self._engine.begin(exclusive=True) as transaction:
+        with signals.held(), self._engine.begin(exclusive=True) as transaction:
             transaction.view.create_index(definition)
             transaction.commit()
 
@@ -189,7 +190,7 @@ class BulkLoader:
         self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns, first_row: int
     ) -> None:
         """Commit one part of relationships."""
-        with self._engine.begin(exclusive=True) as transaction:
+        with signals.held(), self._engine.begin(exclusive=True) as transaction:
             sources = _slots(transaction, from_ids, first_row)
             targets = _slots(transaction, to_ids, first_row)
             with _rows_in_errors(properties, first_row):
