@@ -8,8 +8,10 @@ on SIGTERM. Blocking the signal does not help, because another thread then recei
 from __future__ import annotations
 
 import _signal  # pyright: ignore[reportMissingImports]  # ``signal`` converts to enums, which takes six times as long
-import threading
+import os
 from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
+from threading import get_ident, main_thread
 from types import FrameType
 from typing import Any, Final, TypeAlias
 
@@ -22,34 +24,44 @@ _NUMBERS: Final[tuple[int, ...]] = tuple(getattr(_native, name) for name in _NAM
 
 
 class _Catcher:
-    """The stand-in for the program's handlers. Like them it exists once, and only the main thread uses it."""
+    """The stand-in for the program's handlers, which is installed for the outermost ``held`` block."""
 
     def __init__(self) -> None:
+        self._handlers: dict[int, Handler] = {}
+        self.reset()
+
+    def reset(self) -> None:
+        """Start outside any block, as a forked child must."""
+        self.thread = main_thread().ident
         self.is_installed = self.is_holding = False
         self.pending: dict[int, FrameType | None] = {}
-        self._handlers: dict[int, Handler] = {}
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
         if self.is_holding and number not in self.pending:
             self.pending[number] = frame
-        else:  # whoever repeats a signal does not want to wait, perhaps for a disk that hangs
+        else:  # a user who repeats a signal does not want to wait, perhaps for a disk that hangs
             self.pending.pop(number, None)
             self._handlers[number](number, frame)
 
-    def install(self) -> list[int]:
-        """Replace the handlers that are written in Python, and return the numbers of their signals."""
-        numbers = [number for number in _NUMBERS if callable(_native.getsignal(number))]
-        for number in numbers:
-            if (handler := _native.getsignal(number)) is not self:
-                self._handlers[number] = handler
-                _native.signal(number, self)
-        return numbers
+    def __enter__(self) -> None:
+        try:
+            for number in _NUMBERS:
+                if callable(handler := _native.getsignal(number)) and handler is not self:
+                    self._handlers[number] = handler
+                    _native.signal(number, self)
+        except ValueError:  # the main thread of a subinterpreter, which gets no signals
+            self.thread = None
+        self.is_installed = self.is_holding = True
 
-    def remove(self, numbers: list[int]) -> None:
-        """Restore the handlers, except where a procedure has set another one meanwhile."""
-        for number in numbers:
-            if _native.getsignal(number) is self:
-                _native.signal(number, self._handlers[number])
+    def __exit__(self, *_: object) -> None:
+        self.is_installed = self.is_holding = False
+        try:
+            for number, handler in self._handlers.items():
+                if _native.getsignal(number) is self:  # a procedure may have set another handler meanwhile
+                    _native.signal(number, handler)
+        finally:
+            if self.pending:
+                self.deliver()
 
     def deliver(self) -> None:
         """Call the handlers of the pending signals in order, each even if an earlier one raises."""
@@ -61,56 +73,45 @@ class _Catcher:
                 self.deliver()
 
 
+class _Switch:
+    """A block in which the installed catcher holds signals, or does not."""
+
+    def __init__(self, holds: bool) -> None:
+        self._holds = holds
+
+    def __enter__(self) -> None:
+        while _catcher.pending:
+            _catcher.deliver()
+        _catcher.is_holding = self._holds
+
+    def __exit__(self, *_: object) -> None:
+        _catcher.is_holding = not self._holds
+        if self._holds and _catcher.pending:
+            _catcher.deliver()
+
+
 _catcher: Final = _Catcher()
+_HOLDING: Final = _Switch(holds=True)
+_ALLOWING: Final = _Switch(holds=False)
+_UNCHANGED: Final = nullcontext()
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_catcher.reset)
 
 
-def _is_main() -> bool:
-    return threading.get_ident() == threading.main_thread().ident
+def held() -> AbstractContextManager[None]:
+    """Return a block whose signals are handled at its end, at ``deliver``, or in an inner block that is ``allowed``."""
+    if _catcher.is_holding or get_ident() != _catcher.thread:
+        return _UNCHANGED
+    return _HOLDING if _catcher.is_installed else _catcher
 
 
-class held:
-    """A block whose signals are handled at its end, at ``deliver``, or in an inner block that is ``allowed``."""
-
-    _was_holding: bool | None = None
-    _numbers: list[int] | None = None
-
-    def __enter__(self) -> None:
-        if _is_main():
-            if not _catcher.is_installed:
-                try:
-                    self._numbers = _catcher.install()
-                except ValueError:  # the main thread of a subinterpreter, which gets no signals
-                    return
-            self._was_holding, _catcher.is_holding, _catcher.is_installed = _catcher.is_holding, True, True
-
-    def __exit__(self, *_: object) -> None:
-        if self._was_holding is False:
-            _catcher.is_holding, _catcher.is_installed = False, self._numbers is None
-            try:
-                if self._numbers:
-                    _catcher.remove(self._numbers)
-            finally:
-                if _catcher.pending:
-                    _catcher.deliver()
-
-
-class allowed:
-    """A block inside ``held`` that may be long and is safe to stop, so that signals are handled at once."""
-
-    _is_open = False
-
-    def __enter__(self) -> None:
-        if _catcher.is_holding and _is_main():
-            while _catcher.pending:
-                _catcher.deliver()
-            self._is_open, _catcher.is_holding = True, False
-
-    def __exit__(self, *_: object) -> None:
-        if self._is_open:
-            _catcher.is_holding = True
+def allowed() -> AbstractContextManager[None]:
+    """Return a block inside ``held`` that may be long and is safe to stop, so that signals are handled at once."""
+    return _ALLOWING if _catcher.is_holding and get_ident() == _catcher.thread else _UNCHANGED
 
 
 def deliver() -> None:
     """Handle the signals that were held back. Call this where a long wait or a long job is safe to stop."""
-    if _catcher.pending and _is_main():
+    if _catcher.pending and get_ident() == _catcher.thread:
         _catcher.deliver()

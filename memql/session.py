@@ -271,12 +271,13 @@ class QueryEngine:
                         own = statement.begin(
                             self.storage, options.origin, may_call_out, is_import(logical.root, given)
                         )
-                    with own, signals.allowed():
+                    with own:
                         overlay = own.overlay
                         if overlay.base.schema_version != snapshot.schema_version:
                             # An index may have been dropped between planning and acquiring the writer lock.
                             prepared = self.preparation.prepare(text, overlay, options.disabled_rules, given=given)
-                        result = self.run(text, prepared, given, own.view, options, overlay)
+                        with signals.allowed():
+                            result = self.run(text, prepared, given, own.view, options, overlay)
                         _commit(own, result, options)
                         return result
             except (Cancelled, WriteConflict, SnapshotTooOld):

@@ -86,6 +86,7 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("core/patterns/process.py", "subprocess"): "Runs a long match where it can be stopped; the answer is the same.",
     ("core/hnsw.py", "time"): "Sleeps so that other threads can run; reads no clock.",
     ("core/signals.py", "threading"): "Asks whether it runs in the main thread; computes no database state.",
+    ("core/signals.py", "os"): "Resets itself after a fork; computes no database state.",
     ("core/forks.py", "os"): "Handles process forks; computes no database state.",
     ("core/lock_file.py", "os"): "Locks a file against other processes; computes no database state.",
     ("core/spans.py", "hash"): "A node of a tree is hashed as its parts are; no order follows from it.",

@@ -1,5 +1,6 @@
 """Signals wait for the end of a held block, and the program's handlers come back."""
 
+import os
 import signal
 import threading
 
@@ -76,3 +77,13 @@ def test_other_threads_hold_nothing_and_deliver_nothing(events):
         thread.start()
         thread.join()
     assert events == ["other", "handled"]
+
+
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
+@pytest.mark.filterwarnings("ignore:.*multi-threaded:DeprecationWarning")
+def test_a_child_that_is_forked_meanwhile_holds_nothing(events):
+    with signals.held():
+        if not (child := os.fork()):
+            signal.raise_signal(signal.SIGTERM)
+            os._exit(events != ["handled"])
+    assert os.waitpid(child, 0)[1] == 0
