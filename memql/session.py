@@ -261,30 +261,32 @@ class QueryEngine:
                     return self.run(text, prepared, given, snapshot, options)
                 if options.commit == "refuse":
                     raise NotLeader("The statement writes.")
-                with signals.held():  # whatever takes the writer lock releases it
-                    if statement is None or (prepared.plan.line is not None and self.storage.store.is_settled):
-                        own = self.storage.begin(exclusive=True, origin=options.origin)
-                    elif logical.is_batched:
-                        return None  # left to ``_in_batches``: committed batches must not run again
-                    else:
-                        may_call_out = self.procedures.has_user_defined and "CALL" in text.upper()
-                        own = statement.begin(
-                            self.storage, options.origin, may_call_out, is_import(logical.root, given)
-                        )
-                    with own:
-                        overlay = own.overlay
+                if statement is not None and logical.is_batched:
+                    return None  # left to ``_in_batches``: committed batches must not run again
+                # Signals wait, so that Ctrl-C cannot come between taking the writer lock and the duty to release it.
+                with signals.held(), self._begin_own(text, prepared, given, options, statement) as own:
+                    overlay = own.overlay
+                    with signals.allowed():
                         if overlay.base.schema_version != snapshot.schema_version:
                             # An index may have been dropped between planning and acquiring the writer lock.
                             prepared = self.preparation.prepare(text, overlay, options.disabled_rules, given=given)
-                        with signals.allowed():
-                            result = self.run(text, prepared, given, own.view, options, overlay)
-                        _commit(own, result, options)
-                        return result
+                        result = self.run(text, prepared, given, own.view, options, overlay)
+                    _commit(own, result, options)
+                    return result
             except (Cancelled, WriteConflict, SnapshotTooOld):
                 if statement is None or not statement.retry():
                     raise
             snapshot = self.storage.snapshot()
             prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
+
+    def _begin_own(
+        self, text: str, prepared: Prepared, given: Mapping[str, Value], options: Options, statement: Statement | None
+    ) -> Transaction:
+        """Begin the transaction of an auto-commit write. Only a point statement is sure to keep the writer lock."""
+        if statement is None or (prepared.plan.line is not None and self.storage.store.is_settled):
+            return self.storage.begin(exclusive=True, origin=options.origin)
+        may_call_out = self.procedures.has_user_defined and "CALL" in text.upper()
+        return statement.begin(self.storage, options.origin, may_call_out, is_import(prepared.plan.logical.root, given))
 
     def _in_batches(
         self, statement: Statement, prepared: Prepared, given: Mapping[str, Value], options: Options, schema: int
