@@ -1,6 +1,5 @@
 """Ctrl-C at any point of a write leaves the database whole and writable."""
 
-import shutil
 import signal
 import threading
 from functools import partial
@@ -12,6 +11,7 @@ import memoradb
 from memoradb.sharing.holder import holder_of
 from memoradb.storage.opening.check import check
 from tests.interrupts import interrupted
+from tests.storage.killed import copy_as_if_killed
 
 STUCK_SECONDS = 10
 WRITE = "MATCH (t:Total) SET t.n = t.n + 1 CREATE (t)-[:COUNTS]->(:Item {n: t.n})"
@@ -78,7 +78,7 @@ def test_a_signal_anywhere_leaves_the_database_whole(tmp_path, work, step):
         items = db.execute("MATCH (:Total)-->(i:Item) WHERE i.n > 0 RETURN i.n AS n ORDER BY n").column("n")
         assert items == list(range(1, total + 1))
         state = db.snapshot().state_hash()
-        shutil.copytree(tmp_path / "db", tmp_path / "crashed")
+        copy_as_if_killed(tmp_path / "db", tmp_path / "crashed")
     for name in ("db", "crashed"):
         assert not check(str(tmp_path / name)).problems
         with memoradb.open(tmp_path / name) as db:

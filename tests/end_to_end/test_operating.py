@@ -12,6 +12,7 @@ import memoradb
 from memoradb.core.errors import AuthenticationError, StorageError
 from memoradb.server.tokens import add_token, revoke_token
 from tests.end_to_end.processes import Ports, served
+from tests.storage.killed import copy_as_if_killed
 
 
 def status(ports: Ports, path: str) -> int:
@@ -43,7 +44,7 @@ def test_a_server_reports_recovery_and_the_loss_of_its_directory(tmp_path: Path,
     data, ports = tmp_path / "data", Ports()
     with memoradb.open(tmp_path / "original") as database:
         database.execute("CREATE (:A)")
-        shutil.copytree(tmp_path / "original", data, ignore=shutil.ignore_patterns("lock"))
+        copy_as_if_killed(tmp_path / "original", data)
     with memoradb.open(data) if proxies else nullcontext(), served(data, ports) as server:
         assert ("Recovering: 100 %" in server.output) != proxies
         shutil.rmtree(data)

@@ -1,6 +1,5 @@
 """Long storage work can be stopped, lets writers go on, and is not repeated by recovery."""
 
-import shutil
 from collections.abc import Iterator
 from itertools import count
 from pathlib import Path
@@ -20,6 +19,7 @@ from memoradb.storage.index.populating import PopulatingIndex
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 from tests.memql.test_activity import Hook, elsewhere
+from tests.storage.killed import copy_as_if_killed
 from tests.storage.store.test_index_builder import Gate
 from tests.storage.test_lost_files import write
 
@@ -178,7 +178,7 @@ def test_checkpoints_come_early_but_spaced_if_a_takeover_is_expected(tmp_path: P
 
 
 def test_recovery_reports_its_progress(db: Database, tmp_path: Path) -> None:
-    copy = str(shutil.copytree(tmp_path / "db", tmp_path / "copy", ignore=shutil.ignore_patterns("lock", "*.tmp")))
+    copy = str(copy_as_if_killed(tmp_path / "db", tmp_path / "copy"))
     reports: list[float] = []
     for _ in range(2):  # the second time, there is nothing to replay
         open_here(copy, progress=lambda done, total: reports.append(done / total)).close()

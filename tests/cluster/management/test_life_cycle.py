@@ -19,6 +19,7 @@ from memoradb.core.errors import AuthenticationError, MembershipRefused, MemoraD
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.salvage import salvage
 from tests.ports import free_port
+from tests.storage.killed import copy_as_if_killed
 
 STORED = Path(__file__).parents[2] / "storage" / "stored"
 
@@ -94,7 +95,7 @@ def join_badly(cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def start_a_copy(cluster: LocalCluster) -> None:
     copy = LocalMember(cluster.root, 9, "127.0.0.1", free_port, False)
-    wait_for(lambda: shutil.copytree(cluster.followers()[0].data, copy.data, dirs_exist_ok=True))
+    copy_as_if_killed(cluster.followers()[0].data, copy.data)
     try:
         copy.start(wait=False)
         assert "Two processes claim" in last_words(copy)

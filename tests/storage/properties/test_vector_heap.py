@@ -1,7 +1,6 @@
 """Packed vectors through writes, snapshots, checkpoints, recovery and upgrades."""
 
 import random
-import shutil
 
 import numpy as np
 import pytest
@@ -17,6 +16,7 @@ from memoradb.storage.opening.check import check
 from memoradb.storage.properties import vector_heap
 from memoradb.storage.properties.column import Form, PropertyColumn
 from memoradb.storage.properties.pieces import encoded_pieces
+from tests.storage.killed import copy_as_if_killed
 
 
 @pytest.fixture
@@ -119,7 +119,7 @@ def test_transactions_history_and_recovery_give_back_what_was_written(kinds, tmp
                 db.execute("CALL db.checkpoint()")
         for turn in (1, 3, 15, 16):
             assert read(db, f"AS OF TRANSACTION {turn + 1} ") == states[turn]
-        shutil.copytree(tmp_path / "db", tmp_path / "killed", ignore=shutil.ignore_patterns("lock", "*.tmp"))
+        copy_as_if_killed(tmp_path / "db", tmp_path / "killed")
     for name in ("db", "killed"):
         with memoradb.open(tmp_path / name) as db:
             assert read(db) == states[-1]

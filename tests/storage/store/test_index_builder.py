@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -22,6 +21,7 @@ from memoradb.storage.store.index_builder import IndexBuilder
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 from tests.storage.internals import search_mode
+from tests.storage.killed import copy_as_if_killed
 
 COUNT = 10_000
 
@@ -170,7 +170,7 @@ def test_opening_after_a_kill_builds_nothing_and_only_searches_wait(
         if is_checkpointed:
             db.storage.checkpoint()
         db.execute(CREATE, {"all": [300]})
-        shutil.copytree(tmp_path / "live", tmp_path / "killed", ignore=shutil.ignore_patterns("*.sock"))
+        copy_as_if_killed(tmp_path / "live", tmp_path / "killed")
         gate.opened.set()
     opened, fill = threading.Event(), PopulatingIndex.fill
     monkeypatch.setattr(PopulatingIndex, "fill", lambda *arguments: opened.wait(30) and fill(*arguments))
@@ -196,7 +196,7 @@ def test_recovery_leaves_even_a_small_full_text_index_to_the_background(
         monkeypatch.setattr(db.storage.checkpointer, "due", lambda: False)
         db.execute("UNWIND range(1, 300) AS i CREATE (:Memory {id: toString(i), content: 'note'})")
         db.memory.store("Ada likes green tea")
-        shutil.copytree(tmp_path / "live", tmp_path / "killed", ignore=shutil.ignore_patterns("*.tmp"))
+        copy_as_if_killed(tmp_path / "live", tmp_path / "killed")
     opened, fill = threading.Event(), PopulatingIndex.fill
     monkeypatch.setattr(PopulatingIndex, "fill", lambda *arguments: opened.wait(30) and fill(*arguments))
     with memoradb.open(tmp_path / "killed") as db:
@@ -289,7 +289,7 @@ def test_a_search_ends_the_delay_of_a_resumed_build(tmp_path: Path, monkeypatch:
     with memoradb.open(tmp_path / "live") as database:
         database.execute("UNWIND range(1, 300) AS i CREATE (:P {t: 'word'})")
         database.execute("CREATE FULLTEXT INDEX words FOR (n:P) ON EACH [n.t]")
-        shutil.copytree(tmp_path / "live", tmp_path / "killed")
+        copy_as_if_killed(tmp_path / "live", tmp_path / "killed")
     with memoradb.open(tmp_path / "killed") as database:
         database.execute("CREATE (:P {t: 'word'})")
         index = database.storage.store.indexes["words"]
