@@ -58,15 +58,17 @@ types: $(VENV)/.test
 unit: $(VENV)/.test
 	OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --durations=25
 
-# CLONE is where github.com/getzep/graphiti is checked out. Graphiti gets an environment of its own.
+# Graphiti gets an environment of its own. Its tests come from the source archive of the installed version.
 .PHONY: test-graphiti
 test-graphiti: RUN := $(VENV)/graphiti/bin/python
 test-graphiti: $(VENV)/.made
-	@test -d '$(CLONE)/graphiti_core' || { echo "Set CLONE to a clone of github.com/getzep/graphiti."; exit 1; }
 	$(PYTHON) -m venv $(VENV)/graphiti
 	$(RUN) -m pip install -q -e '.[graphiti,test]' pytest-asyncio
 	$(RUN) -m pytest -q -p no:asyncio tests/integrations/test_graphiti.py
-	$(RUN) tests/integrations/graphiti_kit/adapter.py '$(CLONE)'
+	rm -rf $(VENV)/graphiti/source
+	$(RUN) -m pip download -q --no-deps --no-binary graphiti-core -d $(VENV)/graphiti/source \
+		"$$($(RUN) -m pip list --format freeze | grep -i '^graphiti.core==')"
+	$(RUN) tests/integrations/graphiti_kit/adapter.py $(VENV)/graphiti/source/*.tar.gz
 
 # CLONE is where github.com/langchain-ai/langgraph is checked out. LangGraph gets an environment of its own.
 .PHONY: test-langgraph

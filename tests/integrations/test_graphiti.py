@@ -13,7 +13,7 @@ from tests.docs.doc_blocks import read_page
 from tests.docs.doc_runner import ROOT, PageRun
 from tests.end_to_end.processes import Ports, served
 
-pytest.importorskip("graphiti_core", reason="needs Graphiti: run `make test-graphiti CLONE=...`")
+pytest.importorskip("graphiti_core", reason="needs Graphiti: run `make test-graphiti`")
 
 from graphiti_core.search import search_config_recipes, search_utils
 from graphiti_core.search.search_filters import SearchFilters

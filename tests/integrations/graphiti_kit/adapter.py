@@ -1,10 +1,11 @@
-"""Runs Graphiti's database tests on ``MemoraDBDriver`` alone. The arguments are a clone's path, then pytest's.
+"""Runs Graphiti's database tests on ``MemoraDBDriver`` alone. The arguments are its source archive, then pytest's.
 
-The tests come from the clone, and graphiti-core from the environment. Scripted models replace OpenAI's.
+The tests come from the archive, and graphiti-core from the environment. Scripted models replace OpenAI's.
 """
 
 import os
 import sys
+import tarfile
 from pathlib import Path
 
 import pytest
@@ -14,9 +15,8 @@ from memoradb.integrations.graphiti import MemoraDBDriver
 
 # The only other file that uses a database, test_entity_exclusion_int.py, tests what a real model extracts.
 FILES = ["test_node_int.py", "test_edge_int.py", "test_graphiti_int.py", "test_graphiti_mock.py", "test_add_triplet.py"]
-# These contradict Graphiti's own code. Its CI runs test_add_triplet.py on no database.
+# These contradict Graphiti's own code, and fail alike with its Kuzu driver. Its CI runs them on no database.
 OUTDATED = {
-    "test_episode_mentions_reranker": "Graphiti now scores an entity without mentions 0, not infinity",
     "test_add_triplet_updates_labels": "Graphiti also returns the label Entity",
     **{
         f"test_add_triplet_invalid_{which}": "Graphiti creates unknown entities instead of raising an error"
@@ -33,14 +33,15 @@ async def graph_driver(request):
 
 
 @pytest.fixture(autouse=True)
-def complete_mocks(request, mock_embedder):
-    """Give the mock models of older clones the answers that graphiti-core 0.31 asks for in ``add_triplet``."""
-
-    async def create_batch(texts):
-        return [await mock_embedder.create(text) for text in texts]
-
-    mock_embedder.create_batch.side_effect = create_batch
+def complete_mocks(request):
+    """Give the mock models of test_add_triplet.py the answers that ``add_triplet`` asks for."""
     if request.path.name == "test_add_triplet.py":
+        embedder = request.getfixturevalue("mock_embedder")
+
+        async def create_batch(texts):
+            return [await embedder.create(text) for text in texts]
+
+        embedder.create_batch.side_effect = create_batch
         request.getfixturevalue("mock_llm_client").generate_response.return_value.setdefault("entity_resolutions", [])
 
 
@@ -53,10 +54,14 @@ def pytest_collection_modifyitems(items):
 
 if __name__ == "__main__":
     os.environ |= {f"DISABLE_{name}": "1" for name in ("NEO4J", "FALKORDB", "KUZU", "NEPTUNE")}
-    clone = Path(sys.argv[1]).resolve()
-    sys.path.insert(0, str(clone))
+    archive = Path(sys.argv[1]).resolve()
+    with tarfile.open(archive) as packed:
+        packed.extractall(archive.parent, filter="data")
+    source = archive.with_name(archive.name.removesuffix(".tar.gz"))
+    sys.path.insert(0, str(source))
     from tests import helpers_test
 
     helpers_test.graph_driver = graph_driver
     options = ["-q", "-ra", "-p", "no:cacheprovider", "--disable-warnings", *sys.argv[2:]]
-    sys.exit(pytest.main([*options, *(str(clone / "tests" / name) for name in FILES)], plugins=[sys.modules[__name__]]))
+    files = [str(source / "tests" / name) for name in FILES]
+    sys.exit(pytest.main([*options, *files], plugins=[sys.modules[__name__]]))
