@@ -482,6 +482,9 @@ def index_union(p: Pieces) -> str:
 
 
 def expand_halves(p: Pieces) -> str:
+    if p.chance(50):
+        ends = f"{p.simple('a')} AND {p.simple('d')}"
+        return f"MATCH {p.chain('a', 'b', 'c', 'd')} WHERE {ends} RETURN a.id AS i, b.id AS j, c.id AS k, d.id AS l"
     return hash_join(p) if p.chance(40) else multiway_intersection(p)
 
 

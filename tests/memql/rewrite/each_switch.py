@@ -2,7 +2,8 @@
 
 ``biased`` generates queries that trigger the switch. Each runs with only that switch disabled and with only that switch
 enabled, under varying batch sizes and kernel modes. A switch gets 2,000 queries (``MEMORADB_EACH_RULE_QUERIES``) or
-twelve seconds (``MEMORADB_EACH_RULE_SECONDS``), whichever ends first. The test fails if the switch never fires.
+twelve seconds (``MEMORADB_EACH_RULE_SECONDS``), whichever ends first. The test fails if the switch fires too rarely or
+too many queries are errors. A slow machine may see too few queries to judge that, so it then goes on past the time.
 """
 
 from __future__ import annotations
@@ -45,11 +46,8 @@ KERNELS: tuple[KernelUse, ...] = ("auto", "always", "never")
 def generated(name: str, once: CompileOnce) -> Iterator[tuple[Bench, Prepared]]:
     """Graphs and queries for one switch."""
     bench: Bench | None = None
-    began = time.monotonic()
     try:
         for number in range(QUERIES):
-            if time.monotonic() - began > SECONDS:
-                return
             if number % QUERIES_PER_GRAPH == 0 or bench is None:
                 if bench is not None:
                     bench.close()
@@ -115,7 +113,18 @@ def check_switch(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)
     watched = Watched(monkeypatch) if of_kernels else None
     fired = looked = compared = answered = 0
+    until = time.monotonic() + SECONDS
+
+    def shortfall() -> str | None:
+        if answered < ANSWERED_SHARE * compared:
+            return f"only {answered} of {compared} queries are no error"
+        if fired < max(1, FIRED_SHARE * looked):
+            return f"{name} fires on {fired} of {looked} queries"
+        return None
+
     for number, (bench, prepared) in enumerate(generated(name, once)):
+        if time.monotonic() > until and not shortfall():
+            break
         try:
             comparison = Comparison(bench, prepared)
         except Exhausted:
@@ -139,5 +148,4 @@ def check_switch(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
             )
         compared += 1
         answered += comparison.expected.error is None
-    assert answered >= ANSWERED_SHARE * compared, f"only {answered} of {compared} queries are no error"
-    assert fired >= max(1, FIRED_SHARE * looked), f"{name} fires on {fired} of {looked} queries"
+    assert not shortfall()

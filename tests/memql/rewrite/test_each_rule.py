@@ -13,7 +13,7 @@ def test_every_switch_has_queries_that_make_it_fire() -> None:
     assert set(BIASED) == set(switches())
 
 
-@pytest.mark.timeout(SECONDS + 60)
+@pytest.mark.timeout(SECONDS + 300)
 @pytest.mark.parametrize("name", [name for name in switches() if not name.startswith(KERNEL)])
 def test_a_rule_changes_no_answer(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     check_switch(name, monkeypatch)
