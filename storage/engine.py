@@ -243,7 +243,8 @@ class Engine:
             vfs.make_directory(f"{path}/log")
             clock = clock or SystemClock()
             began = clock.monotonic_ns()
-            store, reader, checkpoint = recover(vfs, path, uuid, progress, postpones=background)
+            with signals.allowed():  # it can take long, and only reads
+                store, reader, checkpoint = recover(vfs, path, uuid, progress, postpones=background)
             recovery_ns = clock.monotonic_ns() - began
             upgrade_directory(vfs, path)
             writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path)

@@ -9,6 +9,7 @@ import pytest
 
 import memoradb
 from memoradb.sharing.holder import holder_of
+from memoradb.sharing.open import hold
 from memoradb.storage.opening.check import check
 from tests.interrupts import interrupted
 from tests.storage.killed import copy_as_if_killed
@@ -83,6 +84,45 @@ def test_a_signal_anywhere_leaves_the_database_whole(tmp_path, work, step):
         assert not check(str(tmp_path / name)).problems
         with memoradb.open(tmp_path / name) as db:
             assert db.snapshot().state_hash() == state
+
+
+@pytest.fixture
+def killed(tmp_path):
+    with memoradb.open(tmp_path / "live") as db:
+        point_statement(db)
+        db.checkpoint()
+        point_statement(db)
+        return copy_as_if_killed(tmp_path / "live", tmp_path / "killed")
+
+
+@pytest.mark.parametrize("nodes", [0, 2], ids=["new", "killed"])
+def test_a_signal_while_opening_releases_the_directory_and_loses_nothing(tmp_path, killed, nodes):
+    opened = {}
+
+    def work(path):
+        opened["db"] = memoradb.open(path)
+
+    for point in count(0, 29):
+        path = copy_as_if_killed(killed, tmp_path / str(point)) if nodes else tmp_path / str(point)
+        was_interrupted = interrupted(partial(work, path), point)
+        if opened:
+            opened.pop("db").close()
+        assert holder_of(str(path)) is None
+        with memoradb.open(path) as db:
+            assert db.execute("MATCH (n) RETURN count(n)").value() == nodes
+        if not was_interrupted:
+            break
+    assert point > 100
+
+
+def test_a_signal_stops_recovery_at_once(killed):
+    def interrupt(done, total):
+        signal.raise_signal(signal.SIGINT)
+        pytest.fail("the signal was held back")
+
+    with pytest.raises(KeyboardInterrupt) as raised:
+        hold(str(killed), progress=interrupt)
+    assert raised.value.__context__ is None and holder_of(str(killed)) is None
 
 
 def test_a_signal_while_closing_releases_the_directory_and_loses_nothing(tmp_path):

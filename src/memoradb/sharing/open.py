@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from memoradb import database
+from memoradb.core import signals
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.limits import HISTORY_VIEW_BYTES
@@ -94,9 +95,11 @@ def open(
         raise ConfigurationError("The path of a database is not empty.", hint="None opens one in memory.")
     if PROGRAM.get() is None:  # a command has no settings of its own, and leaves the hooks their holder
         dismiss(where)
-    found = attach(where, "wire", partial(hold, where, **settings))
-    if isinstance(found, Database):
-        return found
+    match attach(where, "wire", partial(hold, where, **settings)):
+        case Database() as held:  # not ``isinstance``: a call would let Ctrl-C in before the caller has it
+            return held
+        case found:
+            pass
     from .joined import JoinedDatabase
 
     with ExitStack() as stack:
@@ -118,14 +121,19 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
         DatabaseLocked: another process has the directory open.
         MemoraDBError: see ``open``.
     """
-    door = claim.door if claim else Door()
+    door = held = None
     try:
-        held = database.open_here(directory, note=door.note, lock=claim.lock if claim else None, **settings)
+        with signals.held():  # otherwise Ctrl-C could leave the directory locked by a database that nobody can close
+            door = claim.door if claim else Door()
+            held = database.open_here(directory, note=door.note, lock=claim.lock if claim else None, **settings)
+            held.closing = door
+            door.open(held)
     except BaseException:
-        if claim:
+        if held is not None:
+            held.close()
+        elif claim:
             claim.release()
-        door.close()
+        elif door:
+            door.close()
         raise
-    held.closing = door
-    door.open(held)
     return held
