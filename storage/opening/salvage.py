@@ -35,6 +35,7 @@ from ..checkpoint.manifest import (
 )
 from ..checkpoint.opener import open_store
 from ..disk.vfs import RealVfs, Vfs
+from ..log.boundaries import boundaries, uncompressed
 from ..log.groups import states_of
 from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader, SegmentEnd
@@ -327,7 +328,7 @@ class _Salvage:
             vfs.make_directory(f"{target}/{path.rpartition('/')[0]}")
             self._copy_file(path if vfs.exists(f"{self._source}/{path}") else path + PACKED)
         base, end = run.base, run.reader.end
-        if base is not None and (end is None or base.place.segment == START.segment):
+        if base is not None and (end is None or base.place.segment == START.segment or self._is_cut_off(base.place)):
             # A log that has segment 1 is assumed to be complete. This one is not, so write a new segment.
             kept = self._write_log(run.reader.place if end is None else base.place, run.reader.sequence, uuid, kept)
         elif end is not None:
@@ -340,6 +341,12 @@ class _Salvage:
         write_superblock(vfs, target, Superblock(1, reader.sequence, states_of(reader.groups)))
         # Write the identity last, so that an incomplete copy is not recognised as a database.
         write_identity(vfs, target, uuid)
+
+    def _is_cut_off(self, place: LogPlace) -> bool:
+        """Return whether a segment is damaged before a place in it."""
+        path = f"{self._source}/log/{segment_name(place.segment)}"
+        found = boundaries(uncompressed(self._vfs.map(path), path), path)
+        return not any((end.sequence, end.crc) == (place.sequence, place.crc) for end in found)
 
     def _copy_file(self, path: str, size: int | None = None, length: int = 0) -> None:
         """Copy a file, or only its first ``size`` bytes padded with zeros to ``length``."""
