@@ -6,6 +6,7 @@ from itertools import count
 from memoradb.backup.repository import Repository
 from memoradb.backup.restore import restore
 from memoradb.backup.sender import back_up
+from memoradb.backup.target import Stat
 from memoradb.core.clock import ManualClock
 from memoradb.memql.session import QueryEngine
 from memoradb.storage.disk.vfs_memory import MemoryVfs
@@ -39,7 +40,7 @@ class Store:
         self.before("read", name)
         return self.objects.get(name)
 
-    def write(self, name, data):
+    def write(self, name, data, durable=False):
         self.before("write", name)
         self.objects[name] = bytes(data)
 
@@ -50,6 +51,11 @@ class Store:
     def list(self, folder):
         self.before("list", folder)
         return [name for name in self.objects.copy() if name.startswith(folder)]
+
+    def stat(self, folder):
+        """Like a disk that decays, give no sign of a change but the size."""
+        found = {name: self.objects.get(name) for name in self.list(folder)}
+        return {name: Stat(len(data), None) for name, data in found.items() if data is not None}
 
     def delete(self, names):
         self.before("delete", "")

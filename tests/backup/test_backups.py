@@ -169,7 +169,7 @@ def test_only_a_copy_of_the_end_may_continue_a_backup(tmp_path):
     assert site.store.objects == before
     with site.store.restored(tmp_path) as copy:
         QueryEngine(copy).execute("CREATE ()")
-        assert back_up(copy.path, site.store).sent_objects == 2
+        assert back_up(copy.path, site.store).sent_objects == 3  # the log, a manifest and its copy
     with pytest.raises(BackupError, match="changes that this database lacks"):
         site.write(3).back_up()
 
@@ -177,20 +177,17 @@ def test_only_a_copy_of_the_end_may_continue_a_backup(tmp_path):
 def test_any_lost_or_damaged_object_is_reported_and_nothing_is_half_restored(tmp_path):
     (site := Site().write(3, True)).back_up()
     site.write(2, True).back_up()
-    for name, data in dict(site.store.objects).items():
+    for name in site.store.list("objects"):
+        data = site.store.objects[name]
         for damaged in (data[:-6], data[:-9] + bytes([data[-9] ^ 1]) + data[-8:], None):
             site.store.objects[name] = damaged
             with pytest.raises(BackupError, match="is damaged"):
                 restore(site.store, f"{tmp_path}/copy")
             assert not os.listdir(tmp_path)
-            if name.startswith("objects"):
-                assert (site.back_up(repair=True).sent_objects, site.store.objects[name]) == (1, data)
-        if name.startswith("objects"):
-            del site.store.objects[name]
-            assert name in verify(site.store).problems[0]
-            assert site.back_up().sent_objects == 1
-        assert site.store.objects[name] in (data, None)
-        site.store.objects[name] = data
+            assert (site.back_up(repair=True).sent_objects, site.store.objects[name]) == (1, data)
+        del site.store.objects[name]
+        assert name in verify(site.store).problems[0]
+        assert (site.back_up().sent_objects, site.store.objects[name]) == (1, data)
 
 
 @pytest.mark.parametrize("part", ["/log/wal-00000001", "/nodes/"])
@@ -231,15 +228,15 @@ def test_an_interrupted_restore_keeps_what_it_has_fetched(tmp_path, error):
     assert check(restore(site.store, f"{tmp_path}/copy").directory).state_hash == site.hashes[5].hex()
 
 
-def test_salvage_needs_only_the_first_manifest_and_the_latest_log(tmp_path):
+def test_salvage_needs_only_the_latest_log(tmp_path):
     (site := Site().write(6, True)).back_up()
     site.write().back_up()
     objects = Repository.open(site.store).objects()
     latest = sorted({name for name, _ in objects.values() if "/log/" in name})[-2:]
-    for stored in site.store.objects.keys() - {"manifests/000000000001"}:
+    for stored in site.store.objects:
         try:
             with Store(site.store.objects | {stored: b"!"}).restored(tmp_path, salvage=True) as copy:
-                assert copy.store.state_hash() == site.hashes[7 if stored in objects else 6]
+                assert copy.store.state_hash() == site.hashes[7]
             assert check(copy.path).problems == []
         except BackupError:
             assert objects[stored][0] in latest
@@ -355,7 +352,8 @@ def test_a_follower_keeps_few_objects_and_a_restore_survives_their_merging(tmp_p
         for _ in range(0 if done else 30):
             site.write()
             follower.step()
-            assert follower.status().behind_positions == 0 and len(site.store.objects) <= 10
+            assert follower.status().behind_positions == 0 and len(site.store.list("objects")) <= 5
+            assert len(site.store.list("manifests")) <= 2 * 5
 
     follow()
     assert check(restore(site.store, str(tmp_path), progress=follow).directory).state_hash == site.hashes[30].hex()

@@ -84,7 +84,7 @@ def test_the_scheduled_commands_run_and_an_encrypted_backup_shows_nothing(db):
         assert command(*shlex.split(local)).exit_code == 0
     assert not set(os.listdir("plain/objects")) & set(os.listdir("sealed/objects"))
     for file in Path("sealed").glob("*/*"):
-        assert re.fullmatch("[-0-9a-f]+", file.name)
+        assert re.fullmatch(r"[-0-9a-f]+(\.copy)?", file.name)
         assert not re.search(f"peanuts|Allergy|dummy|{db.storage.uuid}".encode(), file.read_bytes())
     assert "dummy" not in command("config", "--backup", "sealed", "--backup-key-command", "echo dummy").output
     with pytest.raises(ConfigurationError, match="wrong key"), serve(path="other", backup="sealed", backup_key=b"x"):

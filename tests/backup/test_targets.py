@@ -48,6 +48,7 @@ def check_promises(target):
     assert [target.create("manifests/1", data) for data in (b"one", b"one", b"two")] == [True, False, False]
     assert (target.read("objects/a"), target.read("manifests/1")) == (b"first", b"one")
     assert target.list("objects") == ["objects/a"]
+    assert {name: stat.size for name, stat in target.stat("objects").items()} == {"objects/a": 5}
     target.delete(["objects/missing", "objects/a"])
     assert target.list("objects") == []
 
@@ -198,11 +199,11 @@ def test_a_new_key_rewrites_no_object_and_locks_out_the_old_one(tmp_path):
     unlock(folder, b"dummy", create=True).write("objects/a", b"data")
     sealed = folder.read("objects/a")
     change_key(folder, b"dummy", b"new")
-    assert (folder.read("objects/a"), folder.list("keys")) == (sealed, ["keys/00000002"])
+    assert (folder.read("objects/a"), folder.list("keys")) == (sealed, ["keys/00000002", "keys/00000002.copy"])
     assert unlock(folder, b"new", create=False).read("objects/a") == b"data"
     fails(ConfigurationError, "wrong key", lambda: unlock(folder, b"dummy", create=True))
     fails(ConfigurationError, "is encrypted", lambda: unlock(folder, None, create=True))
     unlock(plain, None, create=True)
     fails(ConfigurationError, "not encrypted", lambda: unlock(plain, b"dummy", create=True))
-    folder.delete(["keys/00000002"])
+    folder.delete(folder.list("keys"))
     fails(BackupError, "lost", lambda: unlock(folder, None, create=True))

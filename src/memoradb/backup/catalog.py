@@ -26,6 +26,8 @@ class Piece(Struct, frozen=True, array_like=True, gc=False):
     crc: int
     epoch: int
     """The number of the latest full manifest when it was sent."""
+    stored_size: int = 0
+    """The size of its object before encryption, or 0 if an older version sent it."""
 
 
 class Mark(Struct, frozen=True, array_like=True, gc=False):
@@ -102,6 +104,11 @@ class Catalog(Struct, omit_defaults=True):
     def marks(self, stretch: int, folder: str) -> dict[str, Mark]:
         """Return the marks of a stretch's segments (``log``) or checkpoints (``metadata``) by name, oldest first."""
         return {name: mark for name in self.names(stretch, folder) if (mark := self.files[name].mark)}
+
+    def bases(self, stretch: Stretch) -> list[Mark]:
+        """Return the start of a stretch and its checkpoints, oldest first."""
+        marks = {stretch.first, *self.marks(stretch.number, "metadata").values()}
+        return sorted(marks, key=lambda mark: mark.checkpoint)
 
     def name_of(self, stretch: int, path: str) -> str:
         """Return the name under which a file of the data directory is, or would be, listed."""

@@ -2,7 +2,7 @@
 
 A random *master key* encrypts each object with AES-256-GCM, bound to its name, and keys the hashes in names. The user's
 key, stretched by scrypt, encrypts only the master key, in the newest object under ``keys/``. A plain backup has such a
-*key slot* too, so that a plain and an encrypted backup cannot start in one place.
+*key slot* too, so that a plain and an encrypted backup cannot start in one place. Each slot is stored twice.
 """
 
 from __future__ import annotations
@@ -15,15 +15,17 @@ from collections.abc import Sequence
 from typing import Final
 
 import msgspec
+import zstandard
 
 from memoradb.core.errors import BackupError, ConfigurationError
 
 from .keys import VARIABLE
 from .repository import DAMAGE_HINT, Damaged
-from .target import Target
+from .target import COPY, Stat, Target
 
 FORMAT: Final = 1
 NONCE_BYTES: Final = 12
+TAG_BYTES: Final = 16
 
 
 class KeySlot(msgspec.Struct):
@@ -34,12 +36,17 @@ class KeySlot(msgspec.Struct):
     sealed: bytes
 
 
+class _SlotDamaged(BackupError):
+    """A key slot cannot be decoded."""
+
+
 class Encrypted:
     """A ``Target`` that encrypts what it stores in another."""
 
-    def __init__(self, inner: Target, master: bytes, key: bytes) -> None:
+    def __init__(self, inner: Target, master: bytes, key: bytes, slot: int = 1) -> None:
         self.location = inner.location
-        self._inner, self._master, self._key = inner, master, key
+        self._inner, self._master, self._key, self._slot = inner, master, key, slot
+        self._slots = inner.stat("keys")
         self._for_contents, self._for_names = master[:32], master[32:]
 
     def read(self, name: str) -> bytes | None:
@@ -49,14 +56,39 @@ class Encrypted:
             raise Damaged(f"{name} in {self.location} is damaged or was altered.", hint=DAMAGE_HINT)
         return data
 
-    def write(self, name: str, data: bytes | memoryview) -> None:
-        self._inner.write(name, _seal(self._for_contents, name, data))
+    def write(self, name: str, data: bytes | memoryview, durable: bool = False) -> None:
+        self._inner.write(name, _seal(self._for_contents, name, data), durable)
 
     def create(self, name: str, data: bytes) -> bool:
-        if not _slots(self._inner):  # the target was emptied under a continuous backup, which starts over
-            if not self._inner.create(_name(1), _encode(self._master, self._key)):
-                raise BackupError(f"Another backup has started in {self.location}.")
+        if not (slots := self._inner.stat("keys")) or slots != self._slots:
+            self._mend_slot()
         return self._inner.create(name, _seal(self._for_contents, name, data))
+
+    def _mend_slot(self) -> None:
+        """Write the key slot again if it was damaged or removed under a continuous backup, but not after a rekey."""
+        inner = self._inner
+        if not _slots(inner) and not inner.create(_name(self._slot), _encode(self._master, self._key)):
+            raise BackupError(f"Another backup has started in {self.location}.")
+        if _slots(inner)[-1:] == [self._slot]:
+            try:
+                master, raw = _open_slot(inner, self._slot, self._key)
+            except (BackupError, ConfigurationError):
+                if not self._is_own():
+                    raise
+                master, raw = self._master, _encode(self._master, self._key)
+            if master != self._master:
+                raise BackupError(f"Another backup has started in {self.location}.")
+            _write_slot(inner, self._slot, raw)
+        self._slots = inner.stat("keys")
+
+    def _is_own(self) -> bool:
+        """Return whether this master key has sealed one of the manifests."""
+        sealed = ((name, _read(self._inner, name)) for name in self._inner.list("manifests"))
+        return any(_unseal(self._for_contents, name, data) for name, data in sealed)
+
+    def stat(self, folder: str) -> dict[str, Stat]:
+        found = self._inner.stat(folder).items()
+        return {name: Stat(max(0, size - NONCE_BYTES - TAG_BYTES), version) for name, (size, version) in found}
 
     def list(self, folder: str) -> list[str]:
         return self._inner.list(folder)
@@ -69,7 +101,7 @@ class Encrypted:
 
 
 def unlock(target: Target, key: bytes | None, create: bool) -> Target:
-    """Return a target as its key shows it. With ``create``, an empty target gets its key slot.
+    """Return a target as its key shows it. With ``create``, a new or half damaged key slot is written.
 
     Raises:
         ConfigurationError: the key is wrong, missing, or given for a plain backup.
@@ -83,19 +115,27 @@ def unlock(target: Target, key: bytes | None, create: bool) -> Target:
                 return target
             hint = "A new backup needs an empty place." if create else None
             raise BackupError(f"There is no backup in {target.location}, or its `keys` folder is lost.", hint=hint)
-    master = _master(target, slots[-1], key)
-    return Encrypted(target, master, key) if master and key else target
+    try:
+        master, raw = _open_slot(target, slots[-1], key)
+    except _SlotDamaged:
+        manifests = (_read(target, name) for name in target.list("manifests"))
+        if key is not None or not any(data.startswith(zstandard.FRAME_HEADER) for data in manifests):
+            raise
+        master, raw = None, _encode(b"", None)
+    if create:
+        _write_slot(target, slots[-1], raw)
+    return Encrypted(target, master, key, slots[-1]) if master and key else target
 
 
 def change_key(target: Target, old: bytes | None, new: bytes) -> None:
     """Encrypt the master key with another key, and delete the old slots. Raises like ``unlock``."""
-    if not (slots := _slots(target)) or not (master := _master(target, slots[-1], old)):
+    if not (slots := _slots(target)) or not (master := _open_slot(target, slots[-1], old)[0]):
         raise BackupError(f"There is no encrypted backup in {target.location}.")
     number = slots[-1] + 1
     if not target.create(_name(number), _encode(master, new)) or _slots(target)[-1] != number:
         raise BackupError(f"Another process has just changed the key of {target.location}.")
-    _master(target, number, new)  # read it back, since it is about to be the only one
-    target.delete([_name(slot) for slot in slots])
+    _write_slot(target, number, _open_slot(target, number, new)[1])  # read back, since it is about to be the only one
+    target.delete([_name(slot) + suffix for slot in slots for suffix in ("", COPY)])
 
 
 def _name(slot: int) -> str:
@@ -103,7 +143,35 @@ def _name(slot: int) -> str:
 
 
 def _slots(target: Target) -> list[int]:
-    return sorted(int(found[1]) for name in target.list("keys") if (found := re.fullmatch(r"keys/(\d{8})", name)))
+    names = (name.removesuffix(COPY) for name in target.list("keys"))
+    return sorted({int(found[1]) for name in names if (found := re.fullmatch(r"keys/(\d{8})", name))})
+
+
+def _read(target: Target, name: str) -> bytes:
+    try:
+        return target.read(name) or b""
+    except Damaged:
+        return b""
+
+
+def _write_slot(target: Target, number: int, raw: bytes) -> None:
+    """Write those copies of a key slot that differ from ``raw``."""
+    names = [name for name in (_name(number), _name(number) + COPY) if _read(target, name) != raw]
+    for name in names:
+        target.write(name, raw, durable=True)
+    if names and max(_slots(target), default=0) > number:  # a concurrent rekey must still lock out the old key
+        target.delete(names)
+
+
+def _open_slot(target: Target, number: int, key: bytes | None) -> tuple[bytes | None, bytes]:
+    """Return the master key and the contents of the first copy of a key slot that the key opens."""
+    errors: list[BackupError | ConfigurationError] = []
+    for raw in dict.fromkeys(_read(target, _name(number) + suffix) for suffix in ("", COPY)):
+        try:
+            return _master(target, number, raw, key), raw
+        except (BackupError, ConfigurationError) as error:
+            errors.append(error)
+    raise next((error for error in errors if isinstance(error, ConfigurationError)), errors[0])
 
 
 def _encode(master: bytes, key: bytes | None) -> bytes:
@@ -111,12 +179,13 @@ def _encode(master: bytes, key: bytes | None) -> bytes:
     return msgspec.json.encode(KeySlot(FORMAT, salt, _seal(_stretched(key, salt), "", master) if key else b""))
 
 
-def _master(target: Target, number: int, key: bytes | None) -> bytes | None:
+def _master(target: Target, number: int, raw: bytes, key: bytes | None) -> bytes | None:
     backup = f"The backup in {target.location}"
     try:
-        slot = msgspec.json.decode(target.read(_name(number)) or b"", type=KeySlot)
+        slot = msgspec.json.decode(raw, type=KeySlot)
     except (msgspec.MsgspecError, UnicodeError):
-        raise BackupError(f"{_name(number)} in {target.location} is damaged.") from None
+        hint = "Nothing can be decrypted without it. Back up to a new target."
+        raise _SlotDamaged(f"{_name(number)} in {target.location} is damaged.", hint=hint) from None
     if slot.format != FORMAT:
         raise BackupError(f"{backup} was made by a newer version.", hint="Upgrade MemoraDB.")
     if key is None:

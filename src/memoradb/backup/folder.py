@@ -14,6 +14,8 @@ from typing import Any, Final
 from memoradb.core.errors import DatabaseLocked, ForeignDirectory, TargetUnavailable
 from memoradb.storage.disk.vfs import RealVfs, translate
 
+from .repository import DAMAGE_HINT, Damaged
+from .target import Stat
 from .work import rest
 
 SLICE_BYTES: Final = 128 << 10
@@ -52,10 +54,14 @@ class Folder:
         except FileNotFoundError:
             return None
         except OSError as error:
+            if error.errno == errno.EIO:  # a bad sector, which writing the object again avoids
+                raise Damaged(f"{name} in {self.location} is damaged: {error.strerror}.", hint=DAMAGE_HINT) from error
             raise translate(error, f"{self.location}/{name}") from error
 
-    def write(self, name: str, data: bytes | memoryview) -> None:
+    def write(self, name: str, data: bytes | memoryview, durable: bool = False) -> None:
         self._store(name, data, os.replace)
+        if durable:
+            self._vfs.sync_directory(os.path.dirname(f"{self.location}/{name}"))
 
     def create(self, name: str, data: bytes) -> bool:
         if os.path.isdir(objects := f"{self.location}/objects"):
@@ -124,6 +130,18 @@ class Folder:
 
     def list(self, folder: str) -> list[str]:
         return [f"{folder}/{name}" for name in self._vfs.list(f"{self.location}/{folder}") if name[0] != "."]
+
+    def stat(self, folder: str) -> dict[str, Stat]:
+        found: dict[str, Stat] = {}
+        for name in self.list(folder):
+            try:
+                stat = os.stat(f"{self.location}/{name}")
+            except FileNotFoundError:  # removed since the listing
+                continue
+            except OSError as error:
+                raise translate(error, f"{self.location}/{name}") from error
+            found[name] = Stat(stat.st_size, (stat.st_mtime_ns, stat.st_ctime_ns))
+        return found
 
     def delete(self, names: Sequence[str]) -> None:
         for name in names:

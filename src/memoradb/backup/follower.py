@@ -17,8 +17,10 @@ from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.segment import segment_numbers
 
 from .keep import Keep
+from .scrub import Scrub
 from .sender import Sender
 from .target import Target
+from .work import rest
 
 INTERVAL_SECONDS: Final = 1.0
 RETRY_SECONDS: Final = 3.0
@@ -70,6 +72,7 @@ class Follower:
         if self._keep and self._keep.count:
             raise ConfigurationError(f'A continuous backup keeps a duration, such as "30d", not {keep!r} backups.')
         self._sender: Sender | None = None
+        self._scrub = Scrub(self._clock, rest, 1)
         self._hold: Hold | None = None
         self._sent_segment: int | None = None
         """The log's newest segment at the last successful round, or else at the first round."""
@@ -107,6 +110,7 @@ class Follower:
             self.step()
             self._stopping.wait(RETRY_SECONDS if self._error else INTERVAL_SECONDS)
         if not self._is_abandoned:
+            self._scrub.distrust()  # nothing checks the backup after this round
             self.step()
         self._replace_hold(None)
 
@@ -132,7 +136,7 @@ class Follower:
             self._sent_segment = self._newest_segment()
         if self._sender is None:
             target = self._connect()
-            self._sender = Sender(self._vfs, self._path, target, self._keep, self._committed, True, self._check)
+            self._sender = Sender(self._vfs, self._path, target, self._keep, self._committed, self._scrub, self._check)
         self._sender.send()
         self._position = self._sender.repository.catalog.newest.end.position
         segment = self._sender.segment or self._newest_segment()

@@ -22,6 +22,7 @@ from memoradb.core.errors import BackupError, ConfigurationError, DiskFull, Stor
 from memoradb.core.extras import import_extra
 
 from .aws import AwsSettings
+from .target import Stat
 
 T = TypeVar("T")
 
@@ -72,7 +73,7 @@ class ObjectStore:
 
         return self._retried(get)
 
-    def write(self, name: str, data: bytes | memoryview) -> None:
+    def write(self, name: str, data: bytes | memoryview, durable: bool = False) -> None:
         self._retried(lambda client: client.put(name, data, use_multipart=False), len(data))
 
     def create(self, name: str, data: bytes) -> bool:
@@ -97,7 +98,11 @@ class ObjectStore:
         return self._retried(put, len(data))
 
     def list(self, folder: str) -> list[str]:
-        return self._retried(lambda client: [item["path"] for page in client.list(folder) for item in page])
+        return [*self.stat(folder)]
+
+    def stat(self, folder: str) -> dict[str, Stat]:
+        items = self._retried(lambda client: [item for page in client.list(folder) for item in page])
+        return {item["path"]: Stat(item["size"], (item["e_tag"], item["last_modified"])) for item in items}
 
     def delete(self, names: Sequence[str]) -> None:
         def remove(some: Sequence[str], client: Any) -> None:

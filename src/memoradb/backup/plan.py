@@ -21,6 +21,10 @@ from .source import Source, checkpoint_mark
 SPACING_BYTES: Final = 16 << 20
 SPACING_TRANSACTIONS: Final = 50_000
 """The log between copied checkpoints. Replaying less than this is cheaper than sending a checkpoint."""
+COST_FACTOR: Final = 2
+SPACING_BYTES_MIN: Final = 8 << 10
+"""A small database's checkpoint is sent sooner, so that its latest state does not depend on every old piece: after this
+much log, if the files that the backup lacks are at most ``COST_FACTOR`` times as large as that log."""
 
 
 class Part(Struct, frozen=True):
@@ -48,7 +52,7 @@ class Plan:
         known = next((stretch for stretch in reversed(ours) if source.has(stretch.end)), None)
         if catalog.timeline not in ("", source.timeline) and known != catalog.newest:
             if not source.timeline.startswith(timeline_prefix(catalog.newest.end)):
-                raise self._diverged()
+                raise diverged(self._location)
         stretch = (known and self._extend(known)) or self._begin()
         self.segment = stretch and stretch.end.segment
         if stretch is None:
@@ -78,14 +82,16 @@ class Plan:
         if end != known.end:
             self._add_log(stretch, known.end)
         for manifest in manifests:
-            if _covers(end, manifest) and self._is_due(last, mark := checkpoint_mark(manifest), end):
+            if _covers(end, manifest) and self._is_due(last, manifest, end):
                 with suppress(HistoryUnavailable):
                     self._add_checkpoint(known.number, manifest)
-                    last = mark
+                    last = checkpoint_mark(manifest)
         return stretch
 
-    def _is_due(self, last: Mark, mark: Mark, end: Boundary) -> bool:
-        if mark.log_bytes - last.log_bytes >= SPACING_BYTES:
+    def _is_due(self, last: Mark, manifest: Manifest, end: Boundary) -> bool:
+        mark = checkpoint_mark(manifest)
+        lacking = sum(file.size for file in manifest.files if not self._is_copied(file.path))
+        if mark.log_bytes - last.log_bytes >= min(SPACING_BYTES, max(SPACING_BYTES_MIN, lacking // COST_FACTOR)):
             return True
         if mark.transaction - last.transaction >= SPACING_TRANSACTIONS:
             return True
@@ -122,19 +128,12 @@ class Plan:
         if stretch.end.position <= known.position:
             if source.is_member and stretch.end.time_us <= known.time_us:
                 return False
-            raise self._diverged()
+            raise diverged(self._location)
         if stretch.first.position < known.position:
             same = source.boundary_at(known.position) if source.is_member else None
             if same is None or (same.transaction, same.time_us) != (known.transaction, known.time_us):
-                raise self._diverged()
+                raise diverged(self._location)
         return True
-
-    def _diverged(self) -> BackupError:
-        return BackupError(
-            f"The backup at {self._location} has changes that this database lacks: one of the two comes from a "
-            "restored or copied directory.",
-            hint="Back this database up to a new target. The existing backup is unchanged.",
-        )
 
     def _add_log(self, stretch: Stretch, known: Boundary | None) -> None:
         for number in range((known or stretch.first).segment, stretch.end.segment + 1):
@@ -145,11 +144,11 @@ class Plan:
             elif len(data) > known.offset:
                 self.parts[name] = Part(data, known.offset)
 
-    def _add_checkpoint(self, stretch: int, manifest: Manifest) -> None:
-        def is_copied(path: str) -> bool:
-            return any(name in self.parts or name in self._catalog.files for name in (path, path + PACKED))
+    def _is_copied(self, path: str) -> bool:
+        return any(name in self.parts or name in self._catalog.files for name in (path, path + PACKED))
 
-        *files, (path, data) = self._source.checkpoint(manifest, is_copied).items()
+    def _add_checkpoint(self, stretch: int, manifest: Manifest) -> None:
+        *files, (path, data) = self._source.checkpoint(manifest, self._is_copied).items()
         self.parts |= {name: Part(content) for name, content in files}
         self.parts[f"{stretch}/{path}"] = Part(data, 0, checkpoint_mark(manifest))
 
@@ -161,6 +160,15 @@ class Plan:
             if file is None or file.size != len(data):
                 has_grown = file and crc32c(data[file.pieces[-1].offset : file.size]) == file.pieces[-1].crc
                 self.parts[name] = Part(data, file.size if file and has_grown else 0)
+
+
+def diverged(location: str) -> BackupError:
+    """Return the error for a database whose history is not that of the backup."""
+    return BackupError(
+        f"The backup at {location} has changes that this database lacks: one of the two comes from a restored or "
+        "copied directory.",
+        hint="Back this database up to a new target. The existing backup is unchanged.",
+    )
 
 
 def _covers(end: Boundary, manifest: Manifest) -> bool:

@@ -2,14 +2,16 @@
 
 Creating the next manifest is the only commit, and there are no locks. Most manifests hold a change. A full one starts
 an *epoch*, after which the objects of earlier epochs that it does not list can never be listed again, and are removed.
+Each manifest gets a copy after its commit, which readers use if the original is damaged or missing.
 """
 
 from __future__ import annotations
 
 import re
 import threading
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from contextlib import suppress
+from functools import cache
 from typing import Final
 
 import msgspec
@@ -23,8 +25,8 @@ from memoradb.storage.log.boundaries import Boundary
 from memoradb.storage.opening import directory
 from memoradb.storage.opening.copies import checkpoint_parts
 
-from .catalog import Catalog, File, Mark, Piece
-from .target import Target
+from .catalog import Catalog, File, Mark, Piece, Stretch
+from .target import COPY, Target
 from .work import in_threads
 
 FORMAT: Final = 1
@@ -34,7 +36,7 @@ SMALL_BYTES: Final = 256 << 10
 EPOCH_MANIFESTS: Final = 128
 """Manifests after which a full one is due."""
 
-_MANIFEST: Final = re.compile(r"manifests/(\d{12})")
+_MANIFEST: Final = re.compile(rf"manifests/(\d{{12}})(?:{re.escape(COPY)})?")
 _OBJECT: Final = re.compile(r"objects/(\d+)-\w{16,}")
 
 
@@ -47,7 +49,7 @@ class Damaged(BackupError):
 
 
 DAMAGE_HINT: Final = (
-    "`memoradb backup repair` replaces objects from the database. Without the database, try `restore --salvage`."
+    "`memoradb backup repair` mends it from the database. Without the database, try `restore --salvage`."
 )
 
 
@@ -72,7 +74,13 @@ class Repository:
         self._is_reader = is_reader
         self.catalog = Catalog()
         self.sent_bytes = self.sent_objects = self.removed_objects = 0
-        self._number = self._epoch = self._crc = 0
+        self._number = self._epoch = 0
+        self.chain: dict[int, int] = {}
+        """The checksums of the epoch's manifests, by number."""
+        self.fresh: set[str] = set()
+        """What has been written or read back since the sender last emptied this set."""
+        self.is_replaced = False
+        """Whether the manifests do not give ``catalog``, so that the next commit must write all of it."""
         self._lock = threading.Lock()
 
     @staticmethod
@@ -81,10 +89,13 @@ class Repository:
         found = Repository(target, is_reader=True)
         try:
             found.refresh()
-        except Damaged:
-            if not (salvage and (last := found._last_intact())):
+        except Damaged as error:
+            if not salvage:
                 raise
-            found._load(last)
+            found.recover()
+            if not found.catalog.stretches:
+                hint = "Only `memoradb backup repair` can write a new catalog, and it needs the database."
+                raise Damaged(error.message, hint=hint) from error
         if not found.catalog.stretches:
             raise BackupError(
                 f"There is no backup at {target.location}.",
@@ -114,28 +125,49 @@ class Repository:
     def _newest(self) -> int:
         return max(self._numbers(), default=0)
 
-    def _last_intact(self) -> int:
-        last = 0
-        with suppress(Damaged):
-            for number in range(min(self._numbers(), default=1), self._newest()):
-                self._manifest(number)
-                last = number
-        return last
+    def recover(self) -> Boundary | None:
+        """Take the latest catalog that intact manifests give, if any. Return the furthest end that any of them has."""
+        numbers, read = sorted(set(self._numbers()), reverse=True), cache(self._manifest)
+        changes: list[Catalog] = []
+        for number in numbers:
+            with suppress(Damaged):
+                changes.append(read(number)[0].catalog)
+        self.catalog, self._epoch = Catalog(next((change.database for change in changes if change.database), "")), 0
+        for number in numbers:
+            with suppress(Damaged):
+                self._load(number, read)
+                break
+        self._number, self.chain, self.is_replaced = max(numbers, default=0), {}, True
+        return next((change.newest.end for change in changes if change.stretches), None)
 
-    def _load(self, newest: int) -> None:
-        last = self._manifest(newest)
-        catalog, epoch, previous = Catalog(), last[0].epoch, 0
-        for number, (manifest, crc) in enumerate([*in_threads(self._manifest, range(epoch, newest)), last], epoch):
-            if manifest.epoch != epoch or (number > epoch and manifest.previous != previous):
-                raise self._damaged(_manifest_name(number), "does not continue the manifest before it")
+    def _load(self, newest: int, read: Callable[[int], tuple[_Manifest, int]] | None = None) -> None:
+        read = read or self._manifest
+        last = read(newest)
+        epoch = last[0].epoch
+        found = dict(enumerate([*in_threads(read, range(epoch, newest)), last], epoch))
+        for number in reversed(range(epoch, newest)):
+            if found[number][1] != (expected := found[number + 1][0].previous):
+                found[number] = self._manifest(number, expected)
+        catalog = Catalog()
+        for manifest, _ in found.values():
             catalog.apply(manifest.catalog)
-            previous = crc
-        self.catalog, self._number, self._epoch, self._crc = catalog, newest, epoch, previous
+        self.catalog, self._number, self._epoch = catalog, newest, epoch
+        self.chain, self.is_replaced = {number: crc for number, (_, crc) in found.items()}, False
 
-    def _manifest(self, number: int) -> tuple[_Manifest, int]:
-        raw = self.target.read(name := _manifest_name(number))
-        if raw is None:
+    def _manifest(self, number: int, crc: int | None = None) -> tuple[_Manifest, int]:
+        original, copy = manifest_names(number)
+        try:
+            return self._decoded(original, crc)
+        except Damaged:
+            with suppress(Damaged):
+                return self._decoded(copy, crc)
+            raise
+
+    def _decoded(self, name: str, crc: int | None) -> tuple[_Manifest, int]:
+        if (raw := self.target.read(name)) is None:
             raise self._damaged(name, "is missing")
+        if crc not in (None, crc32c(raw)):
+            raise self._damaged(name, "is not what the next manifest continues")
         try:
             text = _decompress(raw)
             found = msgspec.json.decode(text, type=_Formats)
@@ -148,19 +180,51 @@ class Repository:
         except (zstandard.ZstdError, msgspec.MsgspecError, UnicodeError) as error:
             raise self._damaged(name, f"cannot be read ({error})") from error
 
+    def read_manifest(self, name: str, number: int) -> bytes | None:
+        """Return one copy of a manifest of the epoch, or None unless it is intact."""
+        with suppress(Damaged):
+            if (raw := self.target.read(name)) is not None and crc32c(raw) == self.chain[number]:
+                return raw
+        return None
+
+    def mend_manifests(self, damaged: Collection[str]) -> bool:
+        """Write damaged manifests again from their other copies, and return whether each had an intact one."""
+        for number in self.chain:
+            names = manifest_names(number)
+            for name, other in (names, names[::-1]):
+                if name in damaged:
+                    if (raw := self.read_manifest(other, number)) is None:
+                        return False
+                    self._store(name, raw, durable=True)
+        return True
+
+    def replace(self, catalog: Catalog) -> None:
+        """Continue from another catalog, which the next commit publishes."""
+        self.catalog, self.is_replaced = catalog, True
+
     def commit(self, change: Catalog) -> None:
         """Publish a change whose pieces have been sent, or raise ``Overtaken``."""
-        self._create(change, self._epoch or 1)
-        self.catalog.apply(change)
+        if self.is_replaced:
+            self.catalog.apply(change)
+            self._create(self.catalog, self._number + 1)
+        else:
+            # Each manifest names the database, so that a repair cannot replace the backup of another one.
+            change.database = change.database or self.catalog.database
+            self._create(change, self._epoch or 1)
+            self.catalog.apply(change)
 
     def _create(self, catalog: Catalog, epoch: int) -> None:
-        manifest = _Manifest(FORMAT, directory.FORMAT, epoch=epoch, previous=self._crc, catalog=catalog)
+        previous = self.chain.get(self._number, 0)
+        manifest = _Manifest(FORMAT, directory.FORMAT, epoch=epoch, previous=previous, catalog=catalog)
         raw, number = _compress(msgspec.json.encode(manifest)), self._number + 1
+        original, copy = manifest_names(number)
         # The number may have been free only because a later epoch has removed its manifest.
-        if not self.target.create(_manifest_name(number), raw) or self._newest() != number:
+        if not self.target.create(original, raw) or self._newest() != number:
             raise Overtaken
-        self._count(len(raw))
-        self._number, self._epoch, self._crc = number, epoch, crc32c(raw)
+        self._count(original, len(raw))
+        self._store(copy, raw, durable=True)
+        self.chain = (self.chain if epoch == self._epoch else {}) | {number: crc32c(raw)}
+        self._number, self._epoch, self.is_replaced = number, epoch, False
 
     # --- epochs
 
@@ -198,7 +262,8 @@ class Repository:
         """Remove what earlier epochs have left behind."""
         unlisted = map(_OBJECT.fullmatch, sorted(self.target.list("objects") - self.objects().keys()))
         names = [match[0] for match in unlisted if match and int(match[1]) < self._epoch]
-        names += (_manifest_name(number) for number in self._numbers() if number < self._epoch)
+        manifests = map(_MANIFEST.fullmatch, sorted(self.target.list("manifests")))
+        names += (match[0] for match in manifests if match and int(match[1]) < self._epoch)
         if names:
             self.target.delete(names)
             self.removed_objects += len(names)
@@ -210,23 +275,35 @@ class Repository:
         return f"objects/{piece.epoch}-{self.target.conceal(content.hex())}"
 
     def send(self, name: str, offset: int, data: bytes | memoryview, present: Collection[str] = ()) -> Piece:
-        """Store a piece of a file, unless its object is among those ``present``."""
-        piece = Piece(offset, len(data), crc32c(data), self._epoch)
-        if (stored := self._object(name, piece)) not in present:
-            self.write(stored, data)
+        """Store a piece of a file, unless its object is among those ``present`` and is intact."""
+        contents = _contents(data)
+        piece = Piece(offset, len(data), crc32c(data), self._epoch, len(contents))
+        if (stored := self._object(name, piece)) in present and self.has_piece(name, piece):
+            self.fresh.add(stored)
+        else:
+            self._store(stored, contents)
         return piece
 
-    def write(self, stored: str, data: bytes | memoryview) -> None:
-        """Store the contents of a piece as the object ``stored``."""
-        if len(data) < SMALL_BYTES:
-            data = min(data, _compress(data), key=len)
-        self.target.write(stored, data)
-        self._count(len(data))
+    def resend(self, stored: str, data: bytes | memoryview) -> None:
+        """Store the contents of a piece again as the object ``stored``."""
+        self._store(stored, _contents(data), durable=True)
 
-    def _count(self, size: int) -> None:
+    def _store(self, name: str, data: bytes | memoryview, durable: bool = False) -> None:
+        self.target.write(name, data, durable)
+        self._count(name, len(data))
+
+    def _count(self, name: str, size: int) -> None:
         with self._lock:
+            self.fresh.add(name)
             self.sent_bytes += size
             self.sent_objects += 1
+
+    def has_piece(self, name: str, piece: Piece) -> bool:
+        """Return whether a piece's object is intact."""
+        with suppress(Damaged):
+            self._fetch(name, piece)
+            return True
+        return False
 
     def _fetch(self, name: str, piece: Piece) -> bytes:
         data = self.target.read(stored := self._object(name, piece))
@@ -283,12 +360,49 @@ class Repository:
         names = (catalog.name_of(stretch, path) for found in in_threads(paths, checkpoints) for path in found)
         return {name: catalog.files[name] for name in (*log, *names)}
 
+    def shortest(self, catalog: Catalog, stretch: Stretch, base: Mark, end: Boundary) -> dict[str, File]:
+        """Return the files that give the state at ``end`` from one checkpoint, without the history before it."""
+        # Only the first checkpoint shows whether a log with segment 1 is whole.
+        return self.parts(catalog, stretch.number, {base, stretch.first} if base.segment == 1 else {base}, end)
+
+    def latest(self) -> dict[str, File]:
+        """Return the files that the latest state needs."""
+        stretch = self.catalog.newest
+        return self.shortest(self.catalog, stretch, self.catalog.bases(stretch)[-1], stretch.end)
+
+    def without(self, lost: Collection[str]) -> Catalog:
+        """Return the catalog without the files ``lost``, and without the checkpoints and moments that need them."""
+        catalog = self.catalog
+        files, stretches = dict[str, File](), dict[int, Stretch]()
+        for number, stretch in catalog.stretches.items():
+            broken = {mark for name, mark in catalog.marks(number, "metadata").items() if name in lost}
+            bases = [
+                base
+                for base in catalog.bases(stretch)
+                if base not in broken and self.parts(catalog, number, {base}, stretch.end).keys().isdisjoint(lost)
+            ]
+            if bases[:1] != [stretch.first]:  # a log that still had segment 1 would seem whole
+                bases = [base for base in bases if base.segment > 1]
+            if bases:
+                stretches[number] = msgspec.structs.replace(stretch, first=bases[0])
+                past = catalog.names(number, PAST) if bases[0] == stretch.first else []
+                others = [*catalog.names(number, "questions"), *(past if set(past).isdisjoint(lost) else ())]
+                files |= {name: catalog.files[name] for name in others if name not in lost}
+                files |= self.parts(catalog, number, bases, stretch.end)
+        return msgspec.structs.replace(catalog, stretches=stretches, files=files)
+
     def _damaged(self, name: str, what: str) -> Damaged:
         return Damaged(f"The backup at {self.target.location} is damaged: {name} {what}.", hint=DAMAGE_HINT)
 
 
-def _manifest_name(number: int) -> str:
-    return f"manifests/{number:012d}"
+def manifest_names(number: int) -> tuple[str, str]:
+    """Return the names of a manifest and of its copy."""
+    return (name := f"manifests/{number:012d}"), name + COPY
+
+
+def _contents(data: bytes | memoryview) -> bytes | memoryview:
+    """Return what the object of a piece holds."""
+    return min(data, _compress(data), key=len) if len(data) < SMALL_BYTES else data
 
 
 def _compress(data: bytes | memoryview) -> bytes:

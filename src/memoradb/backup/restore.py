@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import gc
 import re
+import shutil
 import uuid
-from contextlib import closing, suppress
+from contextlib import closing, nullcontext, suppress
 from datetime import datetime
 from pathlib import Path
 from typing import Final
@@ -13,11 +15,14 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.core.codec import crc32c
+from memoradb.core.errors import CorruptionError, ForeignDirectory
 from memoradb.storage.disk.vfs import RealVfs
-from memoradb.storage.log.boundaries import Boundary, uncompressed
-from memoradb.storage.log.segment import decode_header, segment_name
+from memoradb.storage.log.boundaries import Boundary, boundaries, uncompressed
+from memoradb.storage.log.place import segments
+from memoradb.storage.log.segment import SegmentHeader, decode_header, encode_header, segment_name
 from memoradb.storage.log.superblock import Superblock, write_superblock
 from memoradb.storage.opening.directory import write_identity
+from memoradb.storage.opening.salvage import salvage as salvage_directory
 
 from .catalog import TIMELINE, Catalog, File, Piece, Stretch, path_of, timeline_prefix
 from .moments import Moment, locate
@@ -27,6 +32,7 @@ from .target import Target
 from .work import Meter, Progress, in_threads
 
 _QUESTION: Final = re.compile(rb'\n{"time_us":(\d+).*')
+_SCRATCH: Final = "salvage"
 _vfs: Final = RealVfs()
 
 
@@ -50,7 +56,8 @@ def restore(
 ) -> Restored:
     """Create a single database with the state and the history at a position or time, by default the latest.
 
-    With ``salvage``, fetch only an intact checkpoint and the log after it, and stop before a damaged manifest.
+    With ``salvage``, fetch only an intact checkpoint and the log after it, and stop before a lost manifest. If
+    that does not give the moment, the error names the latest position that is left.
 
     Raises:
         BackupError: there is no backup, or it is damaged or of a newer version.
@@ -60,19 +67,15 @@ def restore(
     moment = None if to is None else Moment.parse(to)
     repository = Repository.open(target, salvage)
     catalog = repository.catalog
-    stretch, end = locate(repository, catalog, moment)
-    if end != stretch.end:
-        catalog = _without_later_pieces(repository, catalog, stretch, end)
+    located = None
+    with suppress(Damaged) if salvage else nullcontext():
+        located = locate(repository, catalog, moment)
     with staged(directory) as stage:
-        if salvage:
-            size = _salvage(repository, catalog, stretch, end, stage, progress)
-        else:
-            size = _download(
-                repository, repository.needed(catalog, stretch.number, stretch.first, end), stage, progress
-            )
-        if end != stretch.end:
-            last = f"{stage}/log/{segment_name(end.segment)}"
-            _vfs.write_parts(last, [uncompressed(memoryview(_vfs.read(last)), last)[: end.offset]])
+        shutil.rmtree(f"{stage}/{_SCRATCH}", ignore_errors=True)  # left by an interrupted salvage
+        fetched = None
+        with suppress(Damaged) if salvage else nullcontext():
+            fetched = located and _fetch(repository, catalog, *located, stage, salvage, progress)
+        end, size = fetched or _piece_together(repository, moment, stage, progress)
         if moment is not None:
             _drop_questions_after(stage, moment.value if moment.is_time else end.time_us)
         for generation in (1, 2):
@@ -81,6 +84,28 @@ def restore(
         _vfs.write_atomically(f"{stage}/{TIMELINE}", f"{timeline_prefix(end)}{uuid.uuid4().hex}".encode())
         write_identity(_vfs, stage, catalog.database)
     return Restored(directory, end.position, end.transaction, end.time_us, size)
+
+
+def _fetch(
+    repository: Repository,
+    catalog: Catalog,
+    stretch: Stretch,
+    end: Boundary,
+    stage: str,
+    salvage: bool,
+    progress: Progress | None,
+) -> tuple[Boundary, int]:
+    """Download whole files up to ``end``, and return it with their size."""
+    if end != stretch.end:
+        catalog = _without_later_pieces(repository, catalog, stretch, end)
+    if salvage:
+        size = _salvage(repository, catalog, stretch, end, stage, progress)
+    else:
+        size = _download(repository, repository.needed(catalog, stretch.number, stretch.first, end), stage, progress)
+    if end != stretch.end:
+        last = f"{stage}/log/{segment_name(end.segment)}"
+        _vfs.write_parts(last, [uncompressed(memoryview(_vfs.read(last)), last)[: end.offset]])
+    return end, size
 
 
 def _without_later_pieces(repository: Repository, catalog: Catalog, stretch: Stretch, end: Boundary) -> Catalog:
@@ -96,20 +121,63 @@ def _salvage(
     repository: Repository, catalog: Catalog, stretch: Stretch, end: Boundary, stage: str, progress: Progress | None
 ) -> int:
     """Download the newest intact checkpoint and the log from there to ``end``, and return their size."""
-    marks = {stretch.first, *catalog.marks(stretch.number, "metadata").values()}
-    for mark in sorted(marks, key=lambda mark: -mark.checkpoint):
-        if mark.position <= end.position:
-            # Only the first checkpoint shows whether a log with segment 1 is whole.
-            bases = {mark, stretch.first} if mark.segment == 1 else {mark}
+    for base in catalog.bases(stretch)[:0:-1]:
+        if base.position <= end.position:
             with suppress(Damaged):
-                return _download(repository, repository.parts(catalog, stretch.number, bases, end), stage, progress)
+                return _download(repository, repository.shortest(catalog, stretch, base, end), stage, progress)
+    return _download(repository, repository.shortest(catalog, stretch, stretch.first, end), stage, progress)
+
+
+def _piece_together(
+    repository: Repository, moment: Moment | None, stage: str, progress: Progress | None
+) -> tuple[Boundary, int]:
+    """Salvage a directory made of all intact pieces, and return its end and size if it ends at the moment.
+
+    Unlike ``_salvage``, this reaches a checkpoint in a damaged segment, and the last commit before the damage.
+    """
+    catalog, scratch, reached = repository.catalog, f"{stage}/{_SCRATCH}", 0
+    wanted = moment or Moment(catalog.newest.end.position)
+    if wanted.is_time and wanted.includes(catalog.newest.end):
+        wanted = Moment(catalog.newest.end.position)
+    for stretch in sorted(catalog.stretches.values(), key=lambda stretch: -stretch.end.position):
+        if reached and not (wanted.includes(stretch.first) and wanted.value <= wanted.of(stretch.end)):
+            continue
+        _download(repository, {}, stage, None)  # removes what earlier attempts have fetched
+        log = catalog.names(stretch.number, "log")
+        names = [*log, *catalog.names(stretch.number, "metadata"), *(n for n in catalog.files if n == path_of(n))]
+        size = _download(repository, {name: catalog.files[name] for name in names}, f"{scratch}/in", progress, True)
+        for name, mark in catalog.marks(stretch.number, "log").items():
+            if not repository.has_piece(name, first := catalog.files[name].pieces[0]):
+                # The records after a checkpoint need only the segment's name from its header.
+                header = SegmentHeader(mark.segment, catalog.database, 0, 0, catalog.files[name].size)
+                with closing(_vfs.open(f"{scratch}/in/{path_of(name)}")) as file:
+                    file.write_at(0, encode_header(header)[: first.size])
+        position = 0
+        with suppress(CorruptionError, ForeignDirectory):
+            position = salvage_directory(f"{scratch}/in", f"{scratch}/out").position
+        gc.collect()  # Windows cannot move the files that the salvage's graph still maps
+        if position and Moment(position) == wanted:
+            for path in Path(scratch, "out").iterdir():
+                shutil.rmtree(Path(stage, path.name), ignore_errors=True)
+                path.replace(Path(stage, path.name))
+            shutil.rmtree(scratch)
+            last = segments(_vfs, f"{stage}/log")[-1][1]
+            return [*boundaries(uncompressed(memoryview(_vfs.read(last)), last), last)][-1], size
+        shutil.rmtree(scratch)
+        reached = max(reached, position)
+    damaged = f"The backup at {repository.target.location} is damaged"
+    if not reached:
+        raise Damaged(f"{damaged}, and has no intact state.", hint="Only a backup of the database can replace it.")
     raise Damaged(
-        f"The backup at {repository.target.location} is damaged, and cannot give position {end.position}.",
-        hint="Try an earlier moment.",
+        f"{damaged}, and cannot give {'that moment' if wanted.is_time else f'position {wanted.value}'}. The latest "
+        f"position that it can give is {reached}.",
+        hint=f"Restore with `--salvage --to {reached}`.",
     )
 
 
-def _download(repository: Repository, files: dict[str, File], stage: str, progress: Progress | None) -> int:
+def _download(
+    repository: Repository, files: dict[str, File], stage: str, progress: Progress | None, zeroes_damage: bool = False
+) -> int:
     """Durably write the files and return their size, keeping the intact pieces that an earlier attempt has left."""
     meter = Meter(progress, sum(file.size for file in files.values()))
     paths = {name: Path(stage, path_of(name)) for name in files}
@@ -125,7 +193,12 @@ def _download(repository: Repository, files: dict[str, File], stage: str, progre
         name, piece = job
         with closing(_vfs.open(path := str(paths[name]), create=True)) as file:
             if paths[name] not in left or crc32c(_vfs.map(path)[piece.offset :][: piece.size]) != piece.crc:
-                file.write_at(piece.offset, repository.read_piece(name, piece))
+                try:
+                    file.write_at(piece.offset, repository.read_piece(name, piece))
+                except Damaged:
+                    if not zeroes_damage:
+                        raise
+                    file.write_at(piece.offset, bytes(piece.size))
             file.sync()
         return piece.size
 

@@ -12,16 +12,18 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import BackupError, StorageError
+from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.checkpoint.manifest import PACKED
 from memoradb.storage.checkpoint.packed import PackedBytes, cold_cache
 from memoradb.storage.disk.vfs import RealVfs, Vfs
-from memoradb.storage.log.boundaries import uncompressed
+from memoradb.storage.log.boundaries import Boundary, uncompressed
 
 from .catalog import Catalog, File, Piece, path_of
 from .keep import Keep
-from .plan import Plan
+from .plan import Plan, diverged
 from .repository import PIECE_BYTES, Damaged, Overtaken, Repository
+from .scrub import Depth, Scrub
 from .source import Source
 from .target import Target
 from .work import THREADS, Meter, Progress, in_threads, rest
@@ -56,6 +58,9 @@ def back_up(
 ) -> BackedUp:
     """Send what the target lacks of a database, which may be open. Running it again resumes an interrupted backup.
 
+    It also compares the size of every object, reads back what the latest state needs and, for some seconds, older
+    history, and sends again what is damaged.
+
     Args:
         path: the data directory.
         target: the place of the backup.
@@ -63,17 +68,20 @@ def back_up(
         progress: see ``Progress``.
         committed: returns the engine's position. A member's files alone may not show that its last entries committed.
         gentle: use one thread and pause often, because this process also answers clients.
-        repair: read every object, and send the damaged ones again. Missing ones are always sent again.
+        repair: read back every object, write a new catalog if the manifests are lost, and drop the moments that need
+            what both the backup and the database have lost.
         vfs: the file system of ``path``.
-        clock: the time source for ``keep``.
+        clock: the time source for ``keep`` and for reading back.
 
     Raises:
         BackupError: the target holds another database or timeline, is damaged, or is busy.
         StorageError: the directory or the target failed. The backup still holds all that it held before.
     """
-    policy = None if keep is None else Keep(keep, clock or SystemClock())
-    sender = Sender(vfs or RealVfs(), path, target, policy, committed or int, gentle, progress)
-    sender.send(is_run=True, repair=repair)
+    clock = clock or SystemClock()
+    policy = None if keep is None else Keep(keep, clock)
+    scrub = Scrub(clock, rest, 1) if gentle else Scrub(clock, check_cancelled, THREADS)
+    sender = Sender(vfs or RealVfs(), path, target, policy, committed or int, scrub, progress)
+    sender.send("repair" if repair else "run")
     done = sender.repository
     end, total = done.catalog.newest.end, sum(file.size for file in done.catalog.files.values())
     counts = done.sent_bytes, done.sent_objects, done.removed_objects
@@ -90,89 +98,88 @@ class Sender:
         target: Target,
         keep: Keep | None,
         committed: Callable[[], int],
-        gentle: bool,
+        scrub: Scrub,
         progress: Progress | None,
     ) -> None:
         self.repository = Repository(target)
         self._vfs, self._path, self._keep, self._committed, self._progress = vfs, path, keep, committed, progress
-        self._rest, self._threads = (rest, 1) if gentle else (check_cancelled, THREADS)
+        self._scrub, self._rest, self._threads = scrub, scrub.rest, scrub.threads
         self.segment: int | None = None
         """The log segment that the next round starts in, if the backup has this directory's log."""
         self._run: int | None = None
         """The position recorded for ``keep``, so that a retry does not count as another backup."""
         self._must_list = True
-        """Whether the next round compares the target's objects with the catalog."""
+        """Whether the next round looks for objects that an interrupted backup has left."""
 
-    def send(self, is_run: bool = False, repair: bool = False) -> None:
-        """Run one round, which with ``is_run`` counts as a backup for ``keep``. After a failure, use a new sender."""
+    def send(self, depth: Depth = "round") -> None:
+        """Run one round, which counts as a backup for ``keep`` unless it is a "round". Do not reuse after a failure."""
         repository, lists = self.repository, self._must_list
-        damaged = self._damaged() if repair else set[str]()  # once, or a continuous backup would always overtake it
+        repository.fresh.clear()
         for _ in range(ATTEMPTS):
             with suppress(Overtaken):
-                repository.refresh()
-                plan, source = self._plan()
-                present = set(repository.target.list("objects") if lists else ()) - damaged
-                lost = self._resend(source, present) if lists else []
-                self._transfer(plan, present, is_run)
-                self._refuse_losses(lost)  # after new commits are safe, and before anything old is dropped
-                self.segment = plan.segment
-                self._must_list = self._tidy(lists)
-                return
+                plan, source = self._plan(self._refresh(depth))
+                self._transfer(plan, set(repository.target.list("objects") if lists else ()), depth != "round")
+                if depth != "round" or self._scrub.is_due:  # after new commits are safe, before anything is dropped
+                    self._mend(source, depth)
+                if not repository.is_replaced:
+                    self.segment = plan.segment
+                    self._must_list = self._tidy(lists)
+                    return
         raise BackupError(
             f"Another backup keeps writing to {repository.target.location}.", hint="Try again when it has finished."
         )
 
-    def _plan(self, attempts: int = ATTEMPTS) -> tuple[Plan, Source]:
+    def _refresh(self, depth: Depth) -> Boundary | None:
+        """Read the catalog. If a repair has to go back to an earlier one, return how far the backup had come."""
+        try:
+            self.repository.refresh()
+        except Damaged:
+            if depth != "repair":
+                raise
+            return self.repository.recover()
+        return None
+
+    def _plan(self, reached: Boundary | None, attempts: int = ATTEMPTS) -> tuple[Plan, Source]:
         try:
             with Source(self._vfs, self._path, self._committed(), self._rest) as source:
-                return Plan(source, self.repository.catalog, self._keep, self.repository.target.location), source
+                plan = Plan(source, self.repository.catalog, self._keep, self.repository.target.location)
+                if reached and not source.may_have_had(reached):
+                    raise diverged(self.repository.target.location)
+                return plan, source
         except StorageError as error:
             if attempts == 1 or isinstance(error, BackupError):
                 raise
         rest()  # files went away, as when a member adopts a checkpoint and drops even its held log
-        return self._plan(attempts - 1)
+        return self._plan(reached, attempts - 1)
 
-    def _damaged(self) -> set[str]:
-        """Read the catalog's objects, and return those that fail their checksums."""
-        self.repository.refresh()
-        objects, intact = self.repository.objects(), set[str]()
-
-        def read(stored: str) -> int:
-            with suppress(Damaged):
-                self.repository.read_piece(*objects[stored])
-                intact.add(stored)
-            return objects[stored][1].size
-
-        meter = Meter(self._progress, sum(piece.size for _, piece in objects.values()))
-        with closing(in_threads(read, objects, self._threads)) as sizes:
-            for size in sizes:
-                meter.add(size)
-        return objects.keys() - intact
-
-    def _resend(self, source: Source, present: Set[str]) -> list[str]:
-        """Send the objects again that the target has lost, and return those that the database has lost too."""
-        lost: list[str] = []
+    def _mend(self, source: Source, depth: Depth) -> None:
+        """Send again what the target has lost. If that is not possible, replace the catalog."""
         repository = self.repository
-        missing = {stored: found for stored, found in repository.objects().items() if stored not in present}
-        if missing and repository.refresh():
-            raise Overtaken
-        for stored, (name, piece) in missing.items():
+        damaged = self._scrub.damaged(repository, depth, self._progress if depth == "repair" else None)
+        if not damaged:
+            return
+        objects, lost = repository.objects(), set[str]()
+        if repository.refresh() and not damaged <= repository.objects().keys():
+            raise Overtaken  # another backup may have merged or dropped them
+        for stored in sorted(damaged & objects.keys()):
+            name, piece = objects[stored]
             found = (data[piece.offset : piece.offset + piece.size] for data in source.versions(path_of(name)))
-            data = next((data for data in found if crc32c(data) == piece.crc), None)
-            if data is None:
-                lost.append(stored)
+            if (data := next((data for data in found if crc32c(data) == piece.crc), None)) is None:
+                lost.add(name)
             else:
-                repository.write(stored, data)
-        return lost
-
-    def _refuse_losses(self, lost: list[str]) -> None:
-        needed = self.repository.objects() if lost else {}
-        for stored in filter(needed.__contains__, lost):
+                repository.resend(stored, data)
+        if repository.mend_manifests(damaged) and not lost:
+            return
+        remainder, catalog = repository.without(lost), repository.catalog
+        costs_history = remainder.stretches != catalog.stretches or any(f"/{PAST}/" in name for name in lost)
+        if costs_history and depth != "repair":
             raise Damaged(
-                f"The backup at {self.repository.target.location} is damaged: {stored} is lost, and the database "
-                f"no longer has {path_of(needed[stored][0])}.",
-                hint="Back up to a new target. New commits were sent, but only `restore --salvage` may reach them.",
+                f"The backup at {repository.target.location} is damaged: it has lost part of {min(lost)}, and the "
+                "database no longer has that file.",
+                hint="New commits were sent. `memoradb backup repair` drops the history up to the damage; to keep what "
+                "is left of it, back up to a new target instead.",
             )
+        repository.replace(remainder)
 
     def _transfer(self, plan: Plan, present: Set[str], is_run: bool) -> None:
         parts, change, catalog = plan.parts, plan.change, self.repository.catalog
@@ -195,7 +202,7 @@ class Sender:
         if is_run and {position, self._run}.isdisjoint(catalog.runs):
             self._run = position
             change.runs.append(position)
-        if change != Catalog():
+        if change != Catalog() or self.repository.is_replaced:
             self.repository.commit(change)
 
     def _tidy(self, collects: bool) -> bool:
@@ -208,6 +215,7 @@ class Sender:
         except Damaged:
             if repository.refresh():  # another backup has merged or dropped the pieces first
                 raise Overtaken from None
+            self._scrub.distrust()
             raise
         if is_due or collects:
             repository.collect()

@@ -15,7 +15,7 @@ from memoradb.storage.disk.holds import Hold, first_safe_segment
 from memoradb.storage.disk.vfs import Vfs, is_denied
 from memoradb.storage.log.boundaries import Boundary, boundaries, last_boundary, uncompressed
 from memoradb.storage.log.place import place_of, segments
-from memoradb.storage.log.segment import SegmentHeader, segment_name
+from memoradb.storage.log.segment import SegmentHeader, segment_name, segment_numbers
 from memoradb.storage.log.superblock import NAMES, read_superblock
 from memoradb.storage.opening.copies import checkpoint_parts, hold_checkpoint
 from memoradb.storage.opening.directory import IDENTITY, read_identity, read_seat
@@ -86,6 +86,11 @@ class Source(ExitStack):
         with suppress(ForeignDirectory):  # a segment that is not started yet
             return self._vfs.exists(file) and next(boundaries(self._records(end.segment), file, end.start), 0) == end
         return False
+
+    def may_have_had(self, end: Boundary) -> bool:
+        """Return False if the log shows that it does not lead through a boundary. Members differ in their offsets."""
+        oldest = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
+        return self.is_member or end.segment < oldest or self.has(end)
 
     def _read(self, number: int, start: int = 0) -> Iterator[Boundary]:
         file, sequence, offset = self._file(number), -1, start

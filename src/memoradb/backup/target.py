@@ -3,7 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Protocol
+from typing import Final, NamedTuple, Protocol
+
+COPY: Final = ".copy"
+"""Suffix of the second copy of a manifest or a key slot."""
+
+
+class Stat(NamedTuple):
+    """An object's size in bytes, and a value that changes when the object is written."""
+
+    size: int
+    version: object
 
 
 class Target(Protocol):
@@ -18,8 +28,8 @@ class Target(Protocol):
         """Return an object, or None if it does not exist."""
         ...
 
-    def write(self, name: str, data: bytes | memoryview) -> None:
-        """Store an object atomically. It must be durable before a later ``create`` takes effect."""
+    def write(self, name: str, data: bytes | memoryview, durable: bool = False) -> None:
+        """Store an object atomically. It must be durable at once, or else before a later ``create`` takes effect."""
         ...
 
     def create(self, name: str, data: bytes) -> bool:
@@ -28,6 +38,10 @@ class Target(Protocol):
 
     def list(self, folder: str) -> list[str]:
         """Return the full names of the complete objects in a folder, in any order."""
+        ...
+
+    def stat(self, folder: str) -> dict[str, Stat]:
+        """Like ``list``, but describe each object, which may take longer."""
         ...
 
     def delete(self, names: Sequence[str]) -> None:

@@ -16,9 +16,9 @@ from memoradb.storage.log.superblock import Superblock, write_superblock
 from memoradb.storage.opening.check import Check
 
 from .catalog import Catalog, File, path_of
-from .repository import Damaged, Repository
+from .repository import Damaged, Repository, manifest_names
 from .source import Source
-from .target import Target
+from .target import COPY, Target
 from .work import Meter, Progress
 
 CACHED_FILES: Final = 64
@@ -58,6 +58,7 @@ def verify(
     end = catalog.newest.end
     expected = "" if path is None else _source_hash(vfs or RealVfs(), path, catalog, target)
     meter, seen = Meter(progress, sum(file.size for file in catalog.files.values())), set[str]()
+    problems += _damaged_manifests(repository)
     for stretch in catalog.stretches.values():
         try:
             files = repository.needed(catalog, stretch.number, stretch.first, stretch.end)
@@ -71,6 +72,17 @@ def verify(
     if found and expected not in ("", found):
         problems.append(f"At position {end.position}, the backup has the state {found} and {path} has {expected}.")
     return Verified(end.position, end.transaction, end.time_us, found, expected, catalog.ranges, problems)
+
+
+def _damaged_manifests(repository: Repository) -> list[str]:
+    """Report the manifests of which only one copy is intact. Older versions wrote no second one."""
+    present, location = set(repository.target.list("manifests")), repository.target.location
+    names = [(name, number) for number in repository.chain for name in manifest_names(number)]
+    expected = [(name, number) for name, number in names if name in present or not name.endswith(COPY)]
+    damaged = [name for name, number in expected if repository.read_manifest(name, number) is None]
+    if damaged and Repository.open(repository.target).chain.keys().isdisjoint(repository.chain):
+        return []  # a concurrent backup has started another epoch
+    return [f"The backup at {location} is damaged: {name} is not intact, but its other copy is." for name in damaged]
 
 
 def _source_hash(vfs: Vfs, path: str, catalog: Catalog, target: Target) -> str:

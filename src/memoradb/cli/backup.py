@@ -65,7 +65,7 @@ def backup() -> None:
 @click.option("--keep", help="Drop what is older than a duration (36h, 7d) or a number of backups.")
 @_json_option
 def create(target: Backup, data: str | None, keep: str | None, as_json: bool) -> None:
-    """Send what TARGET lacks. An interrupted backup continues."""
+    """Send what TARGET lacks or has lost. An interrupted backup continues."""
     from memoradb.sharing.holder import holder_of
     from memoradb.sharing.members import is_member
     from memoradb.sharing.store import directory
@@ -106,7 +106,10 @@ def verify(target: Backup, data: str | None, as_json: bool) -> None:
 @store_option()
 @_json_option
 def repair(target: Backup, data: str | None, as_json: bool) -> None:
-    """Read every object, and send the damaged ones again with what is new."""
+    """Read every object, and send the damaged ones again with what is new.
+
+    It writes a new catalog if the manifests are lost, and drops old history that the database cannot send again.
+    """
     from memoradb.sharing.store import directory
 
     with _progress("Repairing") as report:
