@@ -95,10 +95,10 @@ def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: P
 
     # The second start skips installation and loading, so it is fast.
     with running(start(ports), cwd=checkout, env=clean_environment()) as server:
-        took = server.wait_for(READY, 60)
+        server.wait_for(READY, 60)
         assert "Loading" not in server.output
         assert "Installing" not in server.output
-        assert took < 10  # about one second on an idle machine, imports included
+        assert "Collecting" not in server.output and "npm" not in server.output
         stop(server)
 
 

@@ -119,21 +119,10 @@ except memoradb.MemoraDBError as error:
     ]
 
 
-def test_import_is_quick_and_loads_neither_numpy_nor_lark(installed: Environment, tmp_path: Path) -> None:
-    code = """
-import sys, time
-started = time.perf_counter()
-import memoradb
-took_ms = (time.perf_counter() - started) * 1e3
-heavy = [m for m in ("numpy", "lark", "scipy", "tornado", "mcp", "msgspec") if m in sys.modules]
-print(took_ms, *heavy)
-"""
-    run(installed.python, "-c", code, cwd=tmp_path)  # warms the bytecode cache
-    took, *heavy = min(
-        (run(installed.python, "-c", code, cwd=tmp_path).stdout.split() for _ in range(3)), key=lambda x: float(x[0])
-    )
-    assert heavy == []
-    assert float(took) < 150
+def test_import_loads_no_library_and_no_engine(installed: Environment, tmp_path: Path) -> None:
+    code = "import sys; before = {*sys.modules}; import memoradb; print(*{*sys.modules} - before)"
+    loaded = run(installed.python, "-c", code, cwd=tmp_path).stdout.split()
+    assert [name for name in loaded if name.partition(".")[0] not in sys.stdlib_module_names] == ["memoradb"]
 
 
 def test_the_help_of_a_command_loads_no_engine(installed: Environment, tmp_path: Path) -> None:

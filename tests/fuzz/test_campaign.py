@@ -11,10 +11,12 @@ from memoradb.fuzz.campaign import REGRESSIONS, Settings, quick, regression, rep
 from memoradb.fuzz.examine import MODES
 from memoradb.fuzz.oracles.engine import Bench
 from memoradb.fuzz.oracles.outcomes import Outcome
+from tests import campaigns
 
 
-def test_a_stress_campaign_finds_nothing():
-    report = stress(Settings(iterations=250, seed=20_240_517))
+@campaigns.seeds(quick=0, long=250, soak=3_000)
+def test_a_stress_campaign_finds_nothing(seeds):
+    report = stress(Settings(iterations=len(seeds), seed=20_240_517 + seeds.start))
     assert not report.findings, report.text()
     assert report.rows_share > 0.6
 

@@ -1,29 +1,23 @@
 """Fuzz the engine with random token streams and with mutated TCK queries and grammar examples.
 
-Every statement must return a result or raise a MemoraDB error within its time limit. ``MEMORADB_CAMPAIGN_SECONDS`` sets
-the time budget, and ``MEMORADB_CAMPAIGN_SEED`` makes a run reproducible.
+Every statement must return a result or raise a MemoraDB error within its time limit.
 """
 
 from __future__ import annotations
 
-import os
 import random
 import re
 import time
-from pathlib import Path
 
 import memoradb
 from memoradb.core.errors import MemoraDBError, MemQLSyntaxError
+from tests import campaigns
+from tests.grammar.grammar_examples import examples
+from tests.kit.kit_queries import kit_queries
 
-TESTS = Path(__file__).parents[1]
-from tests.grammar.grammar_examples import examples  # noqa: E402  # pyright: ignore[reportMissingImports]
-from tests.kit.kit_queries import kit_queries  # noqa: E402  # pyright: ignore[reportMissingImports]
-
-BUDGET_S = float(os.environ.get("MEMORADB_CAMPAIGN_SECONDS", "10"))
-SEED = int(os.environ.get("MEMORADB_CAMPAIGN_SEED", "1"))
 STATEMENT_MS = 500
 PATIENCE_S = 20.0
-"""Seconds before a statement counts as hung; exceeds its timeout to allow for a busy machine."""
+"""Processor seconds before a statement counts as having ignored its timeout."""
 
 WORDS = (
     "MATCH OPTIONAL WHERE RETURN WITH UNWIND AS CREATE MERGE SET REMOVE DELETE DETACH FOREACH CALL YIELD UNION ALL "
@@ -97,15 +91,14 @@ def a_database() -> memoradb.Database:
     return db
 
 
-def test_whatever_the_text_a_statement_answers_or_raises_an_error_of_the_house() -> None:
-    campaign = Campaign(SEED)
+@campaigns.seeds(quick=2_000, long=20_000, soak=200_000)
+def test_whatever_the_text_a_statement_answers_or_raises_an_error_of_the_house(seeds: range) -> None:
+    campaign = Campaign(seeds.start)
     database = a_database()
-    end = time.monotonic() + BUDGET_S
-    count = answered = 0
-    while time.monotonic() < end:
+    answered = 0
+    for count in range(len(seeds)):
         text = campaign.text()
-        count += 1
-        started = time.monotonic()
+        started = time.thread_time()
         transaction = database.begin()
         try:
             transaction.execute(text, {"p": 1, "0": "a", "list": [1]}, timeout_ms=STATEMENT_MS)
@@ -116,11 +109,10 @@ def test_whatever_the_text_a_statement_answers_or_raises_an_error_of_the_house()
             if isinstance(error, MemQLSyntaxError) and error.phase == "compile time" and error.position is None:
                 raise AssertionError(f"no place: {shown}\n{text!r}") from error
         except Exception as error:
-            raise AssertionError(f"statement {count} of seed {SEED}: {type(error).__name__}\n{text!r}") from error
+            raise AssertionError(f"statement {count} of seed {seeds.start}: {type(error).__name__}\n{text!r}") from error
         finally:
             transaction.rollback()
-        taken = time.monotonic() - started
+        taken = time.thread_time() - started
         assert taken < PATIENCE_S, f"{taken:.1f} s: {text!r}"
     database.close()
-    assert count > 20 * BUDGET_S
-    assert answered > count / 50, "nearly nothing runs: the campaign tests the parser alone"
+    assert answered > len(seeds) / 50, "nearly nothing runs: the campaign tests the parser alone"

@@ -1,39 +1,25 @@
-"""Runs the simulator on a fixed set of seeds, and on new seeds until the time budget is spent."""
-
-import os
-import time
+"""The simulated clusters keep their invariants."""
 
 import pytest
 
-from memoradb.fuzz.simulator.campaign import Tally, campaign
+from memoradb.fuzz.simulator.campaign import campaign
 from memoradb.fuzz.simulator.scenario import scenario
-
-SEEDS = 300
-SECONDS = int(os.environ.get("MEMORADB_SIMULATE_SECONDS", "180"))
+from tests import campaigns
 
 
-def _judge(tally: Tally | None) -> None:
-    assert tally is not None
-    told = "\n".join(f"{failure.error}\n  {failure.command}" for failure in tally.failures)
-    assert not tally.failures, told
+def _judge(seeds: range, storage: bool | None = None) -> None:
+    for tally in campaign(scenario(seed, storage) for seed in seeds):
+        assert not tally.failures, "\n".join(f"{failure.error}\n  {failure.command}" for failure in tally.failures)
+    assert tally.seeds == len(seeds)
 
 
 @pytest.mark.timeout(600)
-def test_seeds_that_are_always_the_same() -> None:
-    tally = None
-    for tally in campaign(scenario(seed) for seed in range(SEEDS)):
-        if tally.failures:
-            break
-    _judge(tally)
+@campaigns.seeds(quick=40, long=260, soak=5_000)
+def test_clusters_keep_their_invariants(seeds: range) -> None:
+    _judge(seeds)
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("storage", [False, True], ids=["memory", "storage"])
-def test_seeds_that_nobody_has_seen(storage: bool) -> None:
-    first = time.time_ns() // 1_000_000_000
-    until = time.monotonic() + SECONDS / 2
-    tally = None
-    for tally in campaign(scenario(seed, storage) for seed in range(first, first + 1_000_000)):
-        if tally.failures or time.monotonic() > until:
-            break
-    _judge(tally)
+@campaigns.seeds(quick=0, long=40, soak=500)
+def test_clusters_with_real_storage_keep_their_invariants(seeds: range) -> None:
+    _judge(seeds, storage=True)

@@ -1,15 +1,12 @@
 """The simulator detects every planted bug, which shows that its checks are effective."""
 
-import itertools
-import time
-
 import pytest
 
 from memoradb.fuzz.simulator.campaign import run
 from memoradb.fuzz.simulator.scenario import scenario
 from tests.fuzz.simulator.planted_bugs import BUGS, planted
 
-CPU_SECONDS = 60
+SEEDS = 1_000
 KNOWN = {
     "a follower commits what nobody compared": 29,
     "a joint configuration needs the new majority only": 17,
@@ -33,14 +30,13 @@ KNOWN = {
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", sorted(BUGS))
 def test_a_planted_bug_is_found(name: str) -> None:
-    until = time.process_time() + CPU_SECONDS
     with planted(name):
-        for seed in itertools.chain([KNOWN.get(name, 1)], itertools.count(2)):
+        for seed in (KNOWN.get(name, 1), *range(2, SEEDS)):
             _, error = run(scenario(seed))
             if error is not None:
                 assert not error.startswith(("AttributeError", "NameError", "TypeError")), "the planted code is broken"
                 return
-            assert time.process_time() < until, f"not found by {seed} seeds"
+    pytest.fail(f"not found by {SEEDS} seeds")
 
 
 def test_without_them_the_same_seeds_find_nothing() -> None:

@@ -1,12 +1,9 @@
 """Plans made with wrong statistics may be slow; they are never wrong.
 
-``MEMORADB_SCRAMBLED_QUERIES`` says how many generated queries are tried: few by default. The openCypher kit runs with
-such statistics too (``tests/kit``).
+The openCypher kit runs with such statistics too (``tests/kit``).
 """
 
 from __future__ import annotations
-
-import os
 
 import pytest
 
@@ -17,9 +14,9 @@ from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_graph
 from memoradb.fuzz.strategies.queries import generate_query
 from memoradb.memql.session import Options
+from tests import campaigns
 from tests.memql.optimize.scrambled import ScrambledStatistics, scramble
 
-QUERIES = int(os.environ.get("MEMORADB_SCRAMBLED_QUERIES", "60"))
 SCHEMA = ("CREATE INDEX FOR (n:A) ON (n.x)", "CREATE INDEX FOR (n:B) ON (n.y)", "CREATE INDEX FOR ()-[r:R]-() ON (r.x)")
 
 
@@ -34,18 +31,17 @@ def batch_rows(bench: Bench, prepared: Prepared, number: int) -> int | None:
     return (None, 1, 3)[number % 3]
 
 
-@pytest.mark.timeout(max(60, QUERIES))
-def test_plans_made_with_scrambled_statistics_give_the_same_rows(monkeypatch):
+@campaigns.seeds(quick=20, long=40, soak=1_000)
+def test_plans_made_with_scrambled_statistics_give_the_same_rows(seeds, monkeypatch):
     compared = 0
     bench: Bench | None = None
-    for number in range(QUERIES):
-        if number % 10 == 0:
+    for number in seeds:
+        if number % 10 == 0 or bench is None:
             if bench is not None:
                 bench.close()
             bench = Bench(generate_graph(RandomDraw(f"scrambled graph {number}"), 3, 7).statement())
             for statement in SCHEMA if number % 20 else ():
                 bench.database.execute(statement)
-        assert bench is not None
         prepared = Prepared.of(generate_query(RandomDraw(f"scrambled query {number}")))
         if prepared.statement is None:
             continue
@@ -65,7 +61,7 @@ def test_plans_made_with_scrambled_statistics_give_the_same_rows(monkeypatch):
         compared += 1
     if bench is not None:
         bench.close()
-    assert compared > QUERIES // 2
+    assert compared > len(seeds) // 2
 
 
 def test_scrambled_statistics_answer_the_same_question_alike_and_lead_to_other_plans(monkeypatch):

@@ -1,16 +1,13 @@
 """Compare each rule, physical alternative and kernel against the reference interpreter.
 
 ``biased`` generates queries that trigger the switch. Each runs with only that switch disabled and with only that switch
-enabled, under varying batch sizes and kernel modes. A switch gets 2,000 queries (``MEMORADB_EACH_RULE_QUERIES``) or
-twelve seconds (``MEMORADB_EACH_RULE_SECONDS``), whichever ends first. The test fails if the switch fires too rarely or
-too many queries are errors. A slow machine may see too few queries to judge that, so it then goes on past the time.
+enabled, under varying batch sizes and kernel modes. The test fails if the switch fires too rarely or too many
+queries are errors.
 """
 
 from __future__ import annotations
 
 import math
-import os
-import time
 from collections.abc import Iterator
 
 import pytest
@@ -33,8 +30,6 @@ from memoradb.memql.syntax import parser
 from tests.memql.compile_once import CompileOnce
 from tests.memql.rewrite.biased import BIASED, SCHEMA, Pieces
 
-QUERIES = int(os.environ.get("MEMORADB_EACH_RULE_QUERIES", "2000"))
-SECONDS = float(os.environ.get("MEMORADB_EACH_RULE_SECONDS", "12"))
 QUERIES_PER_GRAPH = 40
 LOOKS_EVERY = 5
 FIRED_SHARE = 0.1
@@ -43,11 +38,11 @@ BOUNDS = (None, 1, 2, 3)
 KERNELS: tuple[KernelUse, ...] = ("auto", "always", "never")
 
 
-def generated(name: str, once: CompileOnce) -> Iterator[tuple[Bench, Prepared]]:
+def generated(name: str, seeds: range, once: CompileOnce) -> Iterator[tuple[Bench, Prepared]]:
     """Graphs and queries for one switch."""
     bench: Bench | None = None
     try:
-        for number in range(QUERIES):
+        for number in seeds:
             if number % QUERIES_PER_GRAPH == 0 or bench is None:
                 if bench is not None:
                     bench.close()
@@ -104,7 +99,7 @@ class Watched:
         monkeypatch.setattr(compiler, "_remembered", remembering)
 
 
-def check_switch(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> None:
     """Check that results are unchanged when the switch is the only one disabled, or the only one enabled."""
     once = CompileOnce(monkeypatch)
     others = all_but((name,))
@@ -113,18 +108,7 @@ def check_switch(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)
     watched = Watched(monkeypatch) if of_kernels else None
     fired = looked = compared = answered = 0
-    until = time.monotonic() + SECONDS
-
-    def shortfall() -> str | None:
-        if answered < ANSWERED_SHARE * compared:
-            return f"only {answered} of {compared} queries are no error"
-        if fired < max(1, FIRED_SHARE * looked):
-            return f"{name} fires on {fired} of {looked} queries"
-        return None
-
-    for number, (bench, prepared) in enumerate(generated(name, once)):
-        if time.monotonic() > until and not shortfall():
-            break
+    for number, (bench, prepared) in enumerate(generated(name, seeds, once)):
         try:
             comparison = Comparison(bench, prepared)
         except Exhausted:
@@ -148,4 +132,5 @@ def check_switch(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
             )
         compared += 1
         answered += comparison.expected.error is None
-    assert not shortfall()
+    assert answered >= ANSWERED_SHARE * compared, f"only {answered} of {compared} queries are no error"
+    assert fired >= max(1, FIRED_SHARE * looked), f"{name} fires on {fired} of {looked} queries"

@@ -5,10 +5,11 @@ from __future__ import annotations
 import pytest
 
 from memoradb.memql.rewrite.switches import KERNEL, switches
-from tests.memql.rewrite.each_switch import SECONDS, check_switch
+from tests import campaigns
+from tests.memql.rewrite.each_switch import check_switch
 
 
-@pytest.mark.timeout(SECONDS + 300)
+@campaigns.seeds(quick=80, long=120, soak=1_000)
 @pytest.mark.parametrize("name", [name for name in switches() if name.startswith(KERNEL)])
-def test_a_kernel_changes_no_answer(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    check_switch(name, monkeypatch)
+def test_a_kernel_changes_no_answer(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> None:
+    check_switch(name, seeds, monkeypatch)

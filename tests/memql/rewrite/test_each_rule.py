@@ -5,15 +5,16 @@ from __future__ import annotations
 import pytest
 
 from memoradb.memql.rewrite.switches import KERNEL, switches
+from tests import campaigns
 from tests.memql.rewrite.biased import BIASED
-from tests.memql.rewrite.each_switch import SECONDS, check_switch
+from tests.memql.rewrite.each_switch import check_switch
 
 
 def test_every_switch_has_queries_that_make_it_fire() -> None:
     assert set(BIASED) == set(switches())
 
 
-@pytest.mark.timeout(SECONDS + 300)
+@campaigns.seeds(quick=80, long=120, soak=1_000)
 @pytest.mark.parametrize("name", [name for name in switches() if not name.startswith(KERNEL)])
-def test_a_rule_changes_no_answer(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    check_switch(name, monkeypatch)
+def test_a_rule_changes_no_answer(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> None:
+    check_switch(name, seeds, monkeypatch)

@@ -1,0 +1,24 @@
+"""Divide a campaign's seeds among the three tiers of tests.
+
+``make test`` and ``make test-long`` take a fixed count of fixed seeds, so their verdict does not depend on the machine.
+``make soak`` sets ``MEMORADB_SOAK_SEED``, from which it takes new ones; ``MEMORADB_SOAK_SCALE`` multiplies their count.
+"""
+
+import math
+import os
+
+import pytest
+
+SOAK_SEED = int(os.environ.get("MEMORADB_SOAK_SEED", "0"))
+SOAK_SCALE = float(os.environ.get("MEMORADB_SOAK_SCALE", "1"))
+
+
+def seeds(*, quick: int, long: int = 0, soak: int) -> pytest.MarkDecorator:
+    """Call a test with ``seeds``, a range of the given length, in each tier."""
+    tiers = [pytest.param(range(quick), id="quick")] if quick else []
+    if long:
+        tiers.append(pytest.param(range(quick, quick + long), id="long", marks=pytest.mark.slow))
+    if SOAK_SEED:
+        new = range(SOAK_SEED, SOAK_SEED + max(quick, math.ceil(soak * SOAK_SCALE)))
+        tiers = [pytest.param(new, id="soak", marks=(pytest.mark.soak, pytest.mark.timeout(0)))]
+    return pytest.mark.parametrize("seeds", tiers)
