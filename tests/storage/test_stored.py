@@ -2,26 +2,92 @@
 
 import json
 import tarfile
+from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
 
+import memoradb
+from memoradb.server.app import running
+from memoradb.server.config import ServerConfig
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import FORMAT
+from tests.cli.command import memoradb as command
+from tests.end_to_end.processes import Ports, served
+from tests.ports import free_port
 from tests.storage.stored.sample_database import dump
+from tests.storage.stored.sample_memories import KEY, answers
 
-ARCHIVES = sorted((Path(__file__).parent / "stored").glob("*.tar.gz"))
-assert ARCHIVES, "the stored databases are missing"
+STORED = Path(__file__).parent / "stored"
 
 
-@pytest.mark.parametrize("archive", ARCHIVES, ids=lambda path: path.name)
-def test_a_database_of_an_earlier_version_has_all_that_it_had(archive, tmp_path):
-    with tarfile.open(archive) as packed:
-        packed.extractall(tmp_path, filter="data")
+def unpack(name, folder):
+    """Unpack an archive, and return the answers that were recorded with it."""
+    with tarfile.open(STORED / f"{name}.tar.gz") as packed:
+        packed.extractall(folder, filter="data")
+    return list(map(json.loads, (STORED / f"{name}.jsonl").read_text("utf-8").splitlines()))
+
+
+def about(folder):
+    return json.loads((folder / "about.json").read_text())
+
+
+def ask(folder):
+    with memoradb.open(folder / "db", create=False) as db:
+        return list(answers(db, about(folder)))
+
+
+@pytest.mark.parametrize("name", ["67932ab-closed", "67932ab-killed"])
+def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
+    expected = unpack(name, tmp_path)
     (directory,) = {path.parent for path in tmp_path.rglob("log") if path.is_dir()}
-    expected = archive.with_name(archive.name.replace(".tar.gz", ".jsonl")).read_text("utf-8").splitlines()
     for _ in range(2):  # the first open may write, so check a second one too
-        assert list(map(json.loads, dump(str(directory)))) == list(map(json.loads, expected))
+        assert list(map(json.loads, dump(str(directory)))) == expected
     assert json.loads((directory / "memoradb.json").read_bytes())["format"] == FORMAT
     assert list((directory / "nodes").glob("property-*-vectors-1-*")), "the embeddings are packed"
     assert check(str(directory)).ok
+
+
+def is_allowed(port, token, query):
+    connection = HTTPConnection("127.0.0.1", port)
+    try:
+        headers = {"Authorization": f"Bearer {token}"} if token else {}
+        connection.request("POST", "/query", json.dumps({"query": query}), headers)
+        return connection.getresponse().status == 200
+    finally:
+        connection.close()
+
+
+@pytest.mark.parametrize("name", ["14e83bd-closed", "14e83bd-killed"])
+def test_memories_and_tokens_of_an_earlier_version_are_as_they_were(name, tmp_path):
+    expected = unpack(name, tmp_path)
+    assert ask(tmp_path) == expected and ask(tmp_path) == expected
+    config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, grace_seconds=0)
+    with memoradb.open(tmp_path / "db") as db, running(db, config):
+        tokens = map(about(tmp_path)["tokens"].get, ("writer", "reader", "revoked", "none"))
+        rights = [[is_allowed(config.http_port, one, text) for text in ("RETURN 1", "CREATE ()")] for one in tokens]
+    assert rights == [[True, True], [True, False], [False, False], [False, False]]
+    assert check(str(tmp_path / "db")).ok
+
+
+@pytest.mark.parametrize(("name", "key"), [("14e83bd-backup", None), ("14e83bd-backup-encrypted", KEY)])
+def test_a_backup_of_an_earlier_version_is_restored_and_continued(name, key, tmp_path):
+    expected = unpack(name, tmp_path)
+    backup = memoradb.Backup(tmp_path / "backup", key=key)
+    backup.restore(tmp_path / "db")
+    assert ask(tmp_path) == expected
+    with memoradb.open(tmp_path / "db") as db:
+        db.execute("CREATE (:Later)")
+        db.backup(backup)
+    assert backup.verify(tmp_path / "db").ok and check(str(tmp_path / "db")).ok
+
+
+@pytest.mark.slow
+def test_a_member_of_an_earlier_version_becomes_a_cluster_that_serves(tmp_path):
+    expected = unpack("14e83bd-member", tmp_path)
+    assert command("cluster", "recover", "--data", tmp_path / "db", "--accept-loss").exit_code == 0
+    with served(tmp_path / "db", Ports(), "--listen", f"127.0.0.1:{free_port()}") as server:
+        assert command("cluster", "status", "--data", tmp_path / "db", "--wait", "1").exit_code == 0
+        assert ask(tmp_path) == expected
+        assert server.terminate() == 0
+    assert check(str(tmp_path / "db")).ok
