@@ -1,5 +1,5 @@
-# The main targets are `make run` (a server with sample data) and `make test` (all required checks).
-# Both create .venv on first use.
+# The main targets are `make demo-memory`, `make run` (a server with sample data) and `make test` (the quick checks).
+# All create .venv on first use.
 
 PYTHON ?= python3
 VENV := .venv
@@ -15,17 +15,18 @@ ROUNDS ?= 5
 COMMIT ?= HEAD
 SCALE ?= 1
 MEMORIES ?= 100000
+SEED := $(or $(SEED),$(shell date +%s))
 
 # Otherwise hnswlib is built for this CPU, and the wheel that pip caches may crash on another.
 export HNSWLIB_NO_NATIVE := 1
 # Tests and benchmarks start many processes, each of which would otherwise compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
-# Seconds that the tests spend on random and mutated statements.
-export MEMORADB_CAMPAIGN_SECONDS ?= 60
 
 PIP := $(BIN)/python -m pip install -q --disable-pip-version-check
+# tests/conftest.py orders the files. The workers use all processors, so more BLAS threads would only spin.
+PYTEST := OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 
-.PHONY: test-embed run demo-memory test lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-assistants bench-public bench-retrieval bench-served bench-simulator sweep-storage sweep-sharing clean
+.PHONY: test-embed run demo-memory test test-long soak lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-assistants bench-public bench-retrieval bench-served bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
 	@echo "To use the command memoradb in another terminal: . $(BIN)/activate"
@@ -54,9 +55,16 @@ lint: $(VENV)/.test
 types: $(VENV)/.test
 	PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/basedpyright
 
-# tests/conftest.py orders the files. The workers use all processors, so more BLAS threads would only spin.
 unit: $(VENV)/.test
-	OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --durations=25
+	$(PYTEST) -m 'not slow' --durations=25
+
+test-long: $(VENV)/.test
+	$(PYTEST) -m slow --durations=25
+
+# Runs the campaigns with new seeds. SEED repeats a run, and SCALE multiplies its length.
+soak: $(VENV)/.test
+	@echo "To repeat this run: make soak SEED=$(SEED) SCALE=$(SCALE)"
+	MEMORADB_SOAK_SEED=$(SEED) MEMORADB_SOAK_SCALE=$(SCALE) $(PYTEST) -m soak --dist load
 
 # Graphiti gets an environment of its own. Its tests come from the source archive of the installed version.
 .PHONY: test-graphiti
@@ -181,11 +189,9 @@ bench-cluster: $(VENV)/.test
 bench-simulator: $(VENV)/.test
 	$(BIN)/python bench/simulator.py
 
-# Runs the kit with each rewrite rule, physical alternative and kernel disabled. Then checks 2,000 generated queries
-# against the reference interpreter with each as the only one off, and the only one on. Takes about an hour.
+# Runs the kit with each rewrite rule, physical alternative and kernel disabled.
 sweep: $(VENV)/.test
 	$(BIN)/python -m tests.kit.sweep
-	MEMORADB_EACH_RULE_SECONDS=600 $(BIN)/python -m pytest -q -n $(WORKERS) tests/memql/rewrite
 
 # Injects every disk fault at every point, and kills 500 processes under load. Slow; prints the number of disk images.
 sweep-storage: $(VENV)/.test

@@ -1,4 +1,4 @@
-"""Settings for all tests: Hypothesis profiles, garbage collection, the order of files, and ``--rewrite-golden``."""
+"""Settings for all tests: Hypothesis profiles, garbage collection, tiers, file order and ``--rewrite-golden``."""
 
 import gc
 import os
@@ -62,3 +62,19 @@ def pytest_collection_finish() -> None:
     """Hide the modules and collected tests from the garbage collector, since they live until the end."""
     gc.collect()
     gc.freeze()
+
+
+QUICK_SECONDS_MAX = 15
+"""Processor seconds at which an unmarked test fails. The margin is for slow machines and modules not yet compiled."""
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item):
+    """Keep ``make test`` quick. Processes that the test has waited for count too."""
+    before = sum(os.times()[:4])
+    result = yield
+    used = sum(os.times()[:4]) - before
+    is_quick = item.config.getoption("markexpr") == "not slow" and not item.get_closest_marker("walk")
+    if is_quick and used > QUICK_SECONDS_MAX:
+        pytest.fail(f"This test used {used:.0f} s of processor time. Shorten it, or mark it `slow`.", pytrace=False)
+    return result

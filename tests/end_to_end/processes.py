@@ -6,7 +6,6 @@ import os
 import subprocess
 import sys
 import threading
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -33,7 +32,6 @@ class Process:
     def __init__(
         self, arguments: Sequence[str | Path], *, cwd: Path | None = None, env: Mapping[str, str] | None = None
     ):
-        self.started = time.monotonic()
         self._process = subprocess.Popen(
             [str(a) for a in arguments],
             cwd=cwd,
@@ -69,13 +67,12 @@ class Process:
     def pid(self) -> int:
         return self._process.pid
 
-    def wait_for(self, text: str, seconds: float = 60.0) -> float:
-        """Wait for a line that contains ``text``, and return its time in seconds since the start."""
+    def wait_for(self, text: str, seconds: float = 60.0) -> None:
+        """Wait for a line that contains ``text``."""
         with self._changed:
             found = self._changed.wait_for(lambda: self._ended or any(text in line for line in self.lines), seconds)
         assert found, f"no `{text}` in time:\n{self.output}"
         assert any(text in line for line in self.lines), f"it ended without `{text}`:\n{self.output}"
-        return time.monotonic() - self.started
 
     def wait(self, seconds: float = 60.0) -> int:
         """Wait for the process and return its exit status."""

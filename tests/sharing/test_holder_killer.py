@@ -10,14 +10,17 @@ from pathlib import Path
 import pytest
 
 import memoradb
+from tests import campaigns
 
 SCRIPT = Path(__file__).with_name("holder_killer.py")
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="the script forks its processes")
-def test_no_call_is_lost_or_done_twice_when_holders_are_killed() -> None:
+@pytest.mark.walk
+@campaigns.seeds(quick=3, soak=100)
+def test_no_call_is_lost_or_done_twice_when_holders_are_killed(seeds: range) -> None:
     environment = {**os.environ, "PYTHONPATH": str(Path(memoradb.__file__).parents[1])}
-    command = [sys.executable, SCRIPT, "--kills", "3", "--processes", "4"]
+    command = [sys.executable, SCRIPT, "--kills", str(len(seeds)), "--processes", "4", "--seed", str(seeds.start)]
     done = subprocess.run(command, capture_output=True, text=True, env=environment, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
-    assert done.stdout.startswith("3 holders killed")
+    assert done.stdout.startswith(f"{len(seeds)} holders killed")

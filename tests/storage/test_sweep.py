@@ -4,6 +4,7 @@ import pytest
 
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.opening.check import check
+from tests import campaigns
 from tests.storage.disk_script import LENGTH, PATH, open_engine
 from tests.storage.disk_sweep import Sweep
 
@@ -29,11 +30,11 @@ def test_the_script_does_everything_that_storage_does(seed: int) -> None:
     assert check(PATH, vfs).ok and open_engine(vfs).store.state_hash() == sweep.expected[-1]
 
 
-@pytest.mark.parametrize("seed", [0, 1])
-def test_a_crash_loses_nothing_that_was_acknowledged(seed: int) -> None:
-    sweep = Sweep(seed)
-    sweep.crashes(every=29, images=2)
-    assert sweep.tally.failures == [] and sweep.tally.total > 100
+@campaigns.seeds(quick=0, long=2, soak=40)
+def test_a_crash_loses_nothing_that_was_acknowledged(seeds: range) -> None:
+    for sweep in map(Sweep, seeds):
+        sweep.crashes(every=29, images=2)
+        assert sweep.tally.failures == [] and sweep.tally.total > 100
 
 
 def test_a_second_crash_while_recovering_loses_nothing_either() -> None:
@@ -48,10 +49,12 @@ def test_with_relaxed_durability_a_crash_leaves_a_state_that_there_was() -> None
     assert sweep.tally.failures == []
 
 
-def test_an_error_of_the_disk_loses_nothing_that_was_acknowledged() -> None:
-    sweep = Sweep(5, length=40)
-    sweep.errors(every=29)
-    assert sweep.tally.failures == [] and sweep.tally.total > 50
+@campaigns.seeds(quick=0, long=1, soak=40)
+def test_an_error_of_the_disk_loses_nothing_that_was_acknowledged(seeds: range) -> None:
+    for seed in seeds:
+        sweep = Sweep(5 + seed, length=40)
+        sweep.errors(every=29)
+        assert sweep.tally.failures == [] and sweep.tally.total > 50
 
 
 def test_errors_while_recovering_from_an_error_lose_nothing_either() -> None:
