@@ -97,7 +97,8 @@ class _Revisions:
             return False
         keys = list(map(_key, document["items"]))
         concepts = crc32(ascii([item.get("concepts") for item in document["items"]]).encode())
-        self.dropped |= {(key, last.get("space")) for key in last.get("keys", ())}.difference(keys)
+        if not keys or keys[0][1] == last.get("space"):
+            self.dropped |= {(key, last.get("space")) for key in last.get("keys", ())}.difference(keys)
         if last.get("concepts", concepts) != concepts:
             self.retagged.update(keys)
         now = {"id": document["id"], "keys": [key for key, _ in keys], "concepts": concepts, "revised": revised}

@@ -43,12 +43,15 @@ WHERE NOT coalesce(old.locked, false)
 SET old.status = 'active', old.ended_by = null,
   old.valid_to = CASE old.valid_to WHEN coalesce(m.valid_from, m.at) THEN null ELSE old.valid_to END
 RETURN old.id, old.subject, old.predicate, old.space"""
-_END_AGAIN: Final = """\
-MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory) WHERE old.status IN $current AND NOT coalesce(old.locked, false)
+_SAME_SPACE: Final = "coalesce(m.space, '') = coalesce(old.space, '')"
+"""Stores of version 0.1.0 can have ``SUPERSEDES`` and ``replaces`` that cross spaces."""
+_END_AGAIN: Final = f"""\
+MATCH (m:Memory {{id: $id}})-[:SUPERSEDES]->(old:Memory)
+WHERE old.status IN $current AND NOT coalesce(old.locked, false) AND {_SAME_SPACE}
 SET old.status = 'ended', old.ended_by = $id, old.valid_to = coalesce(old.valid_to, m.valid_from, m.at)"""
 _DETACH_SUCCESSORS: Final = "MATCH (:Memory {id: $id})<-[r:SUPERSEDES]-() DELETE r"
-_SUPERSEDE: Final = """\
-UNWIND $others AS other MATCH (m:Memory {id: $id}), (old:Memory {id: other})
+_SUPERSEDE: Final = f"""\
+UNWIND $others AS other MATCH (m:Memory {{id: $id}}), (old:Memory {{id: other}}) WHERE {_SAME_SPACE}
 MERGE (m)-[:SUPERSEDES]->(old)
 SET old.status = CASE old.status WHEN 'pending' THEN 'archived' ELSE old.status END
 RETURN old.id, old.locked"""
@@ -216,7 +219,7 @@ def restated(call: Call, known: Known) -> dict[str, Any]:
 
 
 def supersede(call: Call, id: str, others: Iterable[str]) -> None:
-    """End memories in favour of another. Those that are gone are skipped."""
+    """End memories in favour of another. Those that are gone or in another space are skipped."""
     for other, locked in call.rows(_SUPERSEDE, id=id, others=sorted({*others})):
         check_lock(other, locked)
     call.rows(_END_AGAIN, id=id, current=list(CURRENT))

@@ -40,6 +40,7 @@ UNWIND $keys AS key MATCH (m:Memory {key: key})
 WHERE m.withheld IS NULL OR m.status <> 'archived'
 RETURN key, m.space, m.id, m.status, m.content, m.ended_by, m.valid_to, m.locked"""
 _TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN CASE WHEN m.withheld THEN '' ELSE m.content END, m.source, m.trust"
+_SPACE: Final = "MATCH (m:Memory {id: $id}) RETURN m.space"
 _TOPICS: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.predicate IS NOT NULL RETURN m.subject, m.predicate, m.space"""
 _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
@@ -154,7 +155,10 @@ class _Storing:
         """Plan the writes for one item, given its key, and return its result."""
         superseded = dict.fromkeys(item.get("supersedes") or ())
         for id in superseded:
-            self._check_exists(id)
+            self._check_space(id, item, "supersede")
+        for link in item.get("relates") or ():
+            if link["relation"] == "contradicts":
+                self._check_space(link["id"], item, "contradict")
         similar: list[Similar] = []
         waits = self._withhold or self._policy.withholds(self._call, item)
         # The key of a dated fact has its dates, so repeating one that has ended does not begin it again.
@@ -215,6 +219,16 @@ class _Storing:
     def _check_exists(self, id: str) -> None:
         if not self._writes.find(("Memory", id)):
             raise no_memory(id)
+
+    def _check_space(self, id: str, item: Item, verb: str) -> None:
+        """Raise an error unless a memory exists in the item's space."""
+        self._check_exists(id)
+        space = self._new[id]["space"] if id in self._new else self._call.rows(_SPACE, id=id)[0][0]
+        if (space or None) != (item.get("space") or None):
+            raise ArgumentError(
+                f"Memory `{id}` is in another space, so this one cannot {verb} it.",
+                hint="Store it in the `space` of that memory.",
+            )
 
     # --- validity of other memories
 
