@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from .operation import Operation
-from .operations.activity import activity, undoSince, undoSpan
+from .operations.activity import activity, undo_since, undo_span
 from .operations.browse import concepts, explore, recent
 from .operations.change import approve, forget, undo, update
 from .operations.curate import lock, merge, pin, revive, split
@@ -15,13 +15,13 @@ from .operations.insight import statistics
 from .operations.inspecting import history, inspect
 from .operations.lifecycle import expire, hold, lifecycle
 from .operations.listing import browse
-from .operations.policy import policy, setPolicy
-from .operations.provenance import impact, markChecked, recipients, stale, why
-from .operations.questions import askAgain, questions, recordQuestions
+from .operations.policy import policy, set_policy
+from .operations.provenance import impact, mark_checked, recipients, stale, why
+from .operations.questions import ask_again, questions, record_questions
 from .operations.recall import context, recall, similar
-from .operations.review import decide, keepAll, review
-from .operations.sessions import timeline, undoSession
-from .operations.store import store, storeAll
+from .operations.review import decide, keep_all, review
+from .operations.sessions import timeline, undo_session
+from .operations.store import store, store_all
 from .operations.summaries import summarise
 from .operations.topics import topics
 
@@ -43,7 +43,7 @@ class Memory:
     """The memory operations. Each runs as one statement through ``execute``, in its transaction if it has one."""
 
     store = store
-    storeAll = storeAll
+    store_all = store_all
     recall = recall
     similar = similar
     context = context
@@ -63,31 +63,42 @@ class Memory:
     inspect = inspect
     history = history
     questions = questions
-    askAgain = askAgain
-    recordQuestions = recordQuestions
+    ask_again = ask_again
+    record_questions = record_questions
     activity = activity
     timeline = timeline
-    undoSession = undoSession
-    undoSince = undoSince
-    undoSpan = undoSpan
+    undo_session = undo_session
+    undo_since = undo_since
+    undo_span = undo_span
     split = split
     declare = declare
     approve = approve
     review = review
     decide = decide
-    keepAll = keepAll
+    keep_all = keep_all
     policy = policy
-    setPolicy = setPolicy
+    set_policy = set_policy
     topics = topics
     why = why
     impact = impact
     stale = stale
-    markChecked = markChecked
+    mark_checked = mark_checked
     recipients = recipients
     expire = expire
     hold = hold
     lifecycle = lifecycle
     summarise = summarise
+
+    # The spellings of version 0.1.0.
+    storeAll = store_all
+    askAgain = ask_again
+    recordQuestions = record_questions
+    undoSession = undo_session
+    undoSince = undo_since
+    undoSpan = undo_span
+    keepAll = keep_all
+    setPolicy = set_policy
+    markChecked = mark_checked
 
     def __init__(self, execute: Callable[[str, Mapping[str, Any]], Result]) -> None:
         self._execute = execute
@@ -99,6 +110,6 @@ class Memory:
 
 
 OPERATIONS: Final[dict[str, Operation[..., Any]]] = {
-    name: value for name, value in vars(Memory).items() if isinstance(value, Operation)
+    value.name: value for value in vars(Memory).values() if isinstance(value, Operation)
 }
-"""All operations by name, in the order of their declaration."""
+"""All operations by the name of their procedure, in the order of their declaration."""

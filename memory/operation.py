@@ -98,7 +98,9 @@ class Operation(Generic[P, R]):
     ) -> None:
         self.stages = stages
         self.function = function
-        self.name = function.__name__
+        self.method = function.__name__
+        self.name = procedure_name(self.method)
+        self.command = self.method.replace("_", "-")
         self.writes = writes
         self.rows = rows
         """JSON key under which a list of results is returned."""
@@ -111,6 +113,8 @@ class Operation(Generic[P, R]):
         self.parameters = tuple(_parameters(function, hints))
         self._positional = [p.name for p in self.parameters if not p.is_option]
         self._options = frozenset(p.name for p in self.parameters if p.is_option)
+        self._names = frozenset(p.name for p in self.parameters)
+        self._required = [p for p in self.parameters if p.is_required]
         self.arguments = [*self._positional]
         """Names of the procedure's arguments."""
         if self._options:
@@ -130,12 +134,15 @@ class Operation(Generic[P, R]):
     # --- input
 
     def statement_parameters(self, given: Mapping[str, Any]) -> dict[str, Any]:
-        """Map named inputs to the parameters of ``statement``. Their values are validated later, by ``checked``."""
+        """Map named inputs to the parameters of ``statement``. Their values are validated later, by ``checked``.
+
+        Raises:
+            ArgumentError: an input is unknown or missing.
+        """
+        self._check_names(given)
         found = {name: given.get(name) for name in self.arguments}
         if OPTIONS in found:
             found[OPTIONS] = {name: value for name, value in given.items() if name not in found}
-        else:
-            self._reject_unknown([name for name, value in given.items() if name not in found and value is not None])
         return found
 
     def checked(self, given: Mapping[str, Value]) -> dict[str, Any]:
@@ -145,32 +152,38 @@ class Operation(Generic[P, R]):
             ArgumentError: an input is unknown, missing or has an invalid value.
             TypeMismatch: a value has the wrong type.
         """
-        present = {name: value for name, value in given.items() if value is not None}
+        self._check_names(given)
         found: dict[str, Any] = {}
         for parameter in self.parameters:
             name = parameter.name
-            if name in present:
+            if (value := given.get(name)) is not None:
                 try:
-                    found[name] = read(parameter.type, present.pop(name))
+                    found[name] = read(parameter.type, value)
                     if parameter.range is not None:
                         parameter.range.check(found[name])
                 except MemQLError as error:
                     error.message = f"`{name}` of `memory.{self.name}`: {error.message}"
                     raise
-            elif parameter.is_required:
-                raise ArgumentError(f"`memory.{self.name}` needs `{name}`: {parameter.description}")
             else:
                 found[name] = parameter.default
-        self._reject_unknown(list(present))
         return found
 
-    def _reject_unknown(self, unknown: Sequence[str]) -> None:
-        if unknown:
-            strange, names = min(unknown), [p.name for p in self.parameters]
-            raise ArgumentError(
-                f"`memory.{self.name}` takes no `{strange}`.",
-                hint=did_you_mean(strange, names) or f"It takes {', '.join(names) or 'no inputs'}.",
-            )
+    def _check_names(self, given: Mapping[str, Any]) -> None:
+        """Raise ``ArgumentError`` for an unknown input, or else for a missing one. Null counts as omitted."""
+        missing = [p for p in self._required if given.get(p.name) is None]
+        if not self._names.issuperset(given):
+            if unknown := [name for name, value in given.items() if name not in self._names and value is not None]:
+                raise ArgumentError(
+                    f"`memory.{self.name}` takes no `{min(unknown)}`.", hint=self._meant(unknown, given)
+                )
+        if missing:
+            raise ArgumentError(f"`memory.{self.name}` needs `{missing[0].name}`: {missing[0].description}")
+
+    def _meant(self, unknown: Sequence[str], given: Mapping[str, Any]) -> str:
+        """Suggest the input that is spelled like the first unknown one, or else a required one that is missing."""
+        missing = (f"Did you mean `{p.name}`?" for p in self._required if given.get(p.name) is None)
+        names = [p.name for p in self.parameters]
+        return did_you_mean(min(unknown), names) or next(missing, f"It takes {', '.join(names) or 'no inputs'}.")
 
     def input_schema(self) -> dict[str, Any]:
         """Return the JSON Schema of the inputs as one flat object, the only form that some clients support."""
@@ -182,7 +195,7 @@ class Operation(Generic[P, R]):
             if parameter.default is not None:
                 schema["default"] = parameter.default
             properties[parameter.name] = schema
-        required = [p.name for p in self.parameters if p.is_required]
+        required = [p.name for p in self._required]
         return {"type": "object", "properties": properties, "required": required, "additionalProperties": False}
 
     # --- output
@@ -231,9 +244,12 @@ class Operation(Generic[P, R]):
                 args += (kwargs.pop(self._positional[len(args)]),)
             if len(args) == len(self._positional) and self._options.issuperset(kwargs):  # binding is slow
                 return instance.run(self, dict(zip(self._positional, args, strict=True), **kwargs))
+            if unknown := sorted(kwargs.keys() - self._names):
+                hint = self._meant(unknown, dict(zip(self._positional, args, strict=False), **kwargs))
+                raise TypeError(f"{self.method}() got an unexpected keyword argument {unknown[0]!r}. {hint}")
             return instance.run(self, self.signature.bind(*args, **kwargs).arguments)
 
-        method.__name__ = method.__qualname__ = self.name
+        method.__name__ = method.__qualname__ = self.method
         method.__doc__ = self.description
         method.__signature__ = self.signature  # pyright: ignore[reportFunctionMemberAccess]
         return method
@@ -251,6 +267,16 @@ class Operation(Generic[P, R]):
             for p in self.parameters
         ]
         return inspect.Signature(parameters, return_annotation=self.result)
+
+
+def procedure_name(spelling: str) -> str:
+    """Return the name of an operation's procedure, given that of its method, command or procedure.
+
+    >>> procedure_name("store_all"), procedure_name("store-all"), procedure_name("storeAll")
+    ('storeAll', 'storeAll', 'storeAll')
+    """
+    first, *others = spelling.replace("-", "_").split("_")
+    return first + "".join(word.capitalize() or "_" for word in others)
 
 
 def operation(

@@ -1,4 +1,4 @@
-"""The inputs of ``store`` and ``storeAll``."""
+"""The inputs of ``store`` and ``store_all``."""
 
 from __future__ import annotations
 
@@ -65,6 +65,6 @@ class Options(TypedDict, total=False):
 
 
 class Item(Options):
-    """One item of ``storeAll``."""
+    """One item of ``store_all``."""
 
     content: Annotated[str, "The text to remember."]

@@ -1,4 +1,4 @@
-"""``activity``, ``undoSince`` and ``undoSpan``: the audit trail, which merges the log with the record of questions."""
+"""``activity``, ``undo_since`` and ``undo_span``: the audit trail, from the log and the record of questions."""
 
 from __future__ import annotations
 
@@ -125,14 +125,14 @@ def _change_of(call: Call, digest: Digest) -> Change:
 
 
 class UndoneSince(Written):
-    """The result of ``undoSince`` and ``undoSpan``."""
+    """The result of ``undo_since`` and ``undo_span``."""
 
     undone: Annotated[list[int], "Numbers of the reverted transactions, newest first."]
     ids: Annotated[list[str], "Ids of the affected memories."]
 
 
 @operation(writes=True)
-def undoSince(
+def undo_since(
     call: Call,
     number: Annotated[int, "The first transaction to revert."],
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
@@ -150,7 +150,7 @@ def undoSince(
 
 
 @operation(writes=True)
-def undoSpan(
+def undo_span(
     call: Call,
     since: Annotated[Moment, "Revert the changes committed at this time or later."],
     until: Annotated[Moment | None, "Only those committed before this time."] = None,

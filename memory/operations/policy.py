@@ -1,4 +1,4 @@
-"""``policy`` and ``setPolicy``: what needs a person's approval. Models get no tools for them."""
+"""``policy`` and ``set_policy``: what needs a person's approval. Models get no tools for them."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ RETURN m.subject, m.predicate, m.space"""
 
 
 class Rules(TypedDict, total=False):
-    """The inputs of ``setPolicy``."""
+    """The inputs of ``set_policy``."""
 
     models: Annotated[bool | None, "Withhold all that models store through MCP."]
     proposed: Annotated[bool | None, "Withhold `proposed` memories, including the existing ones."]
@@ -36,7 +36,7 @@ class Rules(TypedDict, total=False):
 
 
 class PolicySet(Written):
-    """The result of ``setPolicy``."""
+    """The result of ``set_policy``."""
 
     withheld: Annotated[int, "Number of existing memories that became pending."]
 
@@ -48,7 +48,7 @@ def policy(call: Call) -> Policy:
 
 
 @operation(writes=True)
-def setPolicy(
+def set_policy(
     call: Call,
     *,
     reset: Annotated[bool, "Give omitted settings their defaults, instead of keeping them."] = False,

@@ -1,4 +1,4 @@
-"""``why``, ``impact``, ``stale``, ``markChecked`` and ``recipients``: where a memory comes from, and where it went.
+"""``why``, ``impact``, ``stale``, ``mark_checked`` and ``recipients``: where a memory comes from, and where it went.
 
 ``explaining`` is imported lazily, because it loads NumPy.
 """
@@ -127,7 +127,7 @@ def stale(
 
 
 @operation(writes=True)
-def markChecked(call: Call, ids: Ids, reason: Reason = None) -> Marked:
+def mark_checked(call: Call, ids: Ids, reason: Reason = None) -> Marked:
     """Record that stale memories still hold. They become stale again when a source changes once more."""
     from ..explaining import mark_checked
 

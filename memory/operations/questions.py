@@ -1,4 +1,4 @@
-"""``questions``, ``askAgain`` and ``recordQuestions``: what clients asked and were given."""
+"""``questions``, ``ask_again`` and ``record_questions``: what clients asked and were given."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class Mentioned(Struct):
 class Question(Struct):
     """A read by a client."""
 
-    number: Annotated[int, "The question's number, for `askAgain`."]
+    number: Annotated[int, "The question's number, for `ask_again`."]
     at: Annotated[DateTime, "When it was asked."]
     client: Annotated[str, "Who asked."]
     operation: Annotated[str, "The operation, or query or resource for those reads of MCP."]
@@ -70,7 +70,7 @@ def questions(
 
 
 @operation()
-def askAgain(call: Call, number: Annotated[int, "The number of a recorded question."]) -> list[Mentioned]:
+def ask_again(call: Call, number: Annotated[int, "The number of a recorded question."]) -> list[Mentioned]:
     """List the memories that a recorded question would be given now."""
     asked = next(log_of(call).newest(number), None)
     if asked is None or asked.number != number:
@@ -87,13 +87,13 @@ def askAgain(call: Call, number: Annotated[int, "The number of a recorded questi
 
 
 class Recording(Written):
-    """The result of ``recordQuestions``."""
+    """The result of ``record_questions``."""
 
     recording: Annotated[bool, "Whether questions are recorded."]
 
 
 @operation(writes=True)
-def recordQuestions(call: Call, enabled: Annotated[bool, "Whether to record them."]) -> Recording:
+def record_questions(call: Call, enabled: Annotated[bool, "Whether to record them."]) -> Recording:
     """Stop or resume recording what clients ask. Questions that are already recorded stay."""
     log_of(call)  # a model may not switch off the record of what it asks
     call.context.origin(reason=f"{'Resumed' if enabled else 'Stopped'} recording questions")

@@ -1,4 +1,4 @@
-"""``review``, ``decide`` and ``keepAll``: memories that wait for a person's decision. Models get no tools for them.
+"""``review``, ``decide`` and ``keep_all``: memories that wait for a person's decision. Models get no tools for them.
 
 The queue is not stored but computed on each read, so no case outlives the memories or texts that it is about.
 
@@ -39,6 +39,7 @@ _SEEN: Final = "MATCH (m:Memory) WHERE m.reviewed_earlier = true RETURN coalesce
 _DISPUTED: Final = f"""\
 MATCH (m:Memory)-[:CONTRADICTS]-(other:Memory)
 WHERE m.status IN {list(CURRENT)} AND other.status IN {list(CURRENT)} AND m <> other
+  AND coalesce(m.space, '') = coalesce(other.space, '')
   AND NOT coalesce(m.reviewed AND other.reviewed, false)
   AND NOT coalesce(m.predicate = other.predicate AND m.object = other.object, false)"""
 _LASTING: Final = "m.status = 'conflict' OR m.review_by <= datetime() OR id(m) IN $disputed"
@@ -93,7 +94,7 @@ class Review(Struct):
 
     cases: Annotated[list[Case], "The next decisions, most urgent first."]
     total: Annotated[int, "Number of all waiting memories."]
-    newest: Annotated[str | None, "Id of the newest of them, for `keepAll`."]
+    newest: Annotated[str | None, "Id of the newest of them, for `keep_all`."]
     memql: Annotated[str, "The statement that reads the waiting memories."]
     expired: Annotated[int, "Number of proposed and pending memories that left the queue undecided."] = 0
 
@@ -237,7 +238,7 @@ class Verdict(Choice):
 
 
 class Decided(Written):
-    """The result of ``decide`` and ``keepAll``."""
+    """The result of ``decide`` and ``keep_all``."""
 
     ids: Annotated[list[str], "The given ids."]
 
@@ -258,8 +259,8 @@ def decide(
     if not ids or len(set(ids)) < len(ids):
         raise ArgumentError("`memory.decide` needs one or more different `ids`.")
     memories = read_current(call, list(ids), expected, pending=True)
-    if verdict == "supersede" and len({known.values.get("space") for known in memories}) > 1:
-        raise ArgumentError("A memory cannot supersede one of another space.")
+    if verdict in ("supersede", "prefer") and len({known.values.get("space") for known in memories}) > 1:
+        raise ArgumentError("A memory cannot supersede one of another space, or be preferred to it.")
     call.rows(_TOUCH, ids=list(ids))  # a second decision at the same time then fails
     kept = memories[: {"keep": len(ids), "retract": 0, "archive": 0}.get(verdict, 1)]
     if verdict == "merge":
@@ -279,7 +280,7 @@ def decide(
 
 
 @operation(writes=True)
-def keepAll(call: Call, newest: Annotated[str, "The `newest` of a review."], reason: Reason = None) -> Decided:
+def keep_all(call: Call, newest: Annotated[str, "The `newest` of a review."], reason: Reason = None) -> Decided:
     """Keep all memories that were new at a review. Conflicts, and proposed, pending and due ones go on waiting."""
     found = call.rows(_KEEP_EARLIER, id=newest)
     if not found:

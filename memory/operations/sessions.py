@@ -1,4 +1,4 @@
-"""``timeline`` and ``undoSession``: memories by day and conversation."""
+"""``timeline`` and ``undo_session``: memories by day and conversation."""
 
 from __future__ import annotations
 
@@ -124,7 +124,7 @@ _UNREPEAT: Final = f"{_REPEATED} WHERE NOT coalesce(m.locked, false) DELETE r RE
 
 
 class UndoneSession(Written):
-    """The result of ``undoSession``."""
+    """The result of ``undo_session``."""
 
     retracted: Annotated[list[str], "Ids of the session's memories that were retracted."]
     restored: Annotated[list[str], "Ids of the memories that are current again."]
@@ -132,7 +132,7 @@ class UndoneSession(Written):
 
 
 @operation(writes=True)
-def undoSession(
+def undo_session(
     call: Call,
     session: Annotated[str, "The session's name."],
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,

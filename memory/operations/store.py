@@ -1,4 +1,4 @@
-"""``store`` and ``storeAll``: add memories."""
+"""``store`` and ``store_all``: add memories."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def store(call: Call, content: Annotated[str, "The text to remember."], **option
 
 
 @operation(writes=True)
-def storeAll(
+def store_all(
     call: Call,
     items: Annotated[list[Item] | list[dict[str, Any]], "The memories, each with the inputs of `store`."],
     *,

@@ -7,7 +7,7 @@ from typing import Any
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import RemoteProtocolError
 from memoradb.memory.memory import OPERATIONS
-from memoradb.memory.operation import Operation
+from memoradb.memory.operation import Operation, procedure_name
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
@@ -19,7 +19,7 @@ class MemoryHandler(Handler):
     """Runs the memory operation named in the path."""
 
     async def post(self, name: str) -> None:
-        operation = OPERATIONS.get(name)
+        operation = OPERATIONS.get(procedure_name(name))
         if operation is None:
             hint = did_you_mean(name, OPERATIONS) or f"There are {', '.join(OPERATIONS)}."
             self.fail(RemoteProtocolError(f"There is no operation `{name}` of the memory layer.", hint=hint), 404)

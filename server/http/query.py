@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from memoradb.core.errors import RemoteProtocolError
 
 from .base import Handler
 from .values import JSON, MSGPACK, json_result, msgpack_result
+
+_FIELDS: Final = frozenset(("query", "parameters", "timeout_ms", "read_only", "transaction"))
 
 
 class QueryHandler(Handler):
@@ -18,6 +22,8 @@ class QueryHandler(Handler):
     async def post(self) -> None:
         body = await self.body(msgpack=self.request.headers.get("Content-Type", "").startswith(MSGPACK), timed=True)
         query, parameters = body.get("query"), body.get("parameters")
+        if query is None and (unknown := body.keys() - _FIELDS):
+            raise RemoteProtocolError(f"There is no field `{min(map(str, unknown))}`.", hint="Did you mean `query`?")
         if not isinstance(query, str):
             raise RemoteProtocolError("`query` must be a string.", hint='Send {"query": "RETURN 1"}.')
         if parameters is not None and not isinstance(parameters, dict):

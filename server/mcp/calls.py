@@ -124,8 +124,8 @@ def _operation(tool: Tool, arguments: Mapping[str, Any]) -> Work:
 
 async def reminder(session: Session, arguments: Mapping[str, Any]) -> str:
     """Return the text of ``memory.remind``, or nothing if it fails: a client would show the error at every prompt."""
-    parameters, task = remind.statement_parameters(arguments), session.task(REMINDER_MS)
     try:
+        parameters, task = remind.statement_parameters(arguments), session.task(REMINDER_MS)
         return await session.run(
             remind.statement, parameters, lambda found: found.values[0][0], task=task, read_only=True
         )

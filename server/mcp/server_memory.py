@@ -209,6 +209,8 @@ def _inputs(name: str, tool: _Tool, arguments: dict[str, Any]) -> dict[str, Any]
     if not tool.inputs:
         return {}
     (argument,) = tool.inputs
+    if arguments and argument not in arguments:
+        raise ArgumentError(f"`{name}` takes no `{min(arguments)}`.", hint=f"Did you mean `{argument}`?")
     try:
         value = msgspec.convert(arguments.get(argument), _FILTERS.get(argument, list))
     except msgspec.ValidationError as error:

@@ -234,7 +234,7 @@ def _row(name: str, hint: Any, note: str = "") -> str:
 
 
 def _section(operation: Operation[..., Any], shown: str, texts: dict[str, None]) -> Iterator[str]:
-    yield from (f"## {operation.name}", "", operation.description, "")
+    yield from (f"## {operation.method}", "", operation.description, "")
     yield from ("| Input | Type | Description |", "|---|---|---|")
     selects = SELECTION.keys() <= {parameter.name for parameter in operation.parameters}
     for parameter in operation.parameters:
@@ -264,7 +264,7 @@ def memory_page(note: str) -> str:
         "`POST /api/v1/memory/store`; a command, `memoradb memory store`; and most are",
         "[tools for assistants](../operations/mcp.md). The inputs are the same everywhere. Over HTTP they are",
         "fields of one JSON object. A procedure takes the method's positional arguments, followed by a map of the",
-        "keyword arguments.",
+        "keyword arguments. The method `store_all` is the command `store-all`, and the procedure and route `storeAll`.",
         "",
         "List inputs also accept a single string. A level is a name or a number from 1 to 5. A time can be a string",
         "such as `2026-03-01 10:30`. An operation that fails changes nothing.",

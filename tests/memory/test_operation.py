@@ -7,11 +7,12 @@ from typing import Annotated, Any
 import msgspec
 import pytest
 
+import memoradb
 from memoradb.core.errors import ArgumentError, MemQLError, TypeMismatch
 from memoradb.core.temporal import DateTime
 from memoradb.memory.fields import Choice, Level
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.memory import Memory
+from memoradb.memory.memory import OPERATIONS, Memory
 from memoradb.memory.operation import operation
 from memoradb.memql.result import Summary
 from memoradb.storage.view import Counters
@@ -133,3 +134,19 @@ def test_a_method_runs_the_statement_and_types_its_rows():
 def test_an_operation_without_options_rejects_an_unknown_input():
     with pytest.raises(ArgumentError, match="takes no `mod`"):
         Memory.forget.statement_parameters({"ids": "a", "mod": "archive"})
+
+
+def test_an_unknown_input_is_named_before_a_missing_one():
+    with pytest.raises(ArgumentError, match="takes no `query`") as refused:
+        OPERATIONS["recall"].statement_parameters({"query": "tea"})
+    assert refused.value.hint == "Did you mean `question`?"
+    with pytest.raises(ArgumentError, match="takes no `options`"):
+        OPERATIONS["recall"].statement_parameters({"question": "tea", "options": {"limit": 1}})
+    with memoradb.open() as db, pytest.raises(TypeError, match=r"'limt'\. Did you mean `limit`\?"):
+        db.memory.recall("tea", limt=1)
+
+
+def test_methods_are_in_snake_case_and_keep_their_earlier_names():
+    for name, declared in OPERATIONS.items():
+        assert declared.method.islower()
+        assert getattr(Memory, name) is getattr(Memory, declared.method) is declared

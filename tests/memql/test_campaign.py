@@ -109,7 +109,9 @@ def test_whatever_the_text_a_statement_answers_or_raises_an_error_of_the_house(s
             if isinstance(error, MemQLSyntaxError) and error.phase == "compile time" and error.position is None:
                 raise AssertionError(f"no place: {shown}\n{text!r}") from error
         except Exception as error:
-            raise AssertionError(f"statement {count} of seed {seeds.start}: {type(error).__name__}\n{text!r}") from error
+            raise AssertionError(
+                f"statement {count} of seed {seeds.start}: {type(error).__name__}\n{text!r}"
+            ) from error
         finally:
             transaction.rollback()
         taken = time.thread_time() - started

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import sys
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
+from typing import TYPE_CHECKING, Any, Final
 
 import click
-import msgspec
 
+from .memory_inputs import Words, option_of
 from .options import format_option, target_options
 
 if TYPE_CHECKING:
-    from memoradb.memory.operation import Operation, Parameter
+    from memoradb.memory.operation import Operation
 
 WRITTEN: Final[dict[str, str]] = {
     "hook": ".memory_hook",
@@ -33,15 +33,23 @@ class _Operations(click.Group):
     def list_commands(self, ctx: click.Context) -> list[str]:
         from memoradb.memory.memory import OPERATIONS
 
-        return list({**OPERATIONS, **WRITTEN})
+        return list(dict.fromkeys((*(operation.command for operation in OPERATIONS.values()), *WRITTEN)))
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name in WRITTEN:
             return import_module(WRITTEN[cmd_name], __package__).command
         from memoradb.memory.memory import OPERATIONS
+        from memoradb.memory.operation import procedure_name
 
-        operation = OPERATIONS.get(cmd_name)
+        operation = OPERATIONS.get(procedure_name(cmd_name))
         return None if operation is None else command_of(operation)
+
+    def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[Any, Any, list[str]]:
+        if not (ctx.resilient_parsing or args[0].startswith("-") or self.get_command(ctx, args[0])):
+            from memoradb.memql.syntax.suggest import did_you_mean
+
+            ctx.fail(f"No such command {args[0]!r}. {did_you_mean(args[0], self.list_commands(ctx)) or ''}".strip())
+        return super().resolve_command(ctx, args)
 
 
 @click.command(cls=_Operations)
@@ -57,14 +65,15 @@ def memory() -> None:
 
 def command_of(operation: Operation[..., Any]) -> click.Command:
     """Build the subcommand for an operation."""
+    words = Words(operation)
 
     def run(data: str | None, url: str | None, token: str | None, form: str, **given: Any) -> None:
         from .memory_output import VIEWS, say_undo
         from .output import show
         from .target import opened
 
-        inputs = {name: value for name, value in given.items() if value not in (None, ())}
         with opened(data, url, token) as database:
+            inputs = words.assign(given, database.execute)
             if operation.stages and (chosen := getattr(database, "chosen_models", None)):
                 chosen.catch_up(seconds=10)  # this process has only just opened the store, and searches once
             result = database.execute(operation.statement, operation.statement_parameters(inputs))
@@ -75,12 +84,12 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
             if operation.writes and form == "table" and result.summary.transaction:
                 say_undo(result.summary.transaction)
 
-    options = [_parameter(parameter) for parameter in operation.parameters]
+    options = [*words.arguments, *(option_of(p) for p in operation.parameters if p.is_option or not p.is_required)]
     help = operation.description
     if piped := PIPED.get(operation.name):
         options[0] = click.Argument([piped], required=False, callback=_text_or_input)
         help += f"\n\nIf {piped.upper()} is omitted or -, it is read from standard input."
-    made = click.Command(operation.name, callback=run, help=help, params=options)
+    made = click.Command(operation.command, callback=run, help=help, params=options)
     return target_options(format_option(made))
 
 
@@ -93,41 +102,3 @@ def _text_or_input(ctx: click.Context, param: click.Parameter, text: str | None)
         return sys.stdin.buffer.read().decode("utf-8-sig").rstrip("\r\n")
     except UnicodeDecodeError as error:
         raise click.UsageError(f"Standard input is not UTF-8: {error}.") from None
-
-
-def _parameter(parameter: Parameter) -> click.Parameter:
-    """Map a positional parameter to an argument, and a keyword-only parameter to an option."""
-    from memoradb.core.temporal import DateTime
-    from memoradb.memory.fields import Choice, Level, plain, record_of
-
-    kind, _ = plain(parameter.type)
-    is_list = get_origin(kind) is list
-    if is_list:
-        kind, _ = plain(get_args(kind)[0])
-    accepted: click.ParamType = click.STRING
-    if isinstance(kind, type) and issubclass(kind, (Choice, Level)):
-        accepted = click.Choice(kind.NAMES, case_sensitive=False)
-    elif kind in (int, float):
-        accepted = click.INT if kind is int else click.FLOAT
-    elif kind is not DateTime and (get_origin(kind) is dict or record_of(kind) is not None):
-        accepted = _Json()
-    if not parameter.is_option:
-        count = -1 if is_list else 1
-        return click.Argument([parameter.name], type=accepted, required=parameter.is_required, nargs=count)
-    flag = parameter.name.replace("_", "-")
-    if kind is bool:
-        return click.Option([f"--{flag}/--no-{flag}"], default=None, help=parameter.description)
-    more = " May be repeated." if is_list else ""
-    return click.Option([f"--{flag}"], type=accepted, multiple=is_list, help=parameter.description + more)
-
-
-class _Json(click.ParamType):
-    """A parameter type that parses a JSON object."""
-
-    name = "json"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        try:
-            return msgspec.json.decode(value, type=dict[str, Any])
-        except msgspec.MsgspecError as error:
-            self.fail(f"{value!r} is not a JSON object: {error}", param, ctx)

@@ -22,7 +22,7 @@ FERRY_QUESTION: Final = "When does the last ferry leave the island?"
 
 
 def _item(content: str, names: str, **options: Any) -> dict[str, Any]:
-    """Return an item for ``storeAll``. Capitalised ``names`` are entities, and the others concepts."""
+    """Return an item for ``store_all``. Capitalised ``names`` are entities, and the others concepts."""
     about = [name for name in names.split(", ") if not name.islower()]
     return {"content": content, "about": about, "concepts": list(filter(str.islower, names.split(", ")))} | options
 
@@ -64,7 +64,7 @@ class _Story:
         """Store a conversation's memories, two minutes apart, and return their ids."""
         start = self._now - timedelta(days=days_ago)
         dated = [item | {"session": session, "at": start + timedelta(minutes=2 * i)} for i, item in enumerate(items)]
-        return [stored.id for stored in self._as(client).storeAll(dated)]
+        return [stored.id for stored in self._as(client).store_all(dated)]
 
     def earlier_weeks(self) -> None:
         introduction, *_ = self._talk(
@@ -172,7 +172,7 @@ class _Story:
             _noticed("Rolling back a release takes four minutes.", "releases"),
         )
         self._as(CHAT).recall("What is Ines allergic to?", limit=3)
-        self._as(OWNER).keepAll(str(self._as(OWNER).review(limit=0).newest), "Kept all new memories")
+        self._as(OWNER).keep_all(str(self._as(OWNER).review(limit=0).newest), "Kept all new memories")
 
     def since_yesterday(self) -> None:
         self._talk(

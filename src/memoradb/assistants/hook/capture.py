@@ -46,4 +46,4 @@ def capture(database: Database, event: Event) -> None:
             if damaged:
                 reason += f" Damaged lines in the transcript: {len(damaged)}, the first at line {damaged[0]}."
             shared = {"session": session, "concepts": CAPTURED, "reason": reason}
-            database.memory.storeAll([item | shared for item, _ in new.values()])
+            database.memory.store_all([item | shared for item, _ in new.values()])

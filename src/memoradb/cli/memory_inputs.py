@@ -1,0 +1,134 @@
+"""Map the inputs of a memory operation to the arguments and options of its command.
+
+Required inputs are arguments. Every optional one has a flag, and those that are positional in Python may also follow
+the arguments as plain words. An id is never taken for such a word, where it would become a text or a reason.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, TypeAlias, get_args, get_origin
+
+import click
+import msgspec
+
+if TYPE_CHECKING:
+    from memoradb.memory.operation import Operation, Parameter
+
+_Execute: TypeAlias = Callable[[str, Mapping[str, Any]], Any]
+
+_TRAILING: Final = "trailing_words"
+_ID_FORM: Final = re.compile(r"0[0-9a-z]{7,19},?", re.IGNORECASE)
+"""A generated id, also if it was copied with a few characters too few or too many."""
+
+
+class Words:
+    """The arguments of one command."""
+
+    def __init__(self, operation: Operation[..., Any]) -> None:
+        positional = [p for p in operation.parameters if not p.is_option]
+        self._command = operation.command
+        self._required = [p for p in positional if p.is_required]
+        self._optional = [p for p in positional if not p.is_required]
+        self._takes_ids = bool(self._optional) and positional[0].name == "ids"
+        self.arguments: list[click.Parameter] = [
+            click.Argument([p.name], type=_type_of(p), nargs=-1 if _is_list(p) else 1, required=True)
+            for p in self._required
+        ]
+        if self._optional and not self._takes_ids:
+            shown = " ".join(f"[{p.name.upper()}]{'...' * _is_list(p)}" for p in self._optional)
+            self.arguments.append(click.Argument([_TRAILING], nargs=-1, metavar=shown))
+
+    def assign(self, given: dict[str, Any], execute: _Execute) -> dict[str, Any]:
+        """Return the operation's inputs, given click's values. ``execute`` looks up words that may be ids."""
+        words = given.pop(_TRAILING, ())
+        inputs = {name: value for name, value in given.items() if value not in (None, ())}
+        if self._takes_ids:
+            words = inputs["ids"]
+            ids = _existing(execute, "Memory", words[1:])
+            count = next((n for n, word in enumerate(words) if n and word not in ids), len(words))
+            count = max(count, len(words) - len(self._optional))
+            inputs["ids"], words = words[:count], words[count:]
+        elif words and not _is_list(self._optional[0]):
+            self._refuse_second(words, execute)
+        for place, parameter in enumerate(self._optional[: len(words)]):
+            option = option_of(parameter)
+            if parameter.name in inputs:
+                raise click.UsageError(f"{words[place]!r} is not an id, and {option.opts[0]} is given already.")
+            value = words[place:] if _is_list(parameter) else words[place]
+            inputs[parameter.name] = option.type_cast_value(click.get_current_context(), value)
+        return inputs
+
+    def _refuse_second(self, words: Sequence[str], execute: _Execute) -> None:
+        """Raise a usage error for too many words, or for a second id, session or number where one is taken."""
+        first = self._required[0].name if self._required else None
+        if first in ("id", "newest", "session"):
+            second = _existing(execute, "Session" if first == "session" else "Memory", words[:1])
+        else:
+            second = {words[0]} if first == "number" and words[0].isdecimal() else set()
+        if first and second:
+            flag = option_of(self._optional[0]).opts[0]
+            raise click.UsageError(
+                f"`{self._command}` takes one {first.upper()}, and {words[0]!r} is a second one. "
+                f"Run the command once for each. If you mean it as text, give it with {flag}."
+            )
+        if extra := words[len(self._optional) :]:
+            raise click.UsageError(f"Got unexpected extra arguments ({' '.join(extra)}). Quote a text with spaces.")
+
+
+def _existing(execute: _Execute, label: str, words: Sequence[str]) -> set[str]:
+    """Return the words that are ids. Imported memories and sessions have ids of any form."""
+    found = {word for word in words if _ID_FORM.fullmatch(word)}
+    if others := [word for word in words if word not in found]:
+        if execute("CALL db.labels() YIELD label WHERE label = $label RETURN label", {"label": label}).rows:
+            rows = execute(f"MATCH (n:{label}) WHERE n.id IN $ids RETURN n.id", {"ids": others}).rows
+            found.update(id for (id,) in rows)
+    return found
+
+
+def option_of(parameter: Parameter) -> click.Option:
+    """Return the flag for an optional input."""
+    flag = parameter.name.replace("_", "-")
+    if _item_type(parameter) is bool:
+        return click.Option([f"--{flag}/--no-{flag}"], default=None, help=parameter.description)
+    help = parameter.description + " May be repeated." * _is_list(parameter)
+    return click.Option([f"--{flag}"], type=_type_of(parameter), multiple=_is_list(parameter), help=help)
+
+
+def _is_list(parameter: Parameter) -> bool:
+    from memoradb.memory.fields import plain
+
+    return get_origin(plain(parameter.type)[0]) is list
+
+
+def _item_type(parameter: Parameter) -> Any:
+    """Return the type of an input, or of its items if it is a list."""
+    from memoradb.memory.fields import plain
+
+    kind, _ = plain(parameter.type)
+    return plain(get_args(kind)[0])[0] if get_origin(kind) is list else kind
+
+
+def _type_of(parameter: Parameter) -> click.ParamType:
+    from memoradb.core.temporal import DateTime
+    from memoradb.memory.fields import Choice, Level, record_of
+
+    kind = _item_type(parameter)
+    if isinstance(kind, type) and issubclass(kind, (Choice, Level)):
+        return click.Choice(kind.NAMES, case_sensitive=False)
+    if kind is not DateTime and (get_origin(kind) is dict or record_of(kind) is not None):
+        return _Json()
+    return {bool: click.BOOL, int: click.INT, float: click.FLOAT}.get(kind, click.STRING)
+
+
+class _Json(click.ParamType):
+    """A parameter type that parses a JSON object."""
+
+    name = "json"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        try:
+            return msgspec.json.decode(value, type=dict[str, Any])
+        except msgspec.MsgspecError as error:
+            self.fail(f"{value!r} is not a JSON object: {error}", param, ctx)
