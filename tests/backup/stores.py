@@ -4,21 +4,32 @@ from __future__ import annotations
 
 import logging
 import os
+import ssl
 import threading
 import time
+from base64 import b64encode
 from collections.abc import Generator, Iterator
 from contextlib import closing, contextmanager, suppress
+from datetime import UTC, datetime, timedelta
+from hashlib import sha256
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from ipaddress import ip_address
+from pathlib import Path
 from urllib.parse import parse_qsl, urlsplit
 from xml.etree import ElementTree
+
+from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 KEY_ID, SECRET, TOKEN = "dummy-key-id", "dummy-secret", "dummy-session-token"
 
 
 def environment(port: int) -> dict[str, str]:
     """Return this process's variables, changed so that no library looks for credentials or a store elsewhere."""
-    return {name: value for name, value in os.environ.items() if not name.startswith("AWS_")} | {
+    return {name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "REQUESTS_CA_"))} | {
         "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}",
         "AWS_ACCESS_KEY_ID": KEY_ID,
         "AWS_SECRET_ACCESS_KEY": SECRET,
@@ -55,6 +66,23 @@ def running(server):
             server.shutdown()
 
 
+def private_tls(path: Path) -> ssl.SSLContext:
+    """Return a context for a server on 127.0.0.1, and write the certificate of its authority to ``path``."""
+    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
+
+    def issue(name: str, extension: x509.ExtensionType) -> bytes:
+        issuer, subject = (x509.Name.from_rfc4514_string(f"CN={text}") for text in ("authority", name))
+        about = x509.random_serial_number(), now - timedelta(1), now + timedelta(1)
+        builder = x509.CertificateBuilder(issuer, subject, key.public_key(), *about).add_extension(extension, False)
+        return builder.sign(key, SHA256()).public_bytes(Encoding.PEM)
+
+    chain = issue("store", x509.SubjectAlternativeName([x509.IPAddress(ip_address("127.0.0.1"))]))
+    path.write_bytes(chain + key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+    (context := ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)).load_cert_chain(path)
+    path.write_bytes(issue("authority", x509.BasicConstraints(ca=True, path_length=None)))
+    return context
+
+
 class FaultyStore(ThreadingHTTPServer):
     """Each request takes the next of ``faults``: a status, ``silent``, ``slow``, ``cut``, or ``lost`` (a late 503)."""
 
@@ -64,6 +92,8 @@ class FaultyStore(ThreadingHTTPServer):
         self.faults: Iterator[int | str] = iter(())
         self.overwrites = False
         self.authorization = ""
+        self.checksums = "optional"
+        """``required`` as with Object Lock, or ``unknown`` as in some imitations of S3."""
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -93,6 +123,11 @@ class _Handler(BaseHTTPRequestHandler):
         url, objects = urlsplit(self.path), self.server.objects
         name = url.path.removeprefix("/bucket").lstrip("/")
         if self.command == "PUT":
+            checksum = self.headers["x-amz-checksum-sha256"]
+            if self.server.checksums == "required" and checksum != b64encode(sha256(sent).digest()).decode():
+                return 400, b"<Error><Code>InvalidRequest</Code>Object Lock needs an x-amz-checksum- header</Error>"
+            if self.server.checksums == "unknown" and checksum:
+                return 400, b"<Error><Code>InvalidArgument</Code>Unsupported header 'x-amz-checksum-sha256'</Error>"
             if name in objects and self.headers["If-None-Match"] and not self.server.overwrites:
                 return 412, b""
             objects[name] = sent

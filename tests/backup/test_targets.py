@@ -22,7 +22,7 @@ from memoradb.backup.work import in_threads
 from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import BackupError, Cancelled, ConfigurationError, DiskFull, MissingExtra, TargetUnavailable
-from tests.backup.stores import FaultyStore, environment, moto, running
+from tests.backup.stores import FaultyStore, environment, moto, private_tls, running
 
 
 @pytest.fixture
@@ -154,6 +154,35 @@ def test_a_profile_gives_credentials_and_region(store, tmp_path):
         fails(ConfigurationError, "endpoint", bucket)
     os.environ["AWS_PROFILE"] = "bo"
     fails(ConfigurationError, "ProfileNotFound", bucket)
+
+
+@pytest.mark.parametrize("checksums", ["required", "unknown"])
+def test_uploads_have_a_checksum_unless_the_store_refuses_it(store, checksums):
+    store.checksums = checksums
+    ObjectStore("s3://bucket/notes", retries=False).write("objects/a", b"data")
+    assert bucket().create("manifests/1", b"data") and store.objects["notes/objects/a"] == b"data"
+
+
+def test_checksums_are_turned_off_as_for_the_aws_tools(store):
+    store.checksums, os.environ["AWS_REQUEST_CHECKSUM_CALCULATION"] = "required", "when_required"
+    fails(BackupError, "400", lambda: bucket().write("objects/a", b"data"))
+
+
+def test_a_private_authority_is_trusted_once_it_is_named(tmp_path):
+    bundle, server = tmp_path / "authority.pem", FaultyStore()
+    server.socket = private_tls(bundle).wrap_socket(server.socket, server_side=True)
+    variables = environment(server.server_port) | {"AWS_ENDPOINT_URL": f"https://127.0.0.1:{server.server_port}"}
+    with running(server), patch.dict(os.environ, variables, clear=True):
+        with pytest.raises(BackupError, match=r"(?s)not trusted.*AWS_CA_BUNDLE") as caught:
+            bucket().list("keys")
+        assert not caught.value.retryable
+        (tmp_path / "config").write_text(f"[default]\nca_bundle = {bundle}")
+        for name, path in (("CA_BUNDLE", bundle), ("CA_BUNDLE", tmp_path), ("CONFIG_FILE", tmp_path / "config")):
+            with patch.dict(os.environ, {f"AWS_{name}": str(path)}):
+                assert bucket().list("keys") == []
+        for name in ("missing", "config"):
+            os.environ["AWS_CA_BUNDLE"] = str(tmp_path / name)
+            fails(ConfigurationError, "No certificates", bucket)
 
 
 def test_bad_targets_and_a_missing_extra_are_explained(store, monkeypatch):

@@ -1,16 +1,19 @@
-"""Find the credentials, region and endpoint for S3 as the AWS tools do. obstore alone knows no profiles."""
+"""Find the credentials and settings for S3 as the AWS tools do. obstore alone knows no profiles."""
 
 from __future__ import annotations
 
 import os
 import re
+import ssl
 from collections.abc import Generator
 from contextlib import contextmanager
+from pathlib import Path
 
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.extras import import_extra
 
 _HINT = "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or check AWS_PROFILE with `aws configure list`."
+_CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----", re.DOTALL)
 
 
 class AwsSettings:
@@ -24,6 +27,8 @@ class AwsSettings:
             self._credentials = session.get_credentials()
             region = os.environ.get("AWS_REGION") or session.get_config_variable("region")
             endpoint = ConfiguredEndpointProvider(session.full_config, session.get_scoped_config(), "s3").provide()
+            bundle = session.get_config_variable("ca_bundle") or os.environ.get("REQUESTS_CA_BUNDLE")
+            checksums = session.get_config_variable("request_checksum_calculation")
         if self._credentials is None:
             raise ConfigurationError("No AWS credentials were found.", hint=_HINT)
         endpoint = endpoint or os.environ.get("AWS_ENDPOINT")
@@ -33,6 +38,10 @@ class AwsSettings:
         if region and not re.fullmatch(r"[\w-]+", region, re.ASCII):
             raise ConfigurationError(f"There is no AWS region {region!r}.")
         self._place = {"region": region, "endpoint": endpoint}
+        if bundle:
+            self._place["root_certificate"] = _certificates(os.path.expanduser(bundle))
+        if str(checksums).lower() != "when_required":  # a bucket with Object Lock refuses uploads without one
+            self._place["checksum_algorithm"] = "SHA256"
 
     def __call__(self) -> dict[str, str]:
         """Return obstore's configuration, renewing credentials that expire soon."""
@@ -40,6 +49,18 @@ class AwsSettings:
             key, secret, token, *_ = self._credentials.get_frozen_credentials()
         found = {**self._place, "access_key_id": key, "secret_access_key": secret, "session_token": token}
         return {name: value.strip() for name, value in found.items() if value}
+
+
+def _certificates(path: str) -> str:
+    """Return the certificates in a PEM file, or in the files of a folder."""
+    try:
+        files = sorted(filter(Path.is_file, Path(path).iterdir())) if os.path.isdir(path) else [Path(path)]
+        text = "\n".join(found for file in files for found in _CERTIFICATE.findall(file.read_text("latin-1")))
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=text)
+    except (OSError, TypeError, ValueError):
+        hint = "Check AWS_CA_BUNDLE, and ca_bundle in the AWS profile."
+        raise ConfigurationError(f"No certificates can be read from {path}.", hint=hint) from None
+    return text
 
 
 @contextmanager

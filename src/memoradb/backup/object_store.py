@@ -48,6 +48,9 @@ PROBE: Final = "probe"
 
 _NO_CREATE: Final = "Use a store with conditional writes, or back up to a folder and copy that."
 
+_UNKNOWN_CHECKSUM: Final = re.compile(r"status code: (400.*x-amz-(sdk-)?checksum|501)", re.DOTALL | re.IGNORECASE)
+"""The answer of a store that imitates S3 without its checksum headers."""
+
 _first_user: Final = cache(os.getpid)
 """Returns the process that started obstore's threads. In a fork of it, requests would hang."""
 
@@ -62,7 +65,7 @@ class ObjectStore:
         self._client = lru_cache(maxsize=8)(self._connect)
         self._retry_ns = int(RETRY_SECONDS * 1e9) if retries else 0
         self._clock = clock or SystemClock()
-        self._creates_once = False
+        self._creates_once = self._refuses_checksums = False
 
     def read(self, name: str) -> bytes | None:
         def get(client: Any) -> bytes | None:
@@ -126,9 +129,15 @@ class ObjectStore:
         pause_ns, end_ns = FIRST_PAUSE_NS, None
         while True:
             check_cancelled()
+            settings = self._settings()
+            if self._refuses_checksums:
+                settings.pop("checksum_algorithm", None)
             try:
-                return _interruptibly(partial(request, self._client(silences * SILENCE_SECONDS, **self._settings())))
+                return _interruptibly(partial(request, self._client(silences * SILENCE_SECONDS, **settings)))
             except (self._obstore.exceptions.BaseError, OSError, NotImplementedError) as error:
+                if "checksum_algorithm" in settings and _UNKNOWN_CHECKSUM.search(str(error)):
+                    self._refuses_checksums = True
+                    continue
                 failure = self._translated(error)
             end_ns = end_ns or self._clock.monotonic_ns() + self._retry_ns
             if not failure.retryable or self._clock.monotonic_ns() >= end_ns:
@@ -143,6 +152,8 @@ class ObjectStore:
         }
         if settings.get("endpoint", "").startswith("http://"):
             options["allow_http"] = True
+        if certificates := settings.pop("root_certificate", None):
+            options["root_certificate"] = certificates
         try:
             return self._obstore.store.from_url(
                 self.location, client_options=options, retry_config={"max_retries": 0}, **settings
@@ -157,16 +168,18 @@ class ObjectStore:
             return ConfigurationError(f"{self.location} does not support a request.", hint=_NO_CREATE)
         if "Received redirect" in text:
             return ConfigurationError(f"{self.location} is in another region.", hint="Set AWS_REGION.")
+        if "InvalidCertificate" in text:  # no ConfigurationError, which would keep a server from starting
+            hint = "Check the endpoint and the clock. Name a private authority in AWS_CA_BUNDLE or SSL_CERT_FILE."
+            return BackupError(f"{self.location} has a certificate that is not trusted.", hint=hint)
         again = "Try again later; a backup continues where it stopped."
         if not (found := re.search(r"status code: ((\d+)[A-Za-z ]*)(?:.*?<Code>([A-Za-z]+)<)?", text, re.DOTALL)):
             problem = "did not answer in time" if "TimedOut" in text else "cannot be reached"
-            problem = "has a certificate that is not trusted" if "InvalidCertificate" in text else problem
             return TargetUnavailable(f"{self.location} {problem}.", hint=again)
         status, code = int(found[2]), found[3] or ""
         message = f"{self.location} answered {found[1]}{code and f' ({code})'}."
         if status == 507 or "Quota" in code:
             return DiskFull(message, hint="Make room in the store. Earlier backups are intact.")
-        if status >= 500 or status in (408, 409, 412, 429) or code == "RequestTimeout":
+        if status >= 500 or status in (408, 409, 412, 429) or code in ("RequestTimeout", "BadDigest"):
             return TargetUnavailable(message, hint=again)
         return BackupError(message, hint="Check that the bucket exists, and the credentials and their rights.")
 
