@@ -3,12 +3,17 @@
 A handler runs in the main thread between any two instructions, and many raise: Ctrl-C's, or one that calls ``sys.exit``
 on SIGTERM. Blocking the signal does not help, because another thread then receives it on the main thread's behalf. So
 ``held`` replaces the handlers for a moment and calls them afterwards. In other threads it does nothing.
+
+Only Python's side of a handler is replaced. What the operating system calls stays as it is, because a native library
+may have installed its own handler there, or asyncio the flag ``SA_RESTART``.
 """
 
 from __future__ import annotations
 
 import _signal  # pyright: ignore[reportMissingImports]  # ``signal`` converts to enums, which takes six times as long
+import ctypes
 import os
+import sys
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from threading import get_ident, main_thread
@@ -21,6 +26,32 @@ _native: Final[Any] = _signal
 _NAMES: Final = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGALRM", "SIGUSR1", "SIGUSR2", "SIGBREAK")
 _NUMBERS: Final[tuple[int, ...]] = tuple(getattr(_native, name) for name in _NAMES if hasattr(_native, name))
 """The signals with which people, supervisors and timers stop a program."""
+
+if sys.platform == "win32":
+    _get_handler = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.c_int)(("PyOS_getsig", ctypes.pythonapi))
+    _set_handler = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.c_int, ctypes.c_void_p)(("PyOS_setsig", ctypes.pythonapi))
+
+    def _swap(number: int, handler: Handler) -> None:
+        """Set Python's handler of a signal, and keep the C runtime's."""
+        native = _get_handler(number)
+        try:
+            _native.signal(number, handler)
+        finally:
+            if native:  # the runtime shows the default handler, which is null, while it delivers a signal
+                _set_handler(number, native)
+
+else:
+    _sigaction: Final = ctypes.PyDLL(None).sigaction  # keeps the GIL, which would be slow to get back
+    _Action: Final = ctypes.c_uint64 * 32
+    """Room for a ``struct sigaction``, whose layout differs between systems."""
+
+    def _swap(number: int, handler: Handler) -> None:
+        """Set Python's handler of a signal, and keep the operating system's handler, mask and flags."""
+        _sigaction(number, None, action := _Action())
+        try:
+            _native.signal(number, handler)
+        finally:  # the program's handler may raise as soon as it is back
+            _sigaction(number, action, None)
 
 
 class _Catcher:
@@ -48,7 +79,7 @@ class _Catcher:
             for number in _NUMBERS:
                 if callable(handler := _native.getsignal(number)) and handler is not self:
                     self._handlers[number] = handler
-                    _native.signal(number, self)
+                    _swap(number, self)
         except ValueError:  # the main thread of a subinterpreter, which gets no signals
             self.thread = None
         self.is_installed = self.is_holding = True
@@ -58,7 +89,7 @@ class _Catcher:
         try:
             for number, handler in self._handlers.items():
                 if _native.getsignal(number) is self:  # a procedure may have set another handler meanwhile
-                    _native.signal(number, handler)
+                    _swap(number, handler)
         finally:
             if self.pending:
                 self.deliver()

@@ -1,5 +1,7 @@
 """Signals wait for the end of a held block, and the program's handlers come back."""
 
+import ctypes
+import faulthandler
 import os
 import signal
 import threading
@@ -63,6 +65,36 @@ def test_a_handler_that_was_set_meanwhile_stays_and_the_saved_one_still_works(ev
     with signals.held():
         signal.raise_signal(signal.SIGTERM)
     assert events == ["handled"]
+
+
+@pytest.mark.skipif(not hasattr(faulthandler, "register"), reason="needs a native handler")
+def test_a_native_handler_runs_in_and_after_a_held_block(events, tmp_path):
+    with open(tmp_path / "dumps", "w") as dumps:
+        faulthandler.register(signal.SIGTERM, dumps, all_threads=False, chain=True)
+        try:
+            with signals.held():
+                signal.raise_signal(signal.SIGTERM)
+                events.append("end")
+            signal.raise_signal(signal.SIGTERM)
+        finally:
+            faulthandler.unregister(signal.SIGTERM)
+    assert events == ["end", "handled", "handled"]
+    assert (tmp_path / "dumps").read_text().count("most recent call first") == 2
+
+
+@pytest.mark.skipif(not hasattr(signal, "siginterrupt"), reason="needs SA_RESTART")
+def test_the_flag_that_restarts_system_calls_stays(events):
+    def action():
+        """Return the start and the end of a ``struct sigaction``; between them, Linux leaves the mask undefined."""
+        ctypes.CDLL(None).sigaction(signal.SIGTERM, None, found := (ctypes.c_uint32 * 64)())
+        return found[:4], found[34]
+
+    interrupting = action()
+    signal.siginterrupt(signal.SIGTERM, False)
+    restarting = action()
+    with signals.held():
+        assert action() == restarting
+    assert action() == restarting != interrupting
 
 
 def test_other_threads_hold_nothing_and_deliver_nothing(events):
