@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import hashlib
 
-import google_crc32c
+from fastcrc import crc32
 
 from .errors import CorruptionError
 
-_PIECE_BYTES = 1 << 18
-"""Bytes checksummed per call. The library accepts only ``bytes``, so buffers are copied in CPU-cache-sized chunks."""
+_PIECE_BYTES = 16_000
+"""Bytes checksummed per call. From 16 KiB the library releases the GIL, which a busy process is slow to give back."""
 
 
 def crc32c(data: bytes | bytearray | memoryview, seed: int = 0) -> int:
@@ -22,9 +22,10 @@ def crc32c(data: bytes | bytearray | memoryview, seed: int = 0) -> int:
     '0xe3069283'
     """
     if len(data) <= _PIECE_BYTES:
-        return google_crc32c.extend(seed, bytes(data))
-    for start in range(0, len(data), _PIECE_BYTES):
-        seed = google_crc32c.extend(seed, bytes(data[start : start + _PIECE_BYTES]))
+        return crc32.iscsi(data, seed)
+    view = memoryview(data)
+    for start in range(0, len(view), _PIECE_BYTES):
+        seed = crc32.iscsi(view[start : start + _PIECE_BYTES], seed)
     return seed
 
 

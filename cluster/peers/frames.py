@@ -18,9 +18,9 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 import msgspec
-from google_crc32c import extend
 from msgspec.structs import replace
 
+from memoradb.core.codec import crc32c
 from memoradb.core.errors import RemoteProtocolError
 from memoradb.core.limits import RECORD_BYTES_MAX
 
@@ -41,7 +41,7 @@ _HEADER: Final = struct.Struct(">IIB")
 
 def frame(kind: int, body: bytes) -> bytes:
     """Return ``body`` with its header."""
-    return _HEADER.pack(extend(kind, body), len(body), kind) + body
+    return _HEADER.pack(crc32c(body, kind), len(body), kind) + body
 
 
 class Outbox:
@@ -111,7 +111,7 @@ class Inbox:
                 break
             at = start + length
             body = data[start:at]
-            if extend(kind, body) != crc:
+            if crc32c(body, kind) != crc:
                 raise RemoteProtocolError("A frame fails its checksum.")
             if kind > CONTROL and self._held + self._pieces.tell() + length > MESSAGE_BYTES_MAX:
                 raise RemoteProtocolError(f"A message is longer than {MESSAGE_BYTES_MAX:,} bytes.")

@@ -28,7 +28,6 @@ from enum import IntEnum
 from hashlib import blake2b
 from typing import Final
 
-import google_crc32c
 import msgspec
 
 from memoradb.core.codec import crc32c
@@ -123,7 +122,7 @@ def encode(
         kind,
         group,
         length,
-        google_crc32c.extend(seed, payload),
+        crc32c(payload, seed),
         sequence,
         index,
         term,
@@ -134,7 +133,7 @@ def encode(
         digest,
         previous,
     )
-    crc = google_crc32c.extend(seed, body)
+    crc = crc32c(body, seed)
     padding = _PADDING[(HEADER_BYTES + length) % ALIGNMENT]
     return b"".join((crc.to_bytes(4, "little"), b"\0", body, payload, padding)), crc
 
@@ -177,7 +176,7 @@ def decode(data: memoryview, offset: int, seed: int, *, verify: bool = False) ->
     if known is None or length > RECORD_BYTES_MAX or after + length + -(HEADER_BYTES + length) % ALIGNMENT > len(data):
         return None
     crc = int.from_bytes(data[offset : offset + 4], "little")
-    if google_crc32c.extend(seed, bytes(data[offset + _BODY_AT : after])) != crc:
+    if crc32c(data[offset + _BODY_AT : after], seed) != crc:
         return None
     payload = bytes(data[after : after + length])
     flags = data[offset + 4]
