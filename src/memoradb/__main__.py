@@ -1,10 +1,19 @@
 """The entry point of ``memoradb`` and ``python -m memoradb``."""
 
+import os
 import sys
+
+
+def _limit_threads() -> None:
+    """Default to one BLAS thread, before NumPy loads. A second made searches thirty times slower on a busy machine."""
+    if not os.environ.get("OMP_NUM_THREADS"):  # the libraries' own variables would override it
+        for name in ("OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "MKL_NUM_THREADS", "VECLIB_MAXIMUM_THREADS"):
+            os.environ[name] = os.environ.get(name) or "1"
 
 
 def main() -> None:
     """Run the command line. The hook runs before each prompt of an assistant, so it does not wait for click to load."""
+    _limit_threads()
     if sys.argv[1:3] == ["memory", "hook"] and not {"-h", "--help"}.intersection(sys.argv):
         from memoradb.assistants.hook.command import main as run
     else:

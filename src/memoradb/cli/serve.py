@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
 import shutil
 import signal
 from collections.abc import Callable, Mapping, Sequence
@@ -43,12 +42,6 @@ from .examples import example_lines
 from .progress import load_sample, recovery_progress
 
 
-def limit_threads() -> None:
-    """Default to one BLAS thread. A second one made searches thirty times slower on a busy machine."""
-    for name in ("OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "MKL_NUM_THREADS"):
-        os.environ.setdefault(name, "1")
-
-
 class LogFormatter(logging.Formatter):
     """Escapes control characters and indents continuation lines, so that quoted text cannot forge a record."""
 
@@ -58,7 +51,6 @@ class LogFormatter(logging.Formatter):
 
 def run_server(settings: Settings) -> None:
     """Serve until interrupted. Raise ``StorageError`` at the end if the database has stopped accepting writes."""
-    limit_threads()
     data, config = directory(settings.values["data"]), settings.server_config()
     read_tokens(data)  # report a damaged file now
     config.check(Tokens(data).required)

@@ -21,7 +21,7 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.proxy import LOOPBACK, Contents
 from memoradb.server.window_key import ensure_key
 
-from .serve import limit_threads, serve_until_stopped
+from .serve import serve_until_stopped
 
 PORTS: Final = range(7690, 7700)
 """The default ports. A restart takes the same one, so open windows reconnect."""
@@ -29,7 +29,6 @@ PORTS: Final = range(7690, 7700)
 
 def run_window(data: str, port: int | None, opens_browser: bool) -> None:
     """Serve until interrupted. Every route needs the window's key, since other users can reach the port too."""
-    limit_threads()
     with _listen(port) as listener, tempfile.TemporaryDirectory(prefix="memoradb-") as private:
         number = listener.getsockname()[1]
 

@@ -24,7 +24,6 @@ IDLE_SECONDS: Final = 1_800
 
 def main(store: str) -> None:
     """Capture the event on standard input, if any, and hold the store."""
-    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     PROGRAM.set("memoradb memory hook")
     if (event := parse(sys.stdin.buffer.read())).has_said:
         from .capture import capture
