@@ -53,6 +53,25 @@ def test_a_filter_finds_rare_items_and_skips_other_types():
             store.search((), filter={"it's": {"$near": 1}})
 
 
+@pytest.mark.parametrize("name", ["$gt", "$gte", "$lt", "$lte", "$eq", "$ne"])
+def test_numbers_and_their_texts_compare_as_in_langgraphs_own_store(name):
+    from langgraph.store.memory import InMemoryStore
+
+    values, reference = [5, "5", 5.5, "10", 10, "-1e1", True], InMemoryStore()
+    with MemoraDBStore() as store:
+        for one in (store, reference):
+            one.batch([base.PutOp(("a",), str(key), {"n": value}) for key, value in enumerate(values)])
+        for wanted in values:
+            ours, theirs = ({i.key for i in s.search((), filter={"n": {name: wanted}})} for s in (store, reference))
+            assert ours == theirs
+
+
+def test_other_texts_compare_as_texts():
+    with MemoraDBStore() as store:
+        store.batch([base.PutOp(("a",), day, {"day": day}) for day in ("2025-01-31", "2025-02-01")])
+        assert [i.key for i in store.search((), filter={"day": {"$gt": "2025-01-31"}})] == ["2025-02-01"]
+
+
 def test_expired_items_are_hidden_and_a_later_write_deletes_them_with_their_vectors():
     async def embed(texts):
         return [[1, 0] for _ in texts]

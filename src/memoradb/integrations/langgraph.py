@@ -13,6 +13,7 @@ import json
 import operator
 import os
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final, Self
 
@@ -271,9 +272,17 @@ def _satisfies(value: Any, wanted: Any) -> bool:
     return value == wanted
 
 
+def _number(value: Any) -> float:
+    """Convert an operand as LangGraph's own stores do, but keep a large integer exact."""
+    return value if isinstance(value, int) else float(value)
+
+
 def _passes(value: Any, name: str, wanted: Any) -> bool:
     """Test one entry of a filter: an operator, a field, or a dotted path of fields."""
     if name in _OPERATORS:
+        if name not in ("$eq", "$ne"):
+            with suppress(TypeError, ValueError, OverflowError):  # what is no number, such as a date, compares as it is
+                value, wanted = _number(value), _number(wanted)
         try:
             return _OPERATORS[name](value, wanted)
         except TypeError:  # the field is missing or of another type
