@@ -56,10 +56,10 @@ types: $(VENV)/.test
 	PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/basedpyright
 
 unit: $(VENV)/.test
-	$(PYTEST) -m 'not slow' --durations=25
+	$(PYTEST) -m 'walk or not slow' --quick --durations=25
 
 test-long: $(VENV)/.test
-	$(PYTEST) -m slow --durations=25
+	$(PYTEST) -m 'slow and not walk' --durations=25
 
 # Runs the campaigns with new seeds. SEED repeats a run, and SCALE multiplies its length.
 soak: $(VENV)/.test

@@ -23,6 +23,7 @@ gc.set_threshold(20_000)
 
 LONG_FILES = (
     "tests/kit/test_kit.py",
+    "tests/end_to_end/test_packaging.py",
     "tests/fuzz/test_campaign.py",
     "tests/fuzz/simulator/test_planted_bugs.py",
     "tests/end_to_end/test_make_run.py",
@@ -35,14 +36,12 @@ LONG_FILES = (
     "tests/fuzz/oracles/reference/test_kit.py",
     "tests/storage/test_state_machine.py",
 )
-"""Files that a parallel run starts with, so that the workers finish together.
-
-Those with a time budget are not at the top, where they would share the processors with the type checker.
-"""
+"""Files that a parallel run starts with, so that the workers finish together."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--rewrite-golden", action="store_true", help="regenerate the golden files; review the diff")
+    parser.addoption("--quick", action="store_true", help="fail tests that are too slow for `make test`")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -64,7 +63,7 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
-QUICK_SECONDS_MAX = 15
+QUICK_SECONDS_MAX = 30
 """Processor seconds at which an unmarked test fails. The margin is for slow machines and modules not yet compiled."""
 
 
@@ -74,7 +73,7 @@ def pytest_runtest_call(item: pytest.Item):
     before = sum(os.times()[:4])
     result = yield
     used = sum(os.times()[:4]) - before
-    is_quick = item.config.getoption("markexpr") == "not slow" and not item.get_closest_marker("walk")
+    is_quick = item.config.getoption("--quick") and not item.get_closest_marker("walk")
     if is_quick and used > QUICK_SECONDS_MAX:
         pytest.fail(f"This test used {used:.0f} s of processor time. Shorten it, or mark it `slow`.", pytrace=False)
     return result

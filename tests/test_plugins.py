@@ -7,6 +7,7 @@ import subprocess
 import sysconfig
 from pathlib import Path
 
+import pytest
 from mcp.client.stdio import StdioServerParameters
 
 from tests.server.mcp.programs import needs_programs, run
@@ -22,6 +23,7 @@ def test_the_manifests_are_current():
     assert {path.relative_to(ROOT).as_posix() for path in (ROOT / "plugins").rglob("*.json")} <= set(files)
 
 
+@pytest.mark.slow
 def test_the_plugins_start_remember_and_remind(tmp_path):
     path = os.pathsep.join((sysconfig.get_path("scripts"), os.defpath))
     env = os.environ | {"PATH": path, "PYTHONPATH": str(ROOT / "src"), "MEMORADB_DATA": str(tmp_path / "data")}

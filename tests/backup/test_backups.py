@@ -452,6 +452,7 @@ def test_a_member_that_adopts_a_checkpoint_starts_another_stretch(tmp_path):
         restore(store, f"{tmp_path}/no", to=first + 5)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="kills forked processes")
 def test_a_sample_of_the_campaign():
     script = Path(__file__).parents[2] / "bench/copies_campaign.py"

@@ -75,6 +75,7 @@ def assistants(tmp_path: Path) -> Iterator[Any]:
         yield start
 
 
+@pytest.mark.walk
 def test_assistants_share_a_store_and_outlive_each_other(assistants: Any) -> None:
     first = assistants()
     assert first.greet()["serverInfo"]["name"] == "memoradb"
@@ -99,6 +100,7 @@ def test_assistants_share_a_store_and_outlive_each_other(assistants: Any) -> Non
     assert second.process.wait(30) == 0
 
 
+@pytest.mark.slow
 def test_what_was_asked_before_the_end_of_input_is_answered(tmp_path: Path) -> None:
     assistant = Assistant(tmp_path / "store")
     ids = [
@@ -118,6 +120,7 @@ def test_a_directory_of_something_else_is_refused(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["letter.txt"]
 
 
+@pytest.mark.slow
 def test_a_successor_opens_the_store_although_its_own_client_is_silent(tmp_path: Path) -> None:
     patient = "from memoradb.cli import main, mcp_holder; mcp_holder.OPENING_SECONDS = None; main.main()"
     with memoradb.open(tmp_path) as first, closing(Assistant(tmp_path, program=("-c", patient))) as successor:
@@ -146,6 +149,7 @@ def test_joiners_prepare_one_at_a_time_and_the_prepared_go_first(tmp_path: Path,
     assert delays[0] > delays[1] > standby.delay == 0
 
 
+@pytest.mark.slow
 def test_a_rehearsal_loads_all_that_storing_and_recalling_need(tmp_path: Path) -> None:
     program = """if True:
         import sys, memoradb.cli.mcp

@@ -18,6 +18,8 @@ from memoradb.cluster.local import LocalCluster, LocalMember, wait_for
 from memoradb.core import errors
 from memoradb.sharing import bulk
 
+pytestmark = pytest.mark.slow
+
 ENDLESS = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b WITH sum(a % b) AS n CREATE (:Endless)"
 PATIENT = {"MemoraDB-Hold-Ms": "60000", "User-Agent": "ada"}
 
@@ -163,6 +165,7 @@ def test_no_plain_request_fails_in_a_transfer(cluster: LocalCluster) -> None:
         assert sum(written) == count(cluster.leader(), "(:Moved)")
 
 
+@pytest.mark.walk
 def test_clients_leave_a_frozen_leader_and_their_writes_count_once(cluster: LocalCluster) -> None:
     clients = [connect(*cluster.members, protocol=protocol) for protocol in ("wire", "http")]
     for client in clients:

@@ -13,6 +13,7 @@ from memoradb.core.patterns.pattern import Pattern
 ATOMS = r"a k s é . \w \W \d \s \b \B ^ $ \Z \n [^a] [a-ſ] (?=a) (?<!k) (?a:\w) (?>a*) (a|k)\1 a{,2} (?-i:k)".split()  # noqa: RUF001
 
 
+@pytest.mark.slow
 def test_the_other_engines_agree_with_re(monkeypatch, capfd):
     monkeypatch.setattr(pattern, "STEPS_MAX", 0)
     monkeypatch.setattr(pattern, "_SHORT", 1 << 20)

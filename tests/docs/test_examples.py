@@ -18,8 +18,10 @@ NOT_RUN_MAX = 10
 """Maximum number of skipped examples."""
 
 
-def page_names() -> list[str]:
-    return [str(p.relative_to(ROOT)) for p in PAGES]
+def page_names() -> list:
+    """Pages with shell examples are slow, since each command starts a process."""
+    has_shell = {page: page.name != "README.md" and "```bash" in page.read_text("utf-8") for page in PAGES}
+    return [pytest.param(str(page.relative_to(ROOT)), marks=[pytest.mark.slow] * has_shell[page]) for page in PAGES]
 
 
 @pytest.mark.parametrize("name", page_names())

@@ -13,7 +13,11 @@ from tests.docs.doc_runner import ROOT, steady_database
 PAGES = pages()
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda p: str(p.relative_to(ROOT)))
+@pytest.mark.parametrize(
+    "page",
+    [pytest.param(page, marks=[pytest.mark.slow] * (page.name == "optimizer.md")) for page in PAGES],
+    ids=lambda p: str(p.relative_to(ROOT)),
+)
 def test_a_page_says_what_the_code_declares(page: Path) -> None:
     made = PAGES[page]()
     if os.environ.get("MEMORADB_REWRITE_GOLDEN"):

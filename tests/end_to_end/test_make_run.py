@@ -21,7 +21,7 @@ from tests.docs.doc_rendering import agrees
 from tests.end_to_end.checkout import clean_environment, copy_checkout
 from tests.end_to_end.processes import READY, Ports, Process, running
 
-pytestmark = pytest.mark.timeout(600)  # allows for a busy machine and an empty pip cache
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # allows for a busy machine and an empty pip cache
 
 
 def start(ports: Ports) -> list[str | Path]:

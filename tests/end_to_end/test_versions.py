@@ -9,7 +9,7 @@ import pytest
 
 from tests.end_to_end.checkout import ROOT, clean_environment, run
 
-pytestmark = pytest.mark.timeout(900)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 UV = (sys.executable, "-m", "uv", "--quiet")
 OF_THE_INTERPRETER = (

@@ -21,12 +21,14 @@ def test_a_stress_campaign_finds_nothing(seeds):
     assert report.rows_share > 0.6
 
 
+@pytest.mark.slow
 def test_a_quick_campaign_finds_nothing():
     report = quick(Settings(iterations=30))
     assert not report.findings, report.text()
     assert report.tally.queries >= 30
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_campaign():
     reports = [stress(Settings(iterations=25, seed=seed)) for seed in (7, 7, 8)]
     first, again, other = (dataclasses.replace(r, seconds=0.0).text() for r in reports)
@@ -68,6 +70,7 @@ def broken(monkeypatch):
     monkeypatch.setattr(Bench, "engine", engine)
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(400)
 def test_a_finding_is_shrunk_and_saved_as_a_script(broken, monkeypatch, tmp_path):
     monkeypatch.setattr(campaign, "FINDINGS_MAX", 1)
@@ -81,6 +84,7 @@ def test_a_finding_is_shrunk_and_saved_as_a_script(broken, monkeypatch, tmp_path
     assert "// --- expected" in path.read_text("utf-8")
 
 
+@pytest.mark.slow
 def test_hypothesis_shrinks_too(broken, tmp_path):
     report = quick(Settings(iterations=100, largest=4, save_dir=tmp_path, modes=("reference",)))
     (path,) = report.saved
@@ -107,6 +111,7 @@ def test_an_exception_of_another_kind_is_a_finding(monkeypatch, tmp_path):
     assert "KeyError" in finding.found
 
 
+@pytest.mark.slow
 def test_every_mode_can_run_alone():
     for mode in MODES:
         assert not stress(Settings(iterations=8, modes=(mode,), seed=3)).findings

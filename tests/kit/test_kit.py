@@ -12,11 +12,17 @@ from tests.kit.engines import ConfiguredDatabase
 from tests.kit.kit_queries import kit_scenarios
 from tests.kit.runner import failures
 
+OPTIONS = ["batch_1", "batch_2", "batch_3", "rules_off", "kernels_off", "kernels_always", "scrambled"]
+
 
 @OPENCYPHER_KIT.required
 @pytest.mark.timeout(900)
-def test_every_scenario_passes_strictly():
-    names = ["plain", "batch_1", "batch_2", "batch_3", "rules_off", "kernels_off", "kernels_always", "scrambled"]
+@pytest.mark.parametrize(
+    "names",
+    [pytest.param(["plain"], marks=pytest.mark.walk), pytest.param(OPTIONS, marks=pytest.mark.slow)],
+    ids=["plain", "options"],
+)
+def test_every_scenario_passes_strictly(names):
     failed = failures(kit_scenarios(), *(partial(ConfiguredDatabase, name) for name in names))
     assert not failed, "\n".join(failed[:20])
     assert len(kit_scenarios()) > 3_000

@@ -40,6 +40,7 @@ def db():
     assert sys.getrecursionlimit() == usual
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shape", SHAPES)
 def test_five_hundred_clauses_or_terms_run(db, shape):
     assert db.execute(statement(shape, 500)).value() == SHAPES[shape][-1]

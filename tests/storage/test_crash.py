@@ -36,6 +36,7 @@ def test_the_workload_uses_the_whole_disk_interface(expected: list[bytes]) -> No
     assert sum(name.startswith("/db/log/") for name in vfs.files()) >= 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_after_a_crash_at_any_operation_exactly_the_acknowledged_commits_are_there(
     seed: int, expected: list[bytes]
@@ -58,6 +59,7 @@ def test_after_a_crash_at_any_operation_exactly_the_acknowledged_commits_are_the
         assert open_engine(after).store.state_hash() == later
 
 
+@pytest.mark.slow
 def test_a_second_crash_while_recovering_loses_nothing_either(expected: list[bytes]) -> None:
     total = operations()
     for n in range(5, total, max(1, total // 12)):
@@ -162,6 +164,7 @@ def test_with_relaxed_durability_a_crash_leaves_some_prefix(expected: list[bytes
         assert found in expected[: done + 2], n
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["sync", "append", "rename", "write"])
 def test_an_error_at_any_operation_of_a_kind_loses_nothing_acknowledged(kind: str, expected: list[bytes]) -> None:
     history = MemoryVfs()

@@ -20,12 +20,14 @@ def run(seed: int, length: int) -> None:
     world.check()
 
 
+@pytest.mark.slow
 @settings(max_examples=25)
 @given(st.integers(0, 2**32))
 def test_the_store_is_what_a_dictionary_of_elements_would_be(seed: int) -> None:
     run(seed, 12)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_long_runs_with_snapshots_checkpoints_and_crashes(seed: int) -> None:
     run(seed, 60)

@@ -169,4 +169,4 @@ Storage.TestCase.settings = settings(
     deadline=None,
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
 )
-TestStorage = Storage.TestCase
+TestStorage = pytest.mark.slow(Storage.TestCase)

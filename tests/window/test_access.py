@@ -20,7 +20,7 @@ from memoradb.server.tokens import add_token, revoke_token
 from memoradb.server.window_key import FILE
 from tests.end_to_end.processes import environment, memoradb_command, running
 
-pytestmark = pytest.mark.usefixtures("built")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("built")]
 
 
 class Visitor:

@@ -4,6 +4,7 @@ import csv
 import json
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 from playwright.sync_api import expect
 
 from memoradb.server.app import running
@@ -12,6 +13,8 @@ from memoradb.server.window_key import ensure_key
 from tests.memory.operations.test_activity import client, current
 from tests.ports import free_port
 from tests.server.mcp.test_app import talk
+
+pytestmark = pytest.mark.slow
 
 WRONG, RIGHT = "The last ferry leaves at 21:40", "The last ferry leaves at 20:10"
 QUESTION = "When does the last ferry leave?"

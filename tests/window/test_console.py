@@ -6,6 +6,8 @@ import json
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
+pytestmark = pytest.mark.slow
+
 PEOPLE = "CREATE (:Person {name: 'Ada'})-[:KNOWS]->(:Person {name: '<img src=x>'})"
 
 

@@ -1,8 +1,11 @@
 """Expiry, holds, summaries and the insight page."""
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.memory.operations.test_lifecycle import trip
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_session_is_summarised_and_a_source_expires(db, window, axe) -> None:

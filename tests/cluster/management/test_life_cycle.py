@@ -41,6 +41,7 @@ def last_words(member: LocalMember) -> str:
     return member.output()[-400:]
 
 
+@pytest.mark.slow
 def test_a_cluster_keeps_its_data_through_upgrade_failover_and_recovery(tmp_path, monkeypatch):
     with tarfile.open(next(STORED.glob("*killed.tar.gz"))) as packed:
         packed.extractall(tmp_path / "old", filter="data")

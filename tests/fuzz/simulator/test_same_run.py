@@ -45,6 +45,7 @@ def traces(hash_seed: str, host: str, *seeds: int) -> list[str]:
     return found.stdout.splitlines()
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(500)  # two processes each, and the machine may have other work
 @pytest.mark.parametrize(("host", "seeds"), [("memory", (1, 2, 3)), ("storage", (3,))])
 def test_the_same_seed_gives_the_same_run_in_every_process(host: str, seeds: tuple[int, ...]) -> None:

@@ -74,6 +74,7 @@ def by_hand(name, distinct, items):
     return out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("distinct", [False, True])
 @pytest.mark.parametrize("typed", [False, True])
 @pytest.mark.parametrize("weighted", [False, True])

@@ -101,6 +101,7 @@ def test_spans_lead_back_into_the_text_as_written() -> None:
     )
 
 
+@pytest.mark.slow
 @OPENCYPHER_KIT.required
 def test_spans_lead_back_in_every_query_of_the_kit() -> None:
     for query in kit_queries()[::9]:

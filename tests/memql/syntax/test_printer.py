@@ -27,6 +27,7 @@ def same(left: Any, right: Any) -> None:
     assert repr(left) == repr(right)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:Generating overly large repr")
 @settings(max_examples=300)
 @given(expressions)
@@ -34,6 +35,7 @@ def test_a_printed_expression_parses_to_itself(tree: Any) -> None:
     same(parse_expression(print_expression(tree)), tree)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:Generating overly large repr")
 @settings(max_examples=200)
 @given(statements)
@@ -76,6 +78,7 @@ def expressions_in(node: Any) -> list[Any]:
     return found
 
 
+@pytest.mark.slow
 @OPENCYPHER_KIT.required
 def test_every_query_of_the_kit_survives_printing() -> None:
     parsed = 0

@@ -234,6 +234,7 @@ async def _only_reads(client: Any) -> None:
     assert "AccessMode" in await refused(client, "query", query="CALL memory.store('x')")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flag", "settings", "work"),
     [
@@ -269,6 +270,7 @@ def test_no_notifications_of_changes_are_promised(graph: Served) -> None:
     assert not (offered.resources.subscribe or offered.resources.list_changed or offered.tools.list_changed)
 
 
+@pytest.mark.slow
 def test_the_sdks_client_asks_over_stdio(stdio: Any) -> None:
     talk(stdio, *EVERYTHING)
 

@@ -138,6 +138,7 @@ def test_what_changes_together_is_what_changes_one_by_one(
             assert {s for s, v in state.items() if equals(v, value) is True} <= set(together.seek(value, position))
 
 
+@pytest.mark.slow
 @given(changes, changes, st.booleans(), values, bounds)
 def test_older_readers_get_all_that_they_may_see(
     before: list, after: list, coded: bool, wanted: Value, bound: RangeBound | None

@@ -140,6 +140,7 @@ def seen(view: Snapshot) -> list[object]:
     return found
 
 
+@pytest.mark.slow
 @given(histories(), st.sampled_from([1, 64]))
 @settings(max_examples=200)
 def test_changesets_applied_together_are_what_they_are_one_by_one(changesets: list[Changeset], small: int) -> None:
@@ -159,6 +160,7 @@ def test_changesets_applied_together_are_what_they_are_one_by_one(changesets: li
     assert found.position == expected.position
 
 
+@pytest.mark.slow
 @given(histories(), st.data())
 @settings(max_examples=100)
 def test_who_reads_an_older_state_goes_on_to_see_it(changesets: list[Changeset], data: st.DataObject) -> None:

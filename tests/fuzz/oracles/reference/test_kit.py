@@ -16,6 +16,7 @@ class ReferenceDatabase(Reference):
         pass
 
 
+@pytest.mark.slow
 @OPENCYPHER_KIT.required
 @pytest.mark.timeout(180)
 def test_every_scenario_passes_strictly():

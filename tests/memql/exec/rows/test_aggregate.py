@@ -71,6 +71,7 @@ def alike(a, b):
     return type(a) is type(b) and (a == b or order_key(a) == order_key(b))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("distinct", [False, True])
 @pytest.mark.parametrize("function", ["count", "sum", "avg", "min", "max", "collect"])
 @given(rows_of_one_kind, st.booleans(), st.sampled_from([1, 2, 3, 100]))

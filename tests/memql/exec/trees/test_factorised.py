@@ -149,6 +149,7 @@ def test_messages_add_up_to_what_rows_do(graph, query):
         same_every_way(database.execute, query)
 
 
+@pytest.mark.slow
 @SLOW
 @given(graphs(), queries(), st.data())
 def test_what_is_deleted_or_new_in_a_transaction_is_seen(graph, query, data):

@@ -118,6 +118,7 @@ def loaded(graph: SimpleGraph) -> memoradb.Database:
     return database
 
 
+@pytest.mark.slow
 @settings(max_examples=80)
 @given(graphs, patterns(), st.sampled_from(["", "a.x AS k, ", "a AS k, "]))
 def test_a_count_is_the_number_of_rows_whatever_is_folded(graph, pattern, key):

@@ -101,6 +101,7 @@ def loaded(graph: SimpleGraph) -> memoradb.Database:
     return database
 
 
+@pytest.mark.slow
 @settings(max_examples=40, suppress_health_check=[HealthCheck.too_slow])
 @given(graphs, patterns(), st.sampled_from([None, 1, 2, 3]))
 def test_every_way_finds_the_same_matches(graph, pattern, bound):
