@@ -16,6 +16,10 @@ TEXT_MAX: Final = 4_000
 """Characters of each text passed to the embedder. Models only read the first few hundred words."""
 
 
+class Outage(ConfigurationError):
+    """An embedder fails for a reason that is known not to be the text, such as a rate limit."""
+
+
 @runtime_checkable
 class Embedder(Protocol):
     """Turns texts into vectors. Several threads may call it at once."""

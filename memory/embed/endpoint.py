@@ -13,6 +13,8 @@ import msgspec
 
 from memoradb.core.errors import ConfigurationError
 
+from .embedder import Outage
+
 OPENAI: Final = "https://api.openai.com/v1"
 TIMEOUT_SECONDS: Final = 60.0
 ATTEMPTS: Final = 3
@@ -46,17 +48,22 @@ class Endpoint:
         self._url, self._model, self._key = checked_url(url), model, key_for(url)
         is_local = urlsplit(url).hostname in ("localhost", "127.0.0.1", "::1")
         self._opener = build_opener(_AnyStatus, ProxyHandler({} if is_local else None))
+        self._fails_on_texts = False
+        """Whether the server has failed on some texts only, as llama.cpp does with status 500 on long ones."""
 
     def __call__(self, texts: list[str]) -> list[list[float]]:
         """Return a vector for each text. A batch or text that is refused, perhaps for its size, is halved."""
         status, body = self._retried(texts)
-        if status in (400, 413, 422):
+        is_refused = status in (400, 413, 422)
+        if status >= 500 and self._is_up():
+            is_refused = self._fails_on_texts = True
+        if is_refused:
             if half := len(texts) // 2:
                 return self(texts[:half]) + self(texts[half:])
             if len(texts[0]) > _SHORT_TEXT:
                 return self([texts[0][: len(texts[0]) // 2]])
         if status != 200:
-            raise self._error(f"answered {status}: {body.decode(errors='replace')}")
+            raise self._error(f"answered {status}: {body.decode(errors='replace')}", is_outage=not is_refused)
         try:
             items = msgspec.json.decode(body, type=_Answer).data
         except msgspec.DecodeError as error:
@@ -71,11 +78,20 @@ class Endpoint:
             status, body, after = self._post(texts)
             if attempt == ATTEMPTS or (status < 500 and status not in (408, 429)):
                 return status, body
+            if status >= 500 and self._fails_on_texts and self._is_up():
+                return self._retried(texts, attempt + 1)  # a pause for each half would add up to minutes
         except (OSError, HTTPException) as error:
             if attempt == ATTEMPTS:
                 raise self._error(f"did not answer: {getattr(error, 'reason', error)}") from None
         sleep(min(float(after), TIMEOUT_SECONDS) if after.isdecimal() else 0.5 * attempt)
         return self._retried(texts, attempt + 1)
+
+    def _is_up(self) -> bool:
+        """Return whether the server embeds a short text."""
+        try:
+            return self._post(["text"])[0] == 200
+        except (OSError, HTTPException):
+            return False
 
     def _post(self, texts: list[str]) -> tuple[int, bytes, str]:
         """Return the status, body and ``Retry-After`` of one request."""
@@ -91,9 +107,10 @@ class Endpoint:
                     raise TimeoutError("the response does not end")
             return response.status, bytes(body), response.headers.get("Retry-After", "")
 
-    def _error(self, what: str) -> ConfigurationError:
+    def _error(self, what: str, is_outage: bool = False) -> ConfigurationError:
         what = what.replace(self._key, "***") if self._key else what
-        return ConfigurationError(f"The embedder at {self._url} {' '.join(what[:400].split())}")
+        kind = Outage if is_outage else ConfigurationError
+        return kind(f"The embedder at {self._url} {' '.join(what[:400].split())}")
 
 
 def checked_url(url: str) -> str:

@@ -1,8 +1,9 @@
 """Replace a store's model without interrupting recall.
 
 The wanted model's vectors are stored in the ``NEXT`` properties while the active model keeps answering. When every
-memory has one, a single commit makes the model active. The vectors then move to the ``CURRENT`` properties in small
-commits, during which recall reads both. All progress is in the store, so another process can resume at any point.
+memory has one or is skipped, a single commit makes the model active. The vectors then move to the ``CURRENT``
+properties in small commits, during which recall reads both. All progress is in the store, so another process can resume
+at any point.
 """
 
 from __future__ import annotations
@@ -34,16 +35,25 @@ class ChosenUpkeep(VectorUpkeep):
         """The notes at the last ``_tidy``."""
         self._caught_up: object = None
         """The notes when the model, being active, last had nothing to do."""
+        self._retries = False
+        """Whether the next step queues the skipped texts again."""
 
     @property
     def is_ready(self) -> bool:
         """Whether the model is active and has caught up since the last choice."""
-        return self._caught_up == self._notes()
+        return not self._retries and self._caught_up == self._notes()
+
+    def retry(self) -> None:
+        """Forget the last failure, and try the skipped texts again. Any thread may call this."""
+        self.error, self._retries = None, bool(self._skipped)
 
     def step(self) -> float | None:
         notes = active, _ = self._notes()
+        if self._retries or self._record not in notes:
+            self._position = self._caught_up = None
+            self._skipped, self._retries = set(), False
         if self._record not in notes:
-            self._position = self._tidied = self._caught_up = self.error = None
+            self._tidied = self.error = None
             self._model.unload()
             return None
         self._place = CURRENT if active == self._record else NEXT

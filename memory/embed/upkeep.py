@@ -2,7 +2,8 @@
 
 An embedder may be slow or fail, so writers never wait for it; a text is searchable by its words before it has a vector.
 On opening, memories without a vector from the current embedder are queued. Later ones are picked up from the change
-feed. Failed texts are retried one at a time with exponential backoff.
+feed. Failed texts are retried one at a time with exponential backoff. A text that keeps failing while the embedder
+works for others is skipped until it changes or the store is opened again.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from memoradb.core.packed_vectors import VECTOR, Layout, Packed
 from memoradb.core.vector_columns import VectorColumn, matrix_of, vector_column
 from memoradb.storage.view import Element, GraphView
 
-from .embedder import TEXT_MAX, Embedder, checked_vectors
+from .embedder import TEXT_MAX, Embedder, Outage, checked_vectors
 from .index import CURRENT, missing_vector_index
 
 if TYPE_CHECKING:
@@ -37,6 +38,8 @@ BATCH: Final = 32
 COMMITTED_MAX: Final = 8 * BATCH
 """Vectors per commit, if the embedder makes that many within ``GATHER_SECONDS``."""
 PAUSE_SECONDS_MAX: Final = 60.0
+REFUSALS_MAX: Final = 5
+"""Failures of a single text, about a second apart and each followed by a success with another, before it is skipped."""
 GATHER_SECONDS: Final = 0.05
 """Pause after catching up, so that memories stored one by one share a commit of vectors."""
 IDLE_SECONDS: Final = 5.0
@@ -68,8 +71,10 @@ class VectorUpkeep:
         """Whether another member of the cluster did the work at the last step."""
         self._new = BitMap64()
         """Ids of nodes whose text needs a vector."""
-        self._failed: dict[int, None] = {}
-        """Node ids to retry when nothing is new. They go one at a time, so a bad text cannot block others."""
+        self._failed: dict[int, int] = {}
+        """Node ids to retry singly when nothing is new, and how often each has failed while the embedder worked."""
+        self._skipped: set[int] = set()
+        self._probes = 0
         self._failures = 0
         """Failures since the last success."""
         self.error: Exception | None = None
@@ -80,11 +85,16 @@ class VectorUpkeep:
         """The number of queued memories."""
         return len(self._new) + len(self._failed)
 
+    @property
+    def skipped(self) -> int:
+        """The number of memories without a vector because the embedder fails on their texts."""
+        return len(live_slots(self._database.storage.snapshot(), list(self._skipped)))
+
     def step(self) -> float | None:
         """Embed and commit some texts. Return the seconds to wait at most afterwards, or None to wait for a commit."""
         if not self._database.storage.leads:
             self._position, self._has_followed = self._database.storage.position, True
-            self._new, self._failed = BitMap64(), {}
+            self._new, self._failed, self._skipped = BitMap64(), {}, set()
             return None
         if self._has_followed:  # find out what the previous leader left undone
             self._position, self._has_followed = None, False
@@ -93,6 +103,10 @@ class VectorUpkeep:
         ids = list(islice(waiting, count))
         if not ids:
             return None
+        if waiting is self._new:  # a changed text starts afresh
+            self._skipped.difference_update(ids)
+            for id in ids:
+                self._failed.pop(id, None)
         texts = _texts(self._database.storage.snapshot(), ids)
         vectors: dict[int, Packed] = {}
         done, pause, deadline = 0, 0.0, time.monotonic() + GATHER_SECONDS
@@ -101,7 +115,7 @@ class VectorUpkeep:
                 if some := {id: texts[id] for id in batch if id in texts}:
                     vectors |= self._embed(some)
             except Exception as error:  # third-party code may raise anything
-                pause = self._fail(batch, error)
+                pause = self._refuse(batch, error) if self._works(error) else self._fail(batch, error)
                 break
             done, self._failures, self.error = done + BATCH, 0, None
             if time.monotonic() > deadline:
@@ -112,14 +126,42 @@ class VectorUpkeep:
         self._take(ids[:done])
         return pause
 
+    def _works(self, error: Exception) -> bool:
+        """Return whether the embedder works for another text after an error, which was then caused by the texts."""
+        if isinstance(error, Outage):
+            return False
+        self._probes += 1  # a new text each time, since an embedder may have a cache
+        try:
+            self._embed({0: f"text {self._probes}"})
+        except Exception:  # third-party code may raise anything
+            return False
+        return True
+
+    def _refuse(self, ids: list[int], error: Exception) -> float:
+        """Queue nodes whose texts fail for a retry or skip them, and return the seconds to wait."""
+        self._failures, self.error = 0, None
+        self._requeue(ids)
+        if len(ids) == 1:
+            self._failed[id := ids[0]] += 1
+            if self._failed[id] < REFUSALS_MAX:
+                return 0.0 if self._new else 1.0 / len(self._failed)
+            logging.getLogger(__name__).warning("The embedder fails on the text of node %d: %r", id, error)
+            self._skipped.add(id)
+            self._take(ids)
+        return 0.0
+
+    def _requeue(self, ids: list[int]) -> None:
+        for id in ids:
+            self._failed[id] = self._failed.pop(id, 0)
+            self._new.discard(id)
+
     def _fail(self, ids: list[int], error: Exception) -> float:
         """Queue nodes for a retry, and return the seconds to wait."""
         self.error = error
         if not self._failures:
             logging.getLogger(__name__).warning("The embedder failed and will be retried: %r", error)
         self._failures += 1
-        self._take(ids)
-        self._failed |= dict.fromkeys(ids)
+        self._requeue(ids)
         return min(2.0 ** min(self._failures - 1, 32), PAUSE_SECONDS_MAX)
 
     def _embed(self, texts: dict[int, str]) -> dict[int, Packed]:
@@ -191,7 +233,8 @@ class VectorUpkeep:
                 if dimensions and is_done.any():
                     is_done &= _have_length(view, slots, place.vector, dimensions)
                 slots = slots[~is_done]
-            self._new.update([id for id in view.ids(Element.NODE, slots).tolist() if id not in self._failed])
+            ids = view.ids(Element.NODE, slots).tolist()
+            self._new.update([id for id in ids if id not in self._failed and id not in self._skipped])
 
     def _queue(self, changeset: Changeset) -> None:
         for new in changeset.new_nodes:

@@ -30,6 +30,7 @@ class Progress(Wanted):
     ready: Annotated[bool, "Whether the wanted model is active and has caught up."] = True
     waiting: Annotated[int, "Memories that the wanted model has yet to embed."] = 0
     error: Annotated[str | None, "Why the wanted model fails."] = None
+    skipped: Annotated[int, "Memories without a vector, because the wanted model fails on their texts."] = 0
 
 
 @operation(writes=True)
@@ -62,7 +63,7 @@ def reembed(
     choice = Choice(model, revision, endpoint and checked_url(endpoint), question_prefix, memory_prefix)
     record = msgspec.json.encode(choice).decode()
     call.context.writer.put_note(WANTED, record)
-    call.layer.chosen.start(record).error = None
+    call.layer.chosen.start(record).retry()
     return Wanted(choice.name)
 
 
@@ -74,4 +75,4 @@ def embedder(call: Call) -> Progress:
     if wanted is None:
         return Progress(None, active)
     error = str(failure) if (failure := wanted.error) else None
-    return Progress(wanted.questions.name, active, wanted.is_ready, wanted.waiting, error)
+    return Progress(wanted.questions.name, active, wanted.is_ready, wanted.waiting, error, wanted.skipped)

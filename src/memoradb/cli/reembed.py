@@ -50,5 +50,7 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
                     status.update(f"Memories to embed: {progress.waiting:,}")
                 time.sleep(0.1)
         click.echo(f"Recall uses {progress.active or 'words alone'}.")
+        if progress.skipped:
+            click.echo(f"Memories that the model fails on, and that are found by their words: {progress.skipped:,}")
         if progress.error:
             raise click.ClickException(f"{progress.error}\nThe process that holds the store keeps trying.")

@@ -20,6 +20,7 @@ from memoradb.core.errors import ConfigurationError
 from memoradb.memory.embed import endpoint, hashed, questions, scale, switching
 from memoradb.memory.embed.choice import Choice
 from memoradb.memory.embed.models import Model, pinned
+from memoradb.memory.embed.upkeep import VectorUpkeep
 from tests.server.served import serve
 
 downloads = pytest.mark.skipif(not os.environ.get("MEMORADB_TEST_MODELS"), reason="`make test-embed` downloads models")
@@ -98,8 +99,8 @@ def test_recall_works_throughout_an_interrupted_switch(tmp_path, served, ending,
     with memoradb.open(tmp_path) as db:
         first, *_ = db.memory.storeAll([{"content": f"text {number}"} for number in range(33)])
         run(tmp_path, "reembed", "a", "--endpoint", served.url)
-        served.refuse = lambda model, input: model == "bb" and "text 32" in input and 503
-        assert "503" in run(tmp_path, "reembed", "bb", "--endpoint", served.url)
+        served.refuse = lambda model, input: model == "bb" and "text 32" in input and 429
+        assert "429" in run(tmp_path, "reembed", "bb", "--endpoint", served.url)
         until(db, "MATCH (m:Memory) RETURN count(m.next_embedding) = 32")
         db.memory.update(first.id, "a dog barks")
         until(db, "MATCH (m:Memory) RETURN count(m.embedder) = 33")
@@ -118,6 +119,43 @@ def test_recall_works_throughout_an_interrupted_switch(tmp_path, served, ending,
         assert db.execute("MATCH (m:Memory) RETURN DISTINCT [m.embedder, m.next_embedding]").value() == [model, None]
         assert db.execute("SHOW VECTOR INDEXES YIELD name").value() == "memory_embedding"
         assert known(db) == ["a dog barks"]
+
+
+@pytest.mark.parametrize("status", [500, 502, 400])
+def test_long_texts_that_a_server_fails_on_are_shortened(served, status):
+    served.refuse = lambda model, input: max(map(len, input)) > 600 and status
+    texts, embed = ["word " * (800 if number % 5 else 1) for number in range(8)], endpoint.Endpoint(served.url, "a")
+    assert embed(texts) == embed([text[:500] for text in texts])
+    assert len(served.pauses) < endpoint.ATTEMPTS
+
+
+def test_a_switch_finishes_without_the_texts_that_always_fail(tmp_path, served, monkeypatch):
+    monkeypatch.setattr("memoradb.memory.embed.upkeep.REFUSALS_MAX", 1)
+    with memoradb.open(tmp_path) as db:
+        db.memory.storeAll([{"content": text} for text in ("a dog barks", "bad weather", "bad luck")])
+        run(tmp_path, "reembed", "a", "--endpoint", served.url)
+        served.refuse = lambda model, input: model == "bb" and any(text.startswith("bad") for text in input) and 500
+        assert re.search(r"uses bb\.\n.*: 2\n$", run(tmp_path, "reembed", "bb", "--endpoint", served.url))
+        status = "CALL memory.embedder() YIELD waiting, skipped, error RETURN [waiting, skipped, error]"
+        assert db.execute(status).value() == [0, 2, None]
+        assert known(db) == ["a dog barks"] and db.memory.recall("weather")[0].content == "bad weather"
+        db.execute("MATCH (m {content: 'bad luck'}) DETACH DELETE m")
+        assert db.execute(status).value() == [0, 1, None]
+        served.refuse = lambda model, input: None
+        assert run(tmp_path, "reembed", "bb", "--endpoint", served.url).endswith("uses bb.\n")
+        assert db.execute("MATCH (m:Memory) RETURN DISTINCT m.embedder").value() == "bb"
+
+
+@pytest.mark.parametrize(("status", "shortest"), [(500, 0), (503, 0), (400, 0), (401, 0), (429, 10)])
+def test_an_outage_skips_and_shortens_no_text(served, status, shortest):
+    with memoradb.open(None) as db:
+        db.memory.store(text := "word " * 100)
+        upkeep = VectorUpkeep(db, Model(Choice("a", "", served.url)))
+        served.refuse = lambda model, input: len(input[0]) > shortest and status
+        assert [upkeep.step() for _ in range(7)][-1] == 60
+        assert (upkeep.waiting, upkeep.skipped) == (1, 0) and str(status) in str(upkeep.error)
+        served.refuse, served.requests = lambda model, input: None, []
+        assert upkeep.step() == 0.0 and [text] in served.requests
 
 
 def test_only_a_process_that_opens_the_directory_chooses_the_model(tmp_path, served):

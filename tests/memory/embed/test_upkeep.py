@@ -11,7 +11,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import ConfigurationError
 from memoradb.memory.embed.embedder import FunctionEmbedder
-from memoradb.memory.embed.upkeep import BATCH, PAUSE_SECONDS_MAX, VectorUpkeep
+from memoradb.memory.embed.upkeep import BATCH, PAUSE_SECONDS_MAX, REFUSALS_MAX, VectorUpkeep
 
 
 def lengths(texts: list[str]) -> list[list[float]]:
@@ -59,18 +59,30 @@ def test_a_follower_embeds_nothing_until_it_leads(db: memoradb.Database, monkeyp
         assert len(vectors(db)) == leads
 
 
-def test_a_text_that_fails_keeps_no_other_waiting_and_is_tried_again(db: memoradb.Database):
+def test_a_text_that_fails_keeps_no_other_waiting_and_is_skipped_until_it_changes(db: memoradb.Database, caplog: Any):
     upkeep = VectorUpkeep(db, FunctionEmbedder(lengths))
     assert upkeep.step() is None
     db.memory.storeAll([{"content": text} for text in ("one", "bad", "two")])
-    assert upkeep.step() == 1.0
-    pauses = [upkeep.step() for _ in range(12)]
-    assert set(vectors(db)) == {"one", "two"}
-    assert pauses[-1] == PAUSE_SECONDS_MAX
-    assert str(upkeep.error) == "the model is out"
+    for _ in range(4):
+        upkeep.step()
+    assert set(vectors(db)) == {"one", "two"} and (upkeep.waiting, upkeep.skipped) == (1, 0)
     db.memory.store("three")  # not delayed by the failing text
     assert upkeep.step() == 0.0
     assert "three" in vectors(db)
+    pauses = [upkeep.step() for _ in range(REFUSALS_MAX)]
+    assert pauses == [1.0] * (REFUSALS_MAX - 2) + [0.0, None]
+    assert (upkeep.waiting, upkeep.skipped, upkeep.error) == (0, 1, None) and "the model is out" in caplog.text
+    db.execute("MATCH (m {content: 'bad'}) SET m.content = 'good'")
+    until_idle(upkeep)
+    assert "good" in vectors(db) and not upkeep.skipped
+
+
+def test_an_embedder_that_fails_on_everything_is_retried_with_growing_pauses(db: memoradb.Database):
+    upkeep = VectorUpkeep(db, FunctionEmbedder(lambda texts: lengths(["bad"])))
+    db.memory.store("one")
+    pauses = [upkeep.step() for _ in range(12)]
+    assert (pauses[0], pauses[-1], upkeep.waiting, upkeep.skipped) == (1.0, PAUSE_SECONDS_MAX, 1, 0)
+    assert str(upkeep.error) == "the model is out"
 
 
 def test_another_embedder_makes_them_all_anew(db: memoradb.Database):
