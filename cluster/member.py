@@ -11,7 +11,7 @@ import threading
 import time
 from collections.abc import Callable, Generator
 from concurrent.futures import wait
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
 from typing import Any, Final
 
@@ -25,6 +25,7 @@ from memoradb.core.errors import (
     ForeignDirectory,
     MemoraDBError,
 )
+from memoradb.core.lock_file import DirectoryLock, LockHeld
 from memoradb.database import open_here
 from memoradb.sharing.door import Door
 from memoradb.storage.disk.vfs import RealVfs
@@ -129,7 +130,14 @@ class RunningMember:
         while not (wait([self.replica.ready], 0.1).done or self.vitals.failure):
             pass  # until then, readers would see only the last checkpoint
         self.database.closing = self._closing(door, stack.pop_all())
-        door.open(self.database)
+        door.open(self.database, self._keep_lock)
+
+    def _keep_lock(self) -> bool:
+        """Restore the lock file, through which local programs find this member. The voter has a lock of its own."""
+        if isinstance(self._lock, DirectoryLock) and self._lock.is_disturbed:
+            with suppress(LockHeld):
+                self._lock.restore()
+        return True
 
     def _open_engine(
         self, path: str, *, clock: Clock, history: str, memory_limit: int | None, history_cache: int, **_: object

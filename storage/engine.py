@@ -18,6 +18,7 @@ import threading
 import uuid as uuids
 from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager, suppress
+from functools import partial
 from itertools import count
 from typing import TypeVar
 from weakref import ref
@@ -34,6 +35,7 @@ from memoradb.core.errors import (
     ReadOnlyDatabase,
 )
 from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES
+from memoradb.core.lock_file import DirectoryLock
 from memoradb.core.origin import PROGRAM, Origin
 
 from .changeset import Changeset, encode
@@ -49,6 +51,7 @@ from .log.writer import LogWriter
 from .memory_limit import MemoryPool
 from .opening.directory import open_directory, upgrade_directory
 from .opening.recovery import Progress, recover
+from .opening.sole_writer import fence, guard
 from .store.apply import apply, settle_indexes
 from .store.graph_store import GraphStore
 from .store.index_builder import IndexBuilder
@@ -243,11 +246,13 @@ class Engine:
             vfs.make_directory(f"{path}/log")
             clock = clock or SystemClock()
             began = clock.monotonic_ns()
-            with signals.allowed():  # it can take long, and only reads
+            with fence(vfs, path, lock), signals.allowed():  # it can take long, and only reads
                 store, reader, checkpoint = recover(vfs, path, uuid, progress, postpones=background)
             recovery_ns = clock.monotonic_ns() - began
             upgrade_directory(vfs, path)
             writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path)
+            if isinstance(lock, DirectoryLock):
+                writer.guard = partial(guard, vfs, path, lock, writer)
             sequencer = LocalSequencer(writer)
             engine = Engine(
                 store,
@@ -316,13 +321,19 @@ class Engine:
 
     @property
     def failure(self) -> str | None:
-        """Why the database refuses writes until it is reopened, or None. Costs one ``stat``; valid after ``close``."""
+        """Why the database refuses writes until it is reopened, or None. It is cheap, and valid after ``close``."""
         if self._failed is not None:
             return f"A commit failed half-way: {self._failed!r}."
         if self._log is None:
             return None
         error = self._log.failure if self._closed else self._log.probe()
         return None if error is None else error.message
+
+    def keep_lock(self) -> bool:
+        """Restore the lock file if another program has disturbed it. Return False if the directory is lost."""
+        if self._log is not None:
+            self._log.probe()
+        return not isinstance(self._lock, DirectoryLock) or self._lock.is_held
 
     def metrics(self) -> dict[str, int | float]:
         """Return counters and gauges for monitoring."""

@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import Any, Final, Protocol
 
 from memoradb.core.errors import CorruptionError, DatabaseLocked, DiskFull, StorageError
-from memoradb.core.lock_file import LockFile, LockHeld
+from memoradb.core.lock_file import DirectoryLock, LockFile, LockHeld
 
 _ZEROS: Final = bytes(1 << 20)
 
@@ -20,6 +20,9 @@ _NO_LOCKS: Final = frozenset((errno.ENOLCK, errno.ENOSYS, errno.EOPNOTSUPP, errn
 _NO_DIRECTORY_SYNC: Final = frozenset((errno.EINVAL, errno.EBADF))
 """The errno values of file systems that do not support syncing a directory."""
 _NO_FULL_SYNC: Final = frozenset((errno.ENOTSUP, errno.EOPNOTSUPP, errno.EINVAL, errno.ENOTTY))
+
+_GUARDED: Final = {"lock": "", "voter.lock": "log"}
+"""The lock files whose removal would admit a second writer, each with the directory beside it that is locked too."""
 
 
 class Lock(Protocol):
@@ -444,6 +447,8 @@ class RealVfs:
     def lock(self, path: str, note: str = "") -> Lock:
         directory = os.path.dirname(path) or "."
         try:
+            if (guarded := _GUARDED.get(os.path.basename(path))) is not None:
+                return DirectoryLock(path, os.path.join(directory, guarded), note)
             return LockFile(path, note)
         except LockHeld as held:
             raise DatabaseLocked.by(held.holder, directory) from held

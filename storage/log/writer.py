@@ -22,7 +22,7 @@ from .entries import LogEntries
 from .group_commit import GroupCommit
 from .groups import AUDIT_BYTES, GROUP_MAX, HARD_STATE_BYTES_MAX, GroupLog, GroupState, states_of
 from .open_segment import OpenSegment
-from .place import LogPlace
+from .place import LogPlace, segments
 from .reader import LogReader
 from .record import ALIGNMENT, ENTRIES, HEADER_BYTES, RecordKind, encode, payload_digest
 from .superblock import NAMES, Superblock, replace_damaged, write_superblock
@@ -31,7 +31,7 @@ REST_SECONDS: Final = 0.0005
 """Seconds that background work sleeps between steps, so that committers can acquire the GIL."""
 
 PROBE_US: Final = 1_000
-"""Microseconds between the probes of appends under relaxed durability, where no sync precedes the reply."""
+"""Microseconds between the probes that precede appends. Another process needs longer than that to open the log."""
 
 TRIMMED_BYTES_MIN: Final = 1 << 20
 TRIMMED_BYTES_A_RECORD: Final = 512
@@ -80,7 +80,7 @@ class LogWriter:
         self._commits_durable = commits_durable
         self._is_prompt = durability == "strict"
         self._probed_us = 0
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
         self._mark_lock = threading.Lock()
         self._failed: StorageError | None = None
         known = reader.superblock
@@ -93,6 +93,8 @@ class LogWriter:
         self._floors: dict[int, int] = {}
         self.on_due: Callable[[], None] | None = None
         """Callback that signals that ``tend`` has work to do."""
+        self.guard: Callable[[], None] | None = None
+        """Called by ``probe``. It raises StorageError if another process may have become the writer."""
         self.takes_checkpoints = True
         self.gathers = False
         """Whether records reach the file only with the next sync, all in one write."""
@@ -202,7 +204,7 @@ class LogWriter:
         most = HARD_STATE_BYTES_MAX if kind == _HARD_STATE else RECORD_BYTES_MAX
         if len(payload) > most:
             raise ConfigurationError(f"A record of {len(payload):,} bytes is too large for the log, at most {most:,}.")
-        if self._durability == "relaxed" and abs(time_us - self._probed_us) >= PROBE_US:
+        if abs(time_us - self._probed_us) >= PROBE_US:
             self._probed_us = time_us
             self.check_in_place()
         hashed = payload_digest(payload)
@@ -382,14 +384,32 @@ class LogWriter:
         self.syncs += 1
 
     def probe(self) -> StorageError | None:
-        """Stop the writer if its file is no longer in place. Return the error that stopped it, if any."""
+        """Stop the writer if its file is no longer in place or its own. Return the error that stopped it, if any."""
         file = self._segment.file
         try:
             file.check_in_place()
         except StorageError as error:
             if file is self._segment.file:  # otherwise it has filled up, and compression may replace it
                 self._failed = self._failed or error
+        try:
+            if self.guard is not None:
+                self.guard()
+        except StorageError as error:
+            self._failed = self._failed or error
         return self._failed
+
+    def is_at_end(self) -> bool:
+        """Return whether the files end with this writer's last record, so that no other process has appended one.
+
+        Raises:
+            StorageError: the files cannot be read.
+        """
+        with self._lock:
+            header, offset = self._segment.header, self._segment.offset
+            found = segments(self._vfs, self._directory, header.number)
+            if [begun for begun, _ in found] != [header]:
+                return False
+            return header.compressed or not any(self._vfs.map(found[0][1])[offset : offset + HEADER_BYTES])
 
     def check_in_place(self) -> None:
         """Raise ReadOnlyDatabase if the writer has stopped, or the next start would not find its file."""

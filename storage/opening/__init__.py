@@ -2,6 +2,7 @@
 
 Start with ``directory`` (layout, identity and locking) and ``recovery`` (load a checkpoint, then replay the log).
 
+- ``sole_writer`` keeps to one writer when the lock file is removed.
 - ``replicated`` recovers a cluster member's directory, repairs it, and installs checkpoints from other members.
 - ``past`` keeps the history from before such a checkpoint.
 - ``copies`` holds a checkpoint and its log, and lists what a copy of a running database needs.

@@ -2,6 +2,7 @@
 
     memoradb.json                           format version and UUID; in a cluster, also the member's seat
     lock                                    the process that has the database open
+    .lock-inode                             which file the last writer held as its lock
     superblock-0.json, superblock-1.json    the durable position of the log
     log/                                    log segments
     metadata/                               checkpoint manifests

@@ -82,6 +82,12 @@ def _check(holder: Holder) -> None:
         )
     if holder.port:
         return
+    if not holder.pid:
+        raise Unreachable(
+            "the file `lock` does not say which, since it was removed or changed",
+            "A running process writes it again. This one may be stopped, by Ctrl-Z or a debugger: let it go on, or "
+            "end it.",
+        )
     if holder.is_exposed:
         raise Unreachable("others could read the file `lock`", "Keep it on a disk that knows who owns a file.")
     if holder.version:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import _socket  # importing ``socket`` instead would dominate the cost of a door
 import os
 import threading
+from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -27,6 +28,9 @@ BACKLOG: Final = 128
 
 GREETING_SECONDS: Final = 20.0
 """Handshake timeout. It is generous because each round trip can be slow on a loaded machine."""
+
+KEEPING_SECONDS: Final = 0.5
+"""Interval at which the holder looks whether joiners can still find it through the lock file."""
 
 STRANGERS_MAX: Final = 64
 """Maximum concurrent unauthenticated connections. Further ones wait in the backlog."""
@@ -57,8 +61,8 @@ class Door:
         self.note = note(self._port, self._secret)
         """The text to write to the directory's lock file."""
 
-    def open(self, database: Database) -> None:
-        """Start serving ``database`` to waiting and future joiners."""
+    def open(self, database: Database, keep_lock: Callable[[], bool]) -> None:
+        """Start serving ``database`` to waiting and future joiners, for as long as ``keep_lock`` returns True."""
         if self._waiting:
             from .ready import get_ready
 
@@ -66,6 +70,16 @@ class Door:
         with self._state:
             self._database = database
             self._state.notify_all()
+        threading.Thread(target=self._keep, args=(keep_lock,), name="memoradb-lock", daemon=True).start()
+
+    def _keep(self, keep_lock: Callable[[], bool]) -> None:
+        while True:
+            with self._state:
+                if self._state.wait_for(lambda: self._database is None or self._is_closed, KEEPING_SECONDS):
+                    return
+            if not keep_lock():
+                with self:  # sends the joiners to the new holder
+                    return
 
     # --- shutdown
 

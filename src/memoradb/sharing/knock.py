@@ -63,7 +63,7 @@ def _note(path: str) -> str | None:
         return read_holder(path)
     import fcntl
 
-    if os.path.exists(path):
+    if os.path.isfile(path) and not os.path.islink(path):
         with open(path, encoding="utf-8", errors="replace") as file:
             try:
                 fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)

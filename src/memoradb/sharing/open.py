@@ -127,7 +127,7 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
             door = claim.door if claim else Door()
             held = database.open_here(directory, note=door.note, lock=claim.lock if claim else None, **settings)
             held.closing = door
-            door.open(held)
+            door.open(held, held.storage.keep_lock)
     except BaseException:
         if held is not None:
             held.close()

@@ -49,7 +49,7 @@ def hold_until_idle(store: str) -> None:
         database.execute("CALL memory.remind('load what the first prompt needs')")
         while idle < IDLE_SECONDS and not asked_to_leave.wait(1):
             holder = holder_of(store)
-            if holder is None or holder.pid != os.getpid():
+            if holder is None or holder.pid not in (0, os.getpid()):  # 0 until a removed lock file is restored
                 os._exit(0)  # closing would write a checkpoint into a directory that was deleted or replaced
             if database.storage.failure:
                 return

@@ -1,0 +1,69 @@
+"""Keep to one writer when the file ``lock`` is removed or replaced while a database is open.
+
+The lock on the directory itself (``core.lock_file``) does that among processes of this release. Release 0.1 locks only
+the file, so it needs two more steps: ``fence`` stops such a process that came first, and ``guard`` stops this process
+if one came second.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
+from typing import Final
+
+from memoradb.core.errors import StorageError
+from memoradb.core.lock_file import DirectoryLock, LockHeld
+
+from ..disk.vfs import Lock, Vfs
+from ..log.place import segments
+from ..log.writer import LogWriter
+
+KNOWN_LOCK: Final = ".lock-inode"
+"""The file that names the lock file which the last writer held. Any process that holds another one is fenced."""
+
+
+@contextmanager
+def fence(vfs: Vfs, path: str, lock: Lock) -> Generator[None]:
+    """Stop any writer that holds a former lock file, before the block recovers the log.
+
+    A writer verifies that its segment is in place before it acknowledges a commit. Replacing the segment with a copy
+    therefore ends its commits, and leaves it writing to a file that no longer has a name.
+    """
+    known, inode = f"{path}/{KNOWN_LOCK}", b"%d" % lock.inode if isinstance(lock, DirectoryLock) else None
+    is_fenced = False
+    with suppress(StorageError):  # a database on a full disk must still open, and recovery reports damage
+        if inode is not None and not (vfs.exists(known) and vfs.read(known) == inode):
+            _replace_active_segment(vfs, f"{path}/log")
+            is_fenced = True
+    yield
+    if inode is not None and is_fenced:
+        with suppress(StorageError):
+            vfs.write_atomically(known, inode, sync_directory=False)
+
+
+def _replace_active_segment(vfs: Vfs, log: str) -> None:
+    replaced = None
+    while (found := segments(vfs, log)) and (path := found[-1][1]) != replaced:  # the writer may begin another one
+        former = vfs.map(path)
+        vfs.write_atomically(path, copied := bytes(former))
+        if (final := bytes(former)) != copied:  # commits that were acknowledged during the copy
+            vfs.write_atomically(path, final)
+        replaced = path
+
+
+def guard(vfs: Vfs, path: str, lock: DirectoryLock, writer: LogWriter) -> None:
+    """Restore a disturbed lock file, or release the lock if another process has used the gap.
+
+    Raises:
+        StorageError: another process holds a new lock file, or has written to the log.
+    """
+    if not lock.is_disturbed or not lock.is_held or lock.is_inherited:
+        return
+    if not vfs.list(f"{path}/log"):  # the whole database is being removed, which the writer reports
+        return
+    with suppress(LockHeld):
+        lock.restore()  # first, so that no process can begin after the log has been examined
+        if writer.is_at_end():
+            return
+    lock.release()
+    raise StorageError(f"{path}/lock was removed or replaced, and another process has opened the database.")
