@@ -4,7 +4,8 @@
 
 The proxy forwards raw bytes, so it works for every protocol. A control connection carries lines of JSON: the
 ``ServerConfig`` upstream, and back an ``Upstream``, entries of the statement log, and last the database's failure as a
-string, if it has one. It also lets each process detect the other's exit.
+string, if it has one. It also lets each process detect the other's exit. If the upstream process is suspended, the
+proxy itself answers the waiting clients with an error.
 
 The proxy makes the continuous backup, since it has the store's credentials, and keeps sending its ``Status`` upstream.
 """
@@ -12,20 +13,25 @@ The proxy makes the continuous backup, since it has the store's credentials, and
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import closing, suppress
 from socket import socket
-from typing import Final
+from typing import Final, TypeAlias
 
 import msgspec
 
 from memoradb.backup.follower import Status
+from memoradb.core.errors import MemoraDBError
 from memoradb.database import Database
 
 from .app import Server, listening_socket
 from .config import ServerConfig
 from .endpoint import Endpoint
+from .http.errors import refusal
 from .statement_log import append
+from .wire.frames import encode_frame
+from .wire.messages import Failure, to_frame
 
 LOOPBACK: Final = "127.0.0.1"
 PIECE_BYTES: Final = 64 << 10
@@ -35,6 +41,10 @@ STATUS_SECONDS: Final = 0.5
 
 CONTROL_BYTES_MAX: Final = 16 << 20
 """Maximum bytes buffered on the control connection."""
+
+
+_Waiting: TypeAlias = dict[Callable[[MemoraDBError], None], float]
+"""For each client that awaits an answer, the function that sends it an error instead, and the time of its request."""
 
 
 class Contents(msgspec.Struct):
@@ -98,6 +108,7 @@ async def forward(
     listeners: Sequence[socket],
     announce: Callable[[Contents], None],
     stopped: asyncio.Event,
+    silence: Callable[[float], MemoraDBError | None],
     backup_status: Callable[[], Status] | None = None,
 ) -> str | None:
     """Forward client connections until the upstream process exits or ``stopped`` is set.
@@ -108,6 +119,7 @@ async def forward(
         listeners: sockets for the non-zero ports. They are left open.
         announce: called once clients can connect.
         stopped: requests a shutdown, with the usual grace period for running statements.
+        silence: given the time since which an answer is awaited, returns an error if upstream is suspended.
         backup_status: tells how far the backup is, if ``config`` has one.
 
     Returns:
@@ -125,23 +137,33 @@ async def forward(
     if not line:
         return None
     upstream = msgspec.json.decode(line, type=Upstream)
+    waiting: _Waiting = {}
+    refusals = [refuse for refuse, port in zip((refusal, _wire_refusal, refusal), upstream.ports, strict=True) if port]
     # Duplicate the sockets, because asyncio closes the ones it listens on.
     forwarding = [
-        await asyncio.start_server(_to(port), sock=listener.dup())
-        for listener, port in zip(listeners, filter(None, upstream.ports), strict=True)
+        await asyncio.start_server(_to(port, refuse, waiting), sock=listener.dup())
+        for listener, port, refuse in zip(listeners, filter(None, upstream.ports), refusals, strict=True)
     ]
     announce(upstream.contents)
     ended, stop = asyncio.ensure_future(_print_log(reader)), asyncio.ensure_future(stopped.wait())
     try:
         while not (await asyncio.wait((ended, stop), timeout=STATUS_SECONDS, return_when=asyncio.FIRST_COMPLETED))[0]:
             report()
+            if waiting and (error := await asyncio.to_thread(silence, min(waiting.values()))):
+                for refuse in list(waiting):
+                    refuse(error)
         for server in forwarding:
             server.close()
         if stopped.is_set():
             writer.write_eof()
-        return await ended
+        since = time.monotonic()
+        while not (await asyncio.wait((ended,), timeout=STATUS_SECONDS))[0]:
+            if await asyncio.to_thread(silence, since):
+                return None
+        return ended.result()
     finally:
         stop.cancel()
+        ended.cancel()
         writer.close()
 
 
@@ -156,25 +178,40 @@ async def _print_log(reader: asyncio.StreamReader) -> str | None:
     return None
 
 
-def _to(port: int) -> Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]:
+def _wire_refusal(error: MemoraDBError) -> bytes:
+    return encode_frame(to_frame(Failure(-1, error.to_dict())))
+
+
+def _to(
+    port: int, encode: Callable[[MemoraDBError], bytes], waiting: _Waiting
+) -> Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]:
     """Return a connection handler that copies bytes between a client and the upstream ``port``."""
 
     async def pass_on(from_client: asyncio.StreamReader, to_client: asyncio.StreamWriter) -> None:
         with closing(to_client), suppress(OSError):
             from_server, to_server = await asyncio.open_connection(LOOPBACK, port)
+
+            def refuse(error: MemoraDBError) -> None:
+                del waiting[refuse]
+                to_client.write(encode(error))
+                to_server.transport.abort()
+
             with closing(to_server):
-                upward = asyncio.ensure_future(_pump(from_client, to_server))
+                asks = _pump(from_client, to_server, lambda: waiting.setdefault(refuse, time.monotonic()))
+                upward = asyncio.ensure_future(asks)
                 try:
-                    await _pump(from_server, to_client)
+                    await _pump(from_server, to_client, lambda: waiting.pop(refuse, None))
                 finally:
                     upward.cancel()
+                    waiting.pop(refuse, None)
 
     return pass_on
 
 
-async def _pump(source: asyncio.StreamReader, target: asyncio.StreamWriter) -> None:
+async def _pump(source: asyncio.StreamReader, target: asyncio.StreamWriter, note: Callable[[], object]) -> None:
     with suppress(OSError):
         while piece := await source.read(PIECE_BYTES):
+            note()
             target.write(piece)
             await target.drain()
         target.write_eof()

@@ -59,6 +59,16 @@ class WatchedSocket(socket.socket):
             rest = rest[self._patiently(self.send, rest, flags) :]
 
 
+def send_patiently(connection: socket.socket, data: bytes, watch: Callable[[], None]) -> None:
+    """Send all of ``data``, calling ``watch`` whenever the socket times out."""
+    rest = memoryview(data)
+    while rest:
+        try:
+            rest = rest[connection.send(rest) :]
+        except TimeoutError:
+            watch()
+
+
 def is_dropped(connection: socket.socket) -> bool:
     """Return whether an idle connection has been closed."""
     if connection.fileno() < 0:

@@ -36,7 +36,7 @@ from ..wire.messages import (
     to_wire,
 )
 from .answers import Answer, check_text, collect, remote_error, sendable
-from .connections import is_dropped
+from .connections import is_dropped, send_patiently
 from .routing import Dial, RoutingClient
 from .transaction import ClientTransaction
 
@@ -70,7 +70,7 @@ class WireClient(RoutingClient):
     ) -> None:
         """Connect using ``dial``, or one of several. The keyword arguments are those of ``connect``.
 
-        ``watch`` is called each time the socket times out during a read. Without it, a timeout closes the connection.
+        ``watch`` is called each time the socket times out. Without it, a timeout closes the connection.
         """
         super().__init__([dial] if callable(dial) else dial, timeout, read, retry_seconds)
         self._token = token
@@ -234,7 +234,10 @@ class WireClient(RoutingClient):
     def _send(self, message: Message) -> None:
         frame = encode_frame(to_frame(message))
         try:
-            self._socket.sendall(frame)
+            if self._watch is None:
+                self._socket.sendall(frame)
+            else:
+                send_patiently(self._socket, frame, self._watch)
         except OSError as error:
             # If the server rejected us, it sent the reason before closing the connection.
             try:

@@ -61,11 +61,12 @@ def key(id: Any) -> str:
 class _Request:
     """An unanswered request."""
 
-    __slots__ = ("line", "sent_us", "servers")
+    __slots__ = ("limit_ms", "line", "sent_us", "servers")
 
-    def __init__(self, line: bytes, sent_us: int) -> None:
+    def __init__(self, line: bytes, sent_us: int, limit_ms: int | None) -> None:
         self.line = line
         self.sent_us = sent_us
+        self.limit_ms = limit_ms
         self.servers = 0
         """Number of servers that exited while this request was pending."""
 
@@ -86,6 +87,12 @@ class Relay:
         """Whether any request is pending."""
         return bool(self._unanswered)
 
+    @property
+    def limit_ms(self) -> int | None:
+        """The shortest ``timeout_ms`` among the pending tool calls."""
+        limits = [request.limit_ms for request in list(self._unanswered.values())]
+        return min((limit for limit in limits if limit is not None), default=None)
+
     def from_client(self, line: bytes, now_us: int) -> None:
         """Record a client message. The caller forwards it or, without a server, relies on ``to_new_server``."""
         message = _read(line)
@@ -96,7 +103,7 @@ class Relay:
         elif method == GREETED:
             self._greeted = line
         elif method is not None and message.get("id") is not None:
-            self._unanswered[key(message["id"])] = _Request(line, now_us)
+            self._unanswered[key(message["id"])] = _Request(line, now_us, _limit_ms(message))
             if method == GREETING:
                 self._greeting, self._greeted = line, None
 
@@ -119,8 +126,16 @@ class Relay:
             request.servers += 1
             if request.servers >= SERVERS_MAX and request.line is not self._greeting:
                 del self._unanswered[id]
-                refused.append(_refusal(request.line))
+                refused.append(_refusal(request.line, f"{SERVERS_MAX} processes have ended while they worked on this."))
         return refused
+
+    def refuse(self, message: str) -> list[bytes]:
+        """Give up all pending requests, and return their error responses. No later server gets them."""
+        requests, self._unanswered = self._unanswered.values(), {}
+        if any(request.line is self._greeting for request in requests):
+            self._greeting = None
+        earlier = f"{message} An earlier process was asked the same, and may have done it."
+        return [_refusal(request.line, earlier if request.servers else message) for request in requests]
 
     def to_new_server(self) -> list[bytes]:
         """Return the lines to send to a new server: settings, handshake and pending requests."""
@@ -130,8 +145,15 @@ class Relay:
         return [self._client._replace(repeated=repeated).line, *greeting, *requests]
 
 
-def _refusal(request: bytes) -> bytes:
-    error = {"code": -32603, "message": f"{SERVERS_MAX} processes have ended while they worked on this."}
+def _limit_ms(request: Any) -> int | None:
+    match request:
+        case {"params": {"arguments": {"timeout_ms": int(limit)}}} if 0 <= limit < 1 << 63:
+            return limit
+    return None
+
+
+def _refusal(request: bytes, message: str) -> bytes:
+    error = {"code": -32603, "message": message}
     return json.dumps({"jsonrpc": "2.0", "id": _read(request)["id"], "error": error}).encode() + b"\n"
 
 

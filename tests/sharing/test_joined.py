@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -263,3 +264,24 @@ def test_threads_do_not_wait_for_each_other(joined: memoradb.Database) -> None:
     assert inside.wait(20)  # though this thread is in the middle of a transaction
     transaction.rollback()
     thread.join()
+
+
+def test_a_holder_that_ends_during_the_greeting_is_replaced(
+    holder: memoradb.Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    connect, left = WireClient._connect, 3
+
+    def hung_up(client: WireClient) -> None:
+        nonlocal left
+        if (left := left - 1) >= 0:
+            client._dial().shutdown(socket.SHUT_RDWR)
+        connect(client)
+
+    monkeypatch.setattr(WireClient, "_connect", hung_up)
+    with memoradb.open(holder.path) as joined:
+        joined.execute("CREATE (:Note {text: 'second'})")
+        left = 2
+        joined._idle.pop().close()
+        with joined.begin() as transaction:
+            transaction.execute("CREATE (:Note {text: 'third'})")
+    assert left < 0 and notes(holder) == ["first", "second", "third"]

@@ -14,13 +14,15 @@ import sys
 import threading
 import time
 from contextlib import suppress
-from socket import socket
+from socket import SHUT_RDWR, socket
 from typing import BinaryIO, Final
 
-from memoradb.core.errors import MemoraDBError
+from memoradb.core.errors import DatabaseLocked, MemoraDBError
 from memoradb.server.mcp.relay import Client, Relay
 from memoradb.sharing.attach import attach
+from memoradb.sharing.call import Connection
 from memoradb.sharing.claim import Claim
+from memoradb.sharing.greeting import TICK_SECONDS
 from memoradb.sharing.members import await_member
 
 from .ending import ended_from_outside
@@ -56,6 +58,10 @@ class Conversation:
         """The local server, if this process is the holder."""
         self._heard = threading.Event()
         """Set whenever a response is forwarded."""
+        self._asked = threading.Event()
+        """Set whenever the client sends a message."""
+        self._silence: MemoraDBError | None = None
+        """Why the connection to the server was ended from this side."""
         self._standby = Standby(directory)
         self._is_over = False
 
@@ -67,10 +73,12 @@ class Conversation:
         """
         server = self._attach()
         threading.Thread(target=self._listen, args=(server,), name="memoradb-answers", daemon=True).start()
+        threading.Thread(target=self._watch, name="memoradb-watch", daemon=True).start()
         with os.fdopen(0, "rb", closefd=False) as lines:
             for line in lines:
                 with self._sending:
                     self._relay.from_client(line, time.time_ns() // 1000)
+                    self._asked.set()
                     self._send([line])
         end = time.monotonic() + ANSWERING_SECONDS
         while self._relay.waits and time.monotonic() < end and not _is_abandoned(self._output):
@@ -87,7 +95,8 @@ class Conversation:
 
     def _attach(self) -> socket:
         """Connect to the holder, first becoming it if the store is free."""
-        found = attach(self._directory, "mcp", lambda: McpHolder(self._directory, Claim(self._directory)))
+        directory = self._directory
+        found = attach(directory, "mcp", lambda: McpHolder(directory, Claim(directory)), self._relay.limit_ms)
         if isinstance(found, McpHolder):
             self._holder = found
             return found.connection
@@ -107,18 +116,50 @@ class Conversation:
             self._hear(server)
             with self._sending:
                 self._server = None
+                if self._silence is not None:
+                    self._refuse(self._silence)
+                    self._silence = None
                 self._answer(self._relay.server_ended())
             server.close()
             time.sleep(self._standby.delay)
             await_member(self._directory)
-            if self._is_over:
+            if (found := self._next_server()) is None:
                 return
-            try:
-                server = self._attach()
-            except MemoraDBError as error:
-                fail(error)
+            server = found
             if self._holder is not None:
                 self._holder.open_now()
+
+    def _next_server(self) -> socket | None:
+        """Connect again. While the holder cannot be joined, answer each request with the reason."""
+        while not self._is_over:
+            try:
+                return self._attach()
+            except DatabaseLocked as error:
+                with self._sending:
+                    self._refuse(error)
+            except MemoraDBError as error:
+                fail(error)
+            while not self._relay.waits:
+                time.sleep(TICK_SECONDS)
+        return None
+
+    def _watch(self) -> None:
+        """End the connection to a holder that was suspended while requests are pending."""
+        while self._asked.wait():
+            self._asked.clear()
+            since = time.monotonic()
+            while self._relay.waits:
+                self._heard.clear()
+                if self._heard.wait(TICK_SECONDS):
+                    since = time.monotonic()
+                elif isinstance(server := self._server, Connection):
+                    if (error := server.silence(since, self._relay.limit_ms)) and server is self._server:
+                        self._silence = error
+                        with suppress(OSError):
+                            server.shutdown(SHUT_RDWR)
+
+    def _refuse(self, error: MemoraDBError) -> None:
+        self._answer(self._relay.refuse(f"{error.message} {error.hint or ''}".strip()))
 
     def _hear(self, server: socket) -> None:
         """Forward one server's messages until it disconnects."""

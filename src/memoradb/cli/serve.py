@@ -161,7 +161,8 @@ async def serve_until_stopped(
             config = configure()
             config.check(Tokens(data).required)
             async with following(data, config) as status:
-                failure = await forward(place, config, listeners, partial(tell, holder=holder), stopped, status)
+                joined, silence = partial(tell, holder=holder), partial(place.silence, patience=0.25)
+                failure = await forward(place, config, listeners, joined, stopped, silence, status)
         if failure is not None:
             raise StorageError(failure)
 

@@ -10,9 +10,7 @@ from typing import TYPE_CHECKING, Final, NoReturn, TypeVar
 from .holder import Holder, holder_of
 
 if TYPE_CHECKING:
-    from socket import socket
-
-    from .call import Unreachable
+    from .call import Connection, Unreachable
 
 T = TypeVar("T")
 
@@ -23,7 +21,7 @@ PAUSE_SECONDS: Final = 0.005
 """Mean delay between retries."""
 
 
-def attach(directory: str, protocol: str, open_here: Callable[[], T]) -> T | socket:
+def attach(directory: str, protocol: str, open_here: Callable[[], T], limit_ms: int | None = None) -> T | Connection:
     """Open a directory, or join the process that has it open.
 
     Call this again after losing the connection. The first process to do so opens the directory, and the others join it.
@@ -32,6 +30,7 @@ def attach(directory: str, protocol: str, open_here: Callable[[], T]) -> T | soc
         directory: the database directory.
         protocol: the protocol to request from the holder; see ``host.PROTOCOLS``.
         open_here: opens the directory in this process with a ``Door``. May raise ``DatabaseLocked``.
+        limit_ms: the caller's time limit; see ``call.ask``.
 
     Returns:
         The result of ``open_here``, or a socket connected to the holder.
@@ -56,7 +55,7 @@ def attach(directory: str, protocol: str, open_here: Callable[[], T]) -> T | soc
             from .call import Unreachable, call
 
             try:
-                return call(holder, protocol)
+                return call(holder, protocol, limit_ms)
             except Unreachable as error:
                 if error.is_final or looks > LOOKS_MAX:
                     _refuse(directory, holder, error)

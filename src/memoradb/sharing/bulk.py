@@ -9,7 +9,8 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-from collections.abc import Callable, Mapping
+import time
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, suppress
 from dataclasses import asdict
 from functools import partial
@@ -22,10 +23,13 @@ from memoradb.core.errors import ArgumentError, MemoraDBError, OutcomeUnknown
 from memoradb.database import Database
 
 from .attach import attach
+from .greeting import TICK_SECONDS
 from .open import hold
 
 if TYPE_CHECKING:
     from memoradb.server.endpoint import Endpoint
+
+    from .call import Connection
 
 Report: TypeAlias = Callable[[str, float], None]
 
@@ -42,7 +46,7 @@ def run(place: str | Database, operation: str, arguments: Mapping[str, Any], rep
         report: called with the current phase and the fraction complete.
 
     Raises:
-        OutcomeUnknown: the holder exited during the operation.
+        OutcomeUnknown: the holder exited or was suspended during the operation.
         MemoraDBError: the operation failed.
     """
     if isinstance(place, Database):
@@ -63,12 +67,11 @@ def _function(database: Database, operation: str) -> Callable[..., Any]:
     raise ArgumentError(f"The process that has the database open does not know `{operation}`.", hint="Upgrade it.")
 
 
-def _forward(holder: socket, operation: str, arguments: Mapping[str, Any], report: Report) -> dict[str, Any]:
+def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], report: Report) -> dict[str, Any]:
     from memoradb.server.client.answers import remote_error
 
-    with suppress(ConnectionError), holder.makefile("rb") as lines:
-        holder.sendall(json.dumps([operation, arguments], default=_for_holder).encode() + b"\n")
-        while (line := lines.readline()).endswith(b"\n"):
+    with suppress(ConnectionError):
+        for line in _answers(holder, json.dumps([operation, arguments], default=_for_holder).encode() + b"\n"):
             kind, content = json.loads(line)
             if kind == "done":
                 return content
@@ -79,6 +82,28 @@ def _forward(holder: socket, operation: str, arguments: Mapping[str, Any], repor
         "The process that had the database open ended while it did this work.",
         hint="What it loaded is kept. Continue an import with --resume; run an export again.",
     )
+
+
+def _answers(holder: Connection, request: bytes) -> Iterator[bytes]:
+    """Send a request and yield the lines of the answer. Raise ``OutcomeUnknown`` if the holder is suspended."""
+    from memoradb.server.client.connections import send_patiently
+
+    def watch() -> None:
+        if error := holder.silence(since):
+            raise error
+
+    since, rest = time.monotonic(), b""
+    holder.settimeout(TICK_SECONDS)
+    send_patiently(holder, request, watch)
+    while True:
+        try:
+            if not (piece := holder.recv(1 << 16)):
+                return
+        except TimeoutError:
+            watch()
+        else:
+            *lines, rest = (rest + piece).split(b"\n")
+            yield from lines
 
 
 def _for_holder(path: Path) -> str:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 import socket
-from contextlib import suppress
+import time
+from contextlib import ExitStack, suppress
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from memoradb.core.forks import keep_from_children
 from memoradb.core.version import __version__
@@ -15,8 +16,17 @@ from .door import GREETING_SECONDS, LOOPBACK
 from .greeting import NONCE_BYTES, Stranger, answer, converse, join
 from .holder import DOOR, Holder
 
+if TYPE_CHECKING:
+    from memoradb.core.errors import OutcomeUnknown
+
 OPENING_SECONDS: Final = 600.0
 """How long a joiner waits for the holder to finish opening or closing its database."""
+
+SILENCE_SECONDS: Final = 5.0
+"""Seconds of silence before the holder is probed, if the request has no earlier time limit."""
+
+PROBE_SECONDS_MIN: Final = 2.0
+"""Time that the holder has for a handshake, however short the caller's time limit is."""
 
 
 class Unreachable(Exception):
@@ -29,37 +39,71 @@ class Unreachable(Exception):
         self.is_final = is_final
 
 
-def call(holder: Holder, protocol: str) -> socket.socket:
+class Connection(socket.socket):
+    """A socket to the holder, which can tell a long request from a suspended process."""
+
+    def __init__(self, holder: Holder) -> None:
+        super().__init__(socket.AF_INET, socket.SOCK_STREAM)
+        self.holder = holder
+        self._probed = -SILENCE_SECONDS
+
+    def silence(
+        self, since: float, limit_ms: int | None = None, patience: float | None = None
+    ) -> OutcomeUnknown | None:
+        """Return the error for a request that is overdue because the holder does not run, or else None.
+
+        Call this every ``TICK_SECONDS`` while waiting. A holder that has exited needs no error: the socket closes.
+
+        Args:
+            since: when the request was sent, by ``time.monotonic``.
+            limit_ms: the request's time limit.
+            patience: seconds after which a holder that is known to be stopped counts, if the limit is unknown.
+        """
+        now = time.monotonic()
+        due = since + (SILENCE_SECONDS if limit_ms is None else min(limit_ms / 1000, SILENCE_SECONDS))
+        try:
+            if now >= (due if patience is None else since + patience):
+                _check_running(self.holder.pid)
+            if now >= due and (self._probed < since or now >= self._probed + SILENCE_SECONDS):
+                self._probed = now
+                left_ms = None if limit_ms is None else limit_ms - round(1000 * (now - since))
+                call(self.holder, "status", left_ms).close()
+        except Unreachable as error:
+            if error.is_final:
+                from memoradb.core.errors import OutcomeUnknown
+
+                return OutcomeUnknown(
+                    f"The answer of {self.holder} does not come: {error.reason}. What it was asked may still happen.",
+                    hint=error.hint,
+                )
+        return None
+
+
+def call(holder: Holder, protocol: str, limit_ms: int | None = None) -> Connection:
     """Connect to the holder for ``protocol``. Raises like ``ask``."""
-    return ask(holder, protocol)[0]
+    return ask(holder, protocol, limit_ms)[0]
 
 
-def ask(holder: Holder, protocol: str) -> tuple[socket.socket, dict[str, str]]:
+def ask(holder: Holder, protocol: str, limit_ms: int | None = None) -> tuple[Connection, dict[str, str]]:
     """Connect to the holder for ``protocol``. Return the socket and the holder's handshake reply.
+
+    ``limit_ms`` is the caller's time limit, which shortens the wait for a holder that does not answer.
 
     Raises:
         Unreachable: the holder cannot be joined, temporarily or permanently.
     """
     _check(holder)
-    try:
-        connection = socket.create_connection((LOOPBACK, holder.port), GREETING_SECONDS)
-    except OSError as error:
-        raise Unreachable(
-            f"it cannot be reached at port {holder.port} of this machine ({error.strerror or error})",
-            "A firewall, or a container of its own, may be between the two.",
-        ) from error
+    seconds = GREETING_SECONDS if limit_ms is None else min(max(limit_ms / 1000, PROBE_SECONDS_MIN), GREETING_SECONDS)
+    check = partial(_check_running, holder.pid)
+    connection = _connect(holder, seconds)
     try:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        keep_from_children(connection)
         wanted = {"protocol": protocol, "pid": str(os.getpid()), "version": __version__}
-        check = partial(_check_running, holder.pid)
-        converse(connection, join(holder.secret, os.urandom(NONCE_BYTES), wanted), GREETING_SECONDS, check)
+        converse(connection, join(holder.secret, os.urandom(NONCE_BYTES), wanted), seconds, check)
         told = converse(connection, answer(), OPENING_SECONDS, check)
     except TimeoutError:
         connection.close()
-        raise Unreachable(
-            "it does not answer", "It may be stopped or very busy: let it go on, or end it.", True
-        ) from None
+        raise _no_answer() from None
     except (OSError, Stranger) as error:  # the holder has just exited
         connection.close()
         raise Unreachable("it hangs up", "Try again in a moment.") from error
@@ -72,6 +116,28 @@ def ask(holder: Holder, protocol: str) -> tuple[socket.socket, dict[str, str]]:
             f"it is MemoraDB {holder.version}. {told['error']}", "Upgrade the older one of the two.", True
         )
     return connection, told
+
+
+def _connect(holder: Holder, seconds: float) -> Connection:
+    with ExitStack() as stack:
+        try:
+            keep_from_children(connection := stack.enter_context(Connection(holder)))
+            connection.settimeout(seconds)
+            connection.connect((LOOPBACK, holder.port))
+        except TimeoutError:  # the backlog of a suspended holder has filled up
+            _check_running(holder.pid)
+            raise _no_answer() from None
+        except OSError as error:
+            raise Unreachable(
+                f"it cannot be reached at port {holder.port} of this machine ({error.strerror or error})",
+                "A firewall, or a container of its own, may be between the two.",
+            ) from error
+        stack.pop_all()
+    return connection
+
+
+def _no_answer() -> Unreachable:
+    return Unreachable("it does not answer", "It may be stopped or very busy: let it go on, or end it.", True)
 
 
 def _check(holder: Holder) -> None:
@@ -101,5 +167,5 @@ def _check(holder: Holder) -> None:
 def _check_running(pid: int) -> None:
     """Raise ``Unreachable`` if the process is suspended. This can be detected only on Linux."""
     with suppress(OSError, IndexError), open(f"/proc/{pid}/stat", "rb") as file:
-        if file.read().rpartition(b") ")[2][:1] in b"Tt":
+        if file.read().rpartition(b") ")[2][:1] in (b"T", b"t"):
             raise Unreachable("it is stopped, by Ctrl-Z or a debugger", "Let it go on, or end it.", True)

@@ -33,6 +33,9 @@ NONCE_BYTES: Final = 32
 PROOF_BYTES: Final = hashlib.sha256().digest_size
 LENGTH_BYTES: Final = 2
 
+TICK_SECONDS: Final = 0.25
+"""Interval at which a process that waits for another one looks whether that is still running."""
+
 
 class Stranger(Exception):
     """The other side does not know the secret."""
@@ -97,7 +100,7 @@ def converse(
         connection: the socket to the peer.
         exchange: the generator to drive.
         seconds: the timeout.
-        while_waiting: called about once a second while blocked. It may raise to abort the exchange.
+        while_waiting: called every ``TICK_SECONDS`` while blocked. It may raise to abort the exchange.
 
     Raises:
         TimeoutError: the timeout expired.
@@ -113,7 +116,7 @@ def converse(
                 connection.sendall(step)
                 continue
             while len(given) < step:
-                connection.settimeout(1.0)
+                connection.settimeout(TICK_SECONDS)
                 try:
                     piece = connection.recv(step - len(given))
                 except TimeoutError:

@@ -9,7 +9,6 @@ from collections.abc import Callable, Generator, Iterator, Mapping
 from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
-from socket import socket
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from msgspec import structs
@@ -38,7 +37,8 @@ from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Isolation
 
 from .attach import attach
-from .call import Unreachable, call
+from .call import Connection
+from .greeting import TICK_SECONDS
 from .holder import holder_of
 from .members import await_member
 
@@ -47,14 +47,35 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-SILENCE_SECONDS: Final = 10.0
-"""Seconds of silence before the holder is probed, to distinguish a long statement from a suspended process."""
-
 HOLDERS_MAX: Final = 5
 """Maximum holders tried per request. The request itself may be crashing them."""
 
 FOLLOW_MS: Final = 1_000
 """Long-poll timeout of the change feed. It bounds how late a follower notices that its database was closed."""
+
+
+class HolderClient(WireClient):
+    """One connection to the holder. It closes if the holder is suspended during a request."""
+
+    def __init__(self, connection: Connection, import_directory: str, limit_ms: int | None = None) -> None:
+        self._holder = connection
+        self.expect(limit_ms)
+        connection.settimeout(TICK_SECONDS)
+        super().__init__(self._dial_once, watch=self._check_silence, import_directory=import_directory)
+
+    def expect(self, limit_ms: int | None) -> None:
+        """Start the time limit of the next request."""
+        self._since, self._limit_ms = time.monotonic(), limit_ms
+
+    def _dial_once(self) -> Connection:
+        if self._holder.fileno() < 0:
+            raise ConnectionLost("The connection to the holder is gone.")  # ``_place`` finds the next holder
+        return self._holder
+
+    def _check_silence(self) -> None:
+        if error := self._holder.silence(self._since, self._limit_ms):
+            self._holder.close()  # so that the holder cancels the request when it goes on
+            raise error
 
 
 class JoinedDatabase(Database):
@@ -72,7 +93,7 @@ class JoinedDatabase(Database):
         self,
         directory: str,
         open_here: Callable[[], Database],
-        connection: socket,
+        connection: Connection,
         clock: Clock,
         random: Random,
         import_directory: str = "",
@@ -86,13 +107,19 @@ class JoinedDatabase(Database):
         self._lock = threading.Lock()
         """Guards the connection pool and the takeover."""
         self._own: Database | None = None
-        self._idle = [self._client(connection)]
+        self._idle: list[HolderClient] = []
+        with suppress(ConnectionLost):  # the first request finds the next holder
+            self._idle.append(HolderClient(connection, import_directory))
         self._closed = False
 
     # --- connections and failover
 
-    def _place(self) -> Database | WireClient:
-        """Return the local database after a takeover, or else a connection to hand back with ``_return``."""
+    def _place(self, limit_ms: int | None = None) -> Database | HolderClient:
+        """Return the local database after a takeover, or else a connection to hand back with ``_return``.
+
+        Raises:
+            ConnectionLost: the holder exited while it was greeted.
+        """
         with self._lock:
             self._check_open()
             if self._own is not None:
@@ -100,16 +127,17 @@ class JoinedDatabase(Database):
             while self._idle:
                 client = self._idle.pop()
                 if not client.is_dropped:
+                    client.expect(limit_ms)
                     return client
                 client.close()
             await_member(self._absolute)
-            found = attach(self._absolute, "wire", self._open_here)
+            found = attach(self._absolute, "wire", self._open_here, limit_ms)
             if isinstance(found, Database):
                 self._own = found
                 return found
-        return self._client(found)
+        return HolderClient(found, self._import_directory, limit_ms)
 
-    def _return(self, client: WireClient) -> None:
+    def _return(self, client: HolderClient) -> None:
         """Return a connection to the pool, or close it if it is no longer usable."""
         with self._lock:
             if not self._closed and not client.is_dropped:
@@ -117,39 +145,13 @@ class JoinedDatabase(Database):
                 return
         client.close()
 
-    def _client(self, connection: socket) -> WireClient:
-        connection.settimeout(SILENCE_SECONDS)
-
-        def dial() -> socket:
-            if connection.fileno() < 0:
-                raise ConnectionLost("The connection to the holder is gone.")  # ``_place`` finds the next holder
-            return connection
-
-        return WireClient(dial, watch=self._watch, import_directory=self._import_directory)
-
-    def _watch(self) -> None:
-        """Check that the holder is still responsive when a response is overdue."""
-        holder = None
-        with suppress(OSError):
-            holder = holder_of(self._absolute)
-        if holder is None:
-            raise ConnectionLost(f"Nobody has {self._directory} open any more.")
-        try:
-            call(holder, "status").close()
-        except Unreachable as error:
-            if error.is_final:
-                raise OutcomeUnknown(
-                    f"The answer of {holder} does not come: {error.reason}. What it was asked may still happen.",
-                    hint=error.hint,
-                ) from None
-            raise ConnectionLost(f"The holder of {self._directory} is gone.") from None
-
     def _ask(
         self,
         here: Callable[[Database], T],
         there: Callable[[WireClient, Origin], T],
         known: Callable[[Answered], T] | None = None,
         origin: Origin | None = None,
+        limit_ms: int | None = None,
     ) -> T:
         """Run a request exactly once, retrying across changes of holder.
 
@@ -158,16 +160,20 @@ class JoinedDatabase(Database):
             there: sends the request to the holder, with the origin to store.
             known: builds the result of a request that already committed. None for reads, which are simply repeated.
             origin: the principal and reason to record.
+            limit_ms: the request's time limit.
 
         Raises:
-            OutcomeUnknown: ``HOLDERS_MAX`` holders exited during the request.
+            OutcomeUnknown: ``HOLDERS_MAX`` holders exited during the request, or one was suspended.
         """
         request, since_us = new_request()
         origin = structs.replace(origin or Origin(), request=request)
         for attempt in range(HOLDERS_MAX):
             asked_before = attempt > 0 and known is not None
-            with _unresolved() if asked_before else nullcontext():
-                place = self._place()
+            try:
+                with _unresolved() if asked_before else nullcontext():
+                    place = self._place(limit_ms)
+            except ConnectionLost:
+                continue
             if isinstance(place, Database):
                 found = place.storage.answered(request, since_us) if asked_before else None
                 return here(place) if found is None or known is None else known(found)
@@ -219,13 +225,17 @@ class JoinedDatabase(Database):
             there,
             None if given.read_only else lambda found: Result(kept_result(found, text)),
             given.origin,
+            given.timeout_ms,
         )
 
     def begin(
         self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None, origin: Origin | None = None
     ) -> Transaction:
         for _ in range(HOLDERS_MAX):
-            place = self._place()
+            try:
+                place = self._place(timeout_ms)
+            except ConnectionLost:
+                continue
             if isinstance(place, Database):
                 return place.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin)
             try:
@@ -237,7 +247,7 @@ class JoinedDatabase(Database):
                 raise
             else:
                 begun.origin = origin
-                return JoinedTransaction(begun, partial(self._return, place), self._was_committed)
+                return JoinedTransaction(begun, place, timeout_ms, self._return, self._was_committed)
         raise self._too_many()
 
     def _was_committed(self, request: str, since_us: int) -> bool:
@@ -261,6 +271,8 @@ class JoinedDatabase(Database):
         while True:
             try:
                 place = self._place()
+            except ConnectionLost:
+                continue
             except DatabaseClosed:
                 if follow:
                     return
@@ -339,11 +351,17 @@ class JoinedTransaction(Transaction):
     """A transaction that runs in the holder. If the holder exits, it is rolled back and can be retried."""
 
     def __init__(
-        self, begun: WireTransaction, end: Callable[[], None], was_committed: Callable[[str, int], bool]
+        self,
+        begun: WireTransaction,
+        client: HolderClient,
+        timeout_ms: int | None,
+        end: Callable[[HolderClient], None],
+        was_committed: Callable[[str, int], bool],
     ) -> None:
         """``end`` releases the connection. ``was_committed(request, since_us)`` resolves an unanswered commit."""
         self._begun = begun
-        self._end = end
+        self._client, self._timeout_ms = client, timeout_ms
+        self._end = partial(end, client)
         self._was_committed = was_committed
 
     @reported
@@ -351,6 +369,7 @@ class JoinedTransaction(Transaction):
         self, query: str, parameters: Mapping[str, Any] | None = None, *, timeout_ms: int | None = None
     ) -> Result:
         options_of(query, parameters, timeout_ms)
+        self._client.expect(self._timeout_ms if timeout_ms is None else timeout_ms)
         try:
             return self._begun.execute(statement_text(query), parameters, timeout_ms=timeout_ms)
         except (ConnectionLost, TransactionLost) as error:
@@ -371,6 +390,7 @@ class JoinedTransaction(Transaction):
     def commit(self) -> None:
         request, since_us = new_request()
         self._begun.origin = structs.replace(self._begun.origin or Origin(), request=request)
+        self._client.expect(self._timeout_ms)
         try:
             self._begun.commit()
         except TransactionLost as error:
@@ -383,7 +403,8 @@ class JoinedTransaction(Transaction):
 
     def rollback(self) -> None:
         if self._begun.is_open:
-            with suppress(ConnectionLost, TransactionLost):  # losing the connection rolls back too
+            self._client.expect(self._timeout_ms)
+            with suppress(ConnectionLost, OutcomeUnknown, TransactionLost):  # losing the connection rolls back too
                 self._begun.rollback()
             self._end()
 
@@ -400,10 +421,10 @@ class JoinedTransaction(Transaction):
 
 @contextmanager
 def _unresolved() -> Generator[None]:
-    """Report an unanswered write as in doubt if its member stays away, or comes back without a leader."""
+    """Report an unanswered write as in doubt if the next holder cannot be joined, stays away, or has no leader."""
     try:
         yield
-    except (ForeignDirectory, NotLeader) as error:
+    except (DatabaseLocked, ForeignDirectory, NotLeader) as error:
         raise in_doubt(error.message) from error
 
 
